@@ -14,6 +14,7 @@ import { homeOf, type Machine } from '@skerry/testing/internal';
 import type { Plan } from './plan.ts';
 import type { Sometimes } from './sometimes.ts';
 import { headerFacts, type HeaderFacts } from './state-header.ts';
+import { recordAsWritten } from './shared-fate/wrong-bytes.ts';
 import type { Shared } from './shared.ts';
 import type { RunViolation } from './violation.ts';
 
@@ -64,6 +65,7 @@ export class Observer {
   /** For each partition and index, the position in the client events at which an entry was first written there. */
   readonly #writtenAt: Map<string, number> = new Map();
   readonly #sometimes: Sometimes;
+  readonly #alarms: Shared['alarms'];
   #leaders: LeaderChecker = new LeaderChecker();
   #logs: LogChecker = new LogChecker();
   readonly #explains: boolean;
@@ -88,7 +90,8 @@ export class Observer {
   readonly #copies: Map<string, string> = new Map();
   readonly #snapshotsUnderWay: Map<string, number> = new Map();
 
-  constructor(plan: Plan, { explains, sometimes, position, regionLogs }: Shared) {
+  constructor(plan: Plan, { explains, sometimes, position, regionLogs, alarms }: Shared) {
+    this.#alarms = alarms;
     this.#plan = plan;
     this.#sometimes = sometimes;
     this.#position = position;
@@ -178,7 +181,7 @@ export class Observer {
       const state = this.#hashOf(machine, partition).generations[generation];
       if (letter === 'g' && value !== null)
         this.#regionLog({ node: folderOf(machine), partition, generation }, rest, value);
-      if (rest !== 'h') put(state, rest, value === null ? 0 : crc32(value, hashText(rest)));
+      if (rest !== 'h') put(state, rest, value === null ? 0 : crc32(recordAsWritten(rest, value), hashText(rest)));
       else {
         state.header = value === null ? null : headerFacts(value);
         put(state, rest, state.header === null ? 0 : crc32(state.header.common, hashText(rest)));
@@ -358,7 +361,8 @@ export class Observer {
   }
 
   #judge(violation: RunViolation | null): void {
-    if (violation !== null) this.violations.push(violation);
+    // A fork breaks the premise of these invariants, which is that disks keep what they have stored.
+    if (violation !== null && !this.#alarms.isForked) this.violations.push(violation);
   }
 }
 

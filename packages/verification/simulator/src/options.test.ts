@@ -19,6 +19,7 @@ const refusals: readonly (readonly [string, readonly string[], string])[] = [
   ['survivors', ['topologies'], 'without --force'],
   ['survivors', ['load'], 'ends its leases'],
   ['survivors', ['older-disks'], 'other disks of its region are intact'],
+  ['survivors', ['divergence'], 'bring back the wrong bytes'],
   ['survivors', ['placement'], 'holds every partition'],
 ];
 

@@ -22,6 +22,7 @@ import { returns, survivors } from './returns/option.ts';
 import { rollouts } from './rollouts/option.ts';
 import { sales } from './sales/option.ts';
 import { sessions } from './sessions/option.ts';
+import { divergence, fullDisks, halts } from './shared-fate/options.ts';
 import { slowLinks } from './slow-links/option.ts';
 import { topologies } from './topologies/option.ts';
 import { users } from './users/option.ts';
@@ -31,6 +32,9 @@ import { voters } from './voters/option.ts';
 export const options: readonly Option[] = [
   age,
   identity,
+  divergence,
+  halts,
+  fullDisks,
   topologies,
   slowLinks,
   load,

@@ -9,6 +9,7 @@ import { JournalChecks } from './judges/journal-checks.ts';
 import { becomeWhole } from './liveness.ts';
 import { options } from './options.ts';
 import type { Plan } from './plan.ts';
+import { FalseAlarm } from './shared-fate/alarms.ts';
 import { System } from './system.ts';
 import { Finalizer } from './upgrade.ts';
 import type { RunViolation } from './violation.ts';
@@ -71,9 +72,11 @@ class Runner {
       if (this.#options.stopsEarly === true) this.#stopAtViolation();
       if (chosen.some(({ kind }) => kind === 'scenario')) await this.#runScenario();
       else await drive(this.#system, this.#runPhases());
+      this.#system.shared.alarms.finish(this.#system.worlds);
     } catch (error) {
       const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      if (!(error instanceof StoppedEarly)) this.#ownViolations.push({ invariant: 'crash', message });
+      if (!(error instanceof StoppedEarly || error instanceof FalseAlarm))
+        this.#ownViolations.push({ invariant: 'crash', message });
     }
     this.#options.inspect?.(this.#system, this.#journal);
     return this.#result();
@@ -84,7 +87,9 @@ class Runner {
     const runOf = (name: string): Run => ({ ...shared, random: streamOf(this.#system.plan.seed, `run ${name}`) });
     for (const option of chosen) this.#workloads.push((await option.create?.(runOf(option.name))) ?? {});
     if (!chosen.some(({ usesJournal }) => usesJournal)) return;
-    const sharesStore = chosen.some(({ kind, usesJournal = false }) => kind === 'workload' && !usesJournal);
+    const sharesStore = chosen.some(
+      ({ kind, usesJournal = false, writesKeys = kind === 'workload' }) => writesKeys && !usesJournal,
+    );
     // It is last, so that it checks before any workload causes further faults.
     this.#workloads.push(new JournalChecks(runOf('journal'), { sharesStore }));
   }
@@ -118,7 +123,8 @@ class Runner {
   }
 
   get #violations(): RunViolation[] {
-    const checkers = [...this.#system.worlds.map(({ observer }) => observer), ...this.#workloads];
+    const { worlds, shared } = this.#system;
+    const checkers = [shared.alarms, ...worlds.map(({ observer }) => observer), ...this.#workloads];
     return [...this.#ownViolations, ...checkers.flatMap(({ violations = [] }) => violations)];
   }
 

@@ -1,6 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { RegionLogChecker } from '@skerry/checkers';
 import type { EventQueue } from '@skerry/testing/internal';
+import type { Alarms } from './shared-fate/alarms.ts';
 import type { Sometimes } from './sometimes.ts';
 import type { Trace } from './trace.ts';
 
@@ -9,6 +10,7 @@ export interface Shared {
   readonly queue: EventQueue;
   readonly trace: Trace;
   readonly sometimes: Sometimes;
+  readonly alarms: Alarms;
   /** True if the trace is being printed, so that checkers should keep details for their messages. */
   readonly explains: boolean;
   /** Returns the number of client events so far, which the checkers use as their clock. */

@@ -4,6 +4,7 @@ import { decodeLinkFrame } from '@skerry/replica';
 import { EventQueue, Links, ClientListeners, type Machine } from '@skerry/testing/internal';
 import type { Plan } from './plan.ts';
 import type { Shared } from './shared.ts';
+import { Alarms } from './shared-fate/alarms.ts';
 import { Sometimes } from './sometimes.ts';
 import { Trace } from './trace.ts';
 import { World } from './world.ts';
@@ -32,6 +33,7 @@ export class System {
       queue: this.queue,
       trace: this.trace,
       sometimes: this.sometimes,
+      alarms: new Alarms(this.queue),
       explains: sink !== null,
       position,
       regionLogs: new RegionLogChecker(),

@@ -91,6 +91,7 @@ export class World extends Region {
   untoldRestores = 0;
   /** While this is true, clients start no writes in this region. */
   isClosed = false;
+  readonly #alarms: Shared['alarms'];
   readonly #clientNet: SeededRandom;
   readonly #open: Map<RequestHandle, OpenRequest> = new Map();
   #nextHandle = 1;
@@ -114,6 +115,7 @@ export class World extends Region {
     this.sometimes = shared.sometimes;
     this.inParts = shared.inParts;
     this.evicted = shared.evicted;
+    this.#alarms = shared.alarms;
     this.observer = new Observer(plan, shared);
     this.ownWrites = plan.returns === undefined ? null : new OwnWrites();
     this.writers = plan.history === undefined ? null : new Writers(region);
@@ -130,6 +132,7 @@ export class World extends Region {
   override crash(machine: Machine, reset: boolean): void {
     if (!machine.isUp) return;
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
+    this.#alarms.look(machine, this);
     // The node may have sent applied writes to other regions before they were in any batch, so collect them now.
     this.ownWrites?.collect(machine);
     // Clients may have read the unsaved state too. If the region is restored before the node restarts, that state is
@@ -255,10 +258,12 @@ export class World extends Region {
     const events = super.machineEvents();
     return {
       onMessages: (machine, to, messages) => {
+        this.#alarms.look(machine, this);
         for (const message of messages) this.observer.sent(machine, message);
         events.onMessages(machine, to, messages);
       },
       onBatch: (machine, writes) => {
+        this.#alarms.look(machine, this);
         this.observer.written(machine, writes);
         this.ownWrites?.collect(machine);
         this.writers?.observe(machine);
@@ -267,6 +272,7 @@ export class World extends Region {
       onCrashInTurn: (machine) => this.onCrashInTurn(machine),
       onDiskFailure: (machine, failure) => this.onDiskFailure(machine, failure),
       onLink: (machine, effects) => {
+        this.#alarms.look(machine, this);
         this.onLinkEffects(machine);
         events.onLink(machine, effects);
       },

@@ -2,6 +2,11 @@ import { randomInt, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Answer, ClientRequest, Seen } from '@skerry/replica';
 import type { World } from '../world.ts';
 
+/** True if a halted majority may have refused the request. In a run without halts, a blocking call waits for a leader instead. */
+export function isHaltRefusal({ plan }: World, answer: Answer): boolean {
+  return plan.halts !== undefined && answer.kind === 'error' && answer.code === 'NO_LEADER';
+}
+
 /** Retries a request until a node responds. Use it only for requests that are safe to repeat. */
 export function ask(options: {
   readonly world: World;
@@ -27,7 +32,7 @@ export function ask(options: {
     const handle = world.request(pickNode(world), request, {
       onAnswer: (answer, label, seen) => {
         if (over) return;
-        const isRefused = answer.kind === 'error' && answer.code === 'OVERLOADED';
+        const isRefused = (answer.kind === 'error' && answer.code === 'OVERLOADED') || isHaltRefusal(world, answer);
         if (!isRefused && onAnswer(answer, label, seen)) over = true;
         else again(attempt);
       },

@@ -2,6 +2,7 @@ import { randomChance, randomInt, randomPick, type NodeId, type SeededRandom } f
 import type { Answer, ProgramOperation, RequestHandle, Seen, WriteId, WriteOperation } from '@skerry/replica';
 import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
+import { isHaltRefusal } from './retrying-read.ts';
 
 /** The outcome of a write, as its client saw it. */
 export type CallEnd =
@@ -101,7 +102,7 @@ export class WriteCall {
     if (this.#isOfLostLife) return this.#end({ kind: 'unknown' });
     const { world, onAnomaly, random, timeoutMs, mayNeedUpgrade = false } = this.#options;
     if (answer.kind === 'error') {
-      const refusal = refusals[answer.code];
+      const refusal = isHaltRefusal(world, answer) ? 'call refused during a halt' : refusals[answer.code];
       if (refusal !== undefined && (mayNeedUpgrade || answer.code !== 'UPGRADE_FIRST')) {
         world.sometimes.saw(refusal);
         if (this.#attempts === 1 && !this.#resolving) return this.#end({ kind: 'noEffect' });

@@ -1,4 +1,5 @@
 import { assertPresent, type SeededRandom } from '@skerry/base';
+import type { Machine } from '@skerry/testing/internal';
 import { streamOf } from '../framework/streams.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
@@ -88,6 +89,29 @@ export class ClusterFaults {
   /** True while an operator adds, removes or rebuilds a node of the region. A suspension does not end that. */
   isChangingMembers(world: World): boolean {
     return this.#of(world).members.isUnderWay;
+  }
+
+  /**
+   * Keeps the operator from changing members in any region, until the returned function is called. Returns null if a change
+   * is under way, or if another option has suspended faults or holds this reservation.
+   */
+  reserve(): (() => void) | null {
+    if (this.#regions.some(({ nodes, members }) => nodes.active === null || members.isUnderWay)) return null;
+    const setReserved = (isReserved: boolean): void => {
+      for (const { members } of this.#regions) members.isReserved = isReserved;
+    };
+    setReserved(true);
+    return () => setReserved(false);
+  }
+
+  /** Wipes the node's disk, and admits it again. */
+  rebuild(machine: Machine, onAdmitted: () => void): void {
+    this.#of(this.#system.world(machine.region)).members.rebuild(machine, onAdmitted);
+  }
+
+  /** True if every member of the region has all committed entries. */
+  isWhole(world: World): boolean {
+    return this.#of(world).members.isWhole();
   }
 
   get #all(): Suspendable<{ heal(): void }>[] {

@@ -23,6 +23,8 @@ export class MemberFaults {
   readonly #world: World;
   readonly #random: SeededRandom;
   #underWay = false;
+  /** While this is true, the operator is busy with an incident, and begins no random change. */
+  isReserved = false;
 
   constructor(world: World, random: SeededRandom) {
     this.#world = world;
@@ -30,15 +32,15 @@ export class MemberFaults {
   }
 
   get isUnderWay(): boolean {
-    return this.#underWay;
+    return this.#underWay || this.isReserved;
   }
 
   /** Wipes the disk of `machine`, restarts it empty, and admits it as a new incarnation. */
   replace(machine: Machine): void {
     const { members } = this.#world;
-    if (this.#underWay || members.size < 3 || !members.has(machine.name) || !this.#isWhole()) return;
+    if (this.isUnderWay || members.size < 3 || !members.has(machine.name) || !this.isWhole()) return;
     if (copiesLeftWithout(this.#world, machine.name) < 2) return;
-    this.#rebuild(machine);
+    this.rebuild(machine);
   }
 
   /** Copies the disk of `machine`. After `ageMs` or more, the node returns with that copy, and is then rebuilt. */
@@ -67,7 +69,7 @@ export class MemberFaults {
       one.replica
         ?.status()
         .partitions.every(({ commit, lastIndex, pending }) => commit === lastIndex && pending === 0) === true;
-    const isReady = !this.#underWay && [...members].every((name) => isQuiet(machines.get(name))) && this.#isWhole();
+    const isReady = !this.isUnderWay && [...members].every((name) => isQuiet(machines.get(name))) && this.isWhole();
     if (!isReady) later(20, () => this.#whenQuiet(machine, later, run));
     else if (copiesLeftWithout(this.#world, machine.name) >= 2) run();
   }
@@ -76,11 +78,12 @@ export class MemberFaults {
   #rebuildWhenOutdated(machine: Machine, leftMs: number): void {
     const isOutdated = storedOutdatedBy(machine.storage) !== null;
     if (isOutdated) this.#world.sometimes.saw('older disk detected');
-    if (isOutdated || leftMs <= 0) return this.#rebuild(machine);
+    if (isOutdated || leftMs <= 0) return this.rebuild(machine);
     this.#world.queue.after(200, () => this.#rebuildWhenOutdated(machine, leftMs - 200));
   }
 
-  #rebuild(machine: Machine): void {
+  /** Like {@link replace}, but without its conditions. */
+  rebuild(machine: Machine, onAdmitted: () => void = () => {}): void {
     this.#underWay = true;
     this.#world.crash(machine, randomChance(this.#random, 0.5));
     this.#world.wipe(machine);
@@ -88,6 +91,7 @@ export class MemberFaults {
     this.#change({ kind: 'changeMembers', add: [specOf(machine)], remove: [] }, () => {
       this.#underWay = false;
       this.#world.sometimes.saw('member replaced');
+      onAdmitted();
     });
   }
 
@@ -97,7 +101,7 @@ export class MemberFaults {
    */
   loseOthers(survivor: Machine): void {
     const { members } = this.#world;
-    if (this.#underWay || members.size < 2 || !members.has(survivor.name) || !this.#isWhole()) return;
+    if (this.isUnderWay || members.size < 2 || !members.has(survivor.name) || !this.isWhole()) return;
     // Require an idle disk, because a follower can apply committed entries before they are on its own disk.
     if (survivor.disk.isIdle) this.recoverFrom(survivor);
   }
@@ -135,7 +139,7 @@ export class MemberFaults {
   /** Adds the node if it is not a member, and removes it otherwise. */
   change(machine: Machine): void {
     const { members, sometimes } = this.#world;
-    if (this.#underWay || !this.#isWhole()) return;
+    if (this.isUnderWay || !this.isWhole()) return;
     if (!members.has(machine.name)) {
       this.#underWay = true;
       if (!machine.isUp) this.#world.start(machine);
@@ -155,7 +159,7 @@ export class MemberFaults {
   }
 
   /** Returns true if every member has all committed entries, so that one disk can safely be lost. */
-  #isWhole(): boolean {
+  isWhole(): boolean {
     const { machines, members, plan } = this.#world;
     const states = [...members].map((name) => machines.get(name)?.replica?.status());
     for (const name of members) {

@@ -24,12 +24,12 @@ export function membersOf(world: World): Machine[] {
   return [...world.members].map((name) => world.machine(name));
 }
 
-/** True if all members run, and each knows a leader of every partition that it has. */
+/** True if all members run, have disk space and are in service, and each knows a leader of every partition that it has. */
 export function isWhole(world: World): boolean {
   const isServing = (machine: Machine): boolean =>
     !machine.paused &&
-    machine.replica
-      ?.status()
-      .partitions.every(({ partition, leader }) => leader !== null || !holds(machine, partition)) === true;
+    (world.plan.fullDisks === undefined || !machine.disk.isFull) &&
+    machine.replica?.outOfService().length === 0 &&
+    machine.replica.status().partitions.every(({ partition, leader }) => leader !== null || !holds(machine, partition));
   return world.network.silencedPartition === null && membersOf(world).every(isServing);
 }

@@ -40,6 +40,8 @@ export interface Option {
   readonly accepts?: readonly string[];
   /** True for a workload that records its calls in the journal. */
   readonly usesJournal?: boolean;
+  /** True for a disturbance that writes keys of its own, as every workload does. */
+  readonly writesKeys?: boolean;
   /**
    * Planning step 1: draws the topology, settings and faults under which the option finds the most. A run has one
    * cluster, so only its first option in the table that has this step takes it.

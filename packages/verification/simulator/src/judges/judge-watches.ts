@@ -5,6 +5,7 @@ import { textOf } from '../clients/caller.ts';
 import type { Delivery, Watcher } from '../clients/watcher.ts';
 import type { Committed } from '../observer.ts';
 import type { Plan } from '../plan.ts';
+import { asWritten } from '../shared-fate/wrong-bytes.ts';
 
 type Change = Pick<Committed, 'value' | 'typed'> & { readonly version: string | null };
 
@@ -103,7 +104,7 @@ function changeOf({ value, view, version }: WatchEvent): Change {
 }
 
 function text({ value, typed, version }: Change): string {
-  return `${typed ? '(merging type)' : value} @${version}`;
+  return `${typed ? '(merging type)' : asWritten(value)} @${version}`;
 }
 
 function byKey<T extends { readonly key: string }>(items: readonly T[]): Map<string, T[]> {

@@ -1,9 +1,14 @@
-import type { StorageRange, StorageReader, StorageRecord, StorageSource, StorageView } from '@skerry/replica';
+import {
+  StorageFailedError,
+  type StorageRange,
+  type StorageReader,
+  type StorageRecord,
+  type StorageSource,
+  type StorageView,
+} from '@skerry/replica';
 
-/** Simulates EIO on a read. The production server exits on any error that its replica throws, and also on SIGBUS. */
-export class ReadFailure extends Error {
-  override readonly name = 'ReadFailure';
-}
+/** Simulates EIO on a read. It ends the process also inside apply, as a failure of storage or SIGBUS does in production. */
+export class ReadFailure extends StorageFailedError {}
 
 /** Wraps a node's storage so that a chosen read fails, possibly in the middle of a range scan. */
 export class FailingReads implements StorageSource {

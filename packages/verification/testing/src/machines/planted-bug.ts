@@ -36,6 +36,8 @@ export interface Strike {
   readonly partition: number;
   /** The index of the log entry that is being applied. */
   readonly index: number;
+  /** The region that made the write. It is null for anti-entropy, and for wrong bytes. */
+  readonly origin: string | null;
 }
 
 export interface PlantedBug {
@@ -117,7 +119,8 @@ function patchApply(): void {
 function patchWrites(state: StateMachine, { machine, bugs }: Build): void {
   patched.add(state);
   const { values } = state;
-  const strike = (bug: Bug): void => bug.onStrike?.({ machine, partition: state.partition, index: state.applied });
+  const strike = (bug: Bug, origin: string | null = null): void =>
+    bug.onStrike?.({ machine, partition: state.partition, index: state.applied, origin });
   const putValue = values.put.bind(values);
   values.put = (...parameters) => {
     putValue(...parameters);
@@ -125,7 +128,7 @@ function patchWrites(state: StateMachine, { machine, bugs }: Build): void {
     for (const bug of bugs) {
       if (bug.kind !== 'throw' || bug.key !== key || (bug.isRemoteOnly === true && region === machine.region)) continue;
       if (bug.value !== undefined && !registerTextOf(record).includes(bug.value)) continue;
-      strike(bug);
+      strike(bug, region);
       throw new PlantedError(bug.message ?? 'a planted bug struck');
     }
   };

@@ -96,6 +96,11 @@ export class Network {
     return [...this.#directions.values()].every(({ lastArrivalMs }) => lastArrivalMs < this.#options.queue.nowMs);
   }
 
+  /** True if some direction between two nodes is cut, or some partition's messages are dropped. */
+  get hasCuts(): boolean {
+    return this.silencedPartition !== null || [...this.#directions.values()].some(({ cut }) => cut);
+  }
+
   send(from: Machine, to: NodeId, all: readonly PeerMessage[]): void {
     const messages = all.filter((message) => message.kind !== 'raft' || message.partition !== this.silencedPartition);
     const pair = this.#pairs.get(pairName(from.name, to));
