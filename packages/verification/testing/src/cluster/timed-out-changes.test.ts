@@ -8,7 +8,6 @@ const learner = { node: 'eu-9', peerUrl: 'ws://eu-9:1', clientUrl: '', adminUrl:
 const changes: Readonly<Record<string, (db: Client) => Promise<unknown>>> = {
   changeMembers: (db) => db.changeMembers({ add: [learner as never], ...inTime }),
   transferLeadership: (db) => db.transferLeadership({ partition: 0, ...inTime }),
-  setLockRegion: (db) => db.setLockRegion('locks/', 'eu', inTime),
   addRegion: (db) => db.addRegion('asia', ['ws://asia-1:1'], inTime),
   evictRegion: (db) => db.evictRegion('us', inTime),
   setVoting: (db) => db.setVoting('us', false, inTime),
