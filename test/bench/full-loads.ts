@@ -4,7 +4,8 @@ import { workloadNames } from './lib/workloads.ts';
 export type Loads = Pick<Flags, 'workloads' | 'inFlight' | 'valueBytes' | 'keys' | 'distributions' | 'nodes'>;
 
 const base: Loads = {
-  workloads: workloadNames,
+  // The Go generator lacks these two, and new keys would change the data of later loads.
+  workloads: workloadNames.filter((name) => name !== 'missing-get' && name !== 'new-set'),
   inFlight: [256],
   valueBytes: [256],
   keys: [10_000],
