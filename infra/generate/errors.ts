@@ -30,6 +30,8 @@ The wording of \`detail\` can change between releases. A program should read the
 
 After an indefinite error, a write may or may not have been applied. Any error that carries a ticket is indefinite,
 whatever its code. Resolve the ticket to learn the outcome before you repeat the write.
+An administrative change, such as one of members, regions or the cluster version, has no ticket. After an indefinite error
+it may still take effect, so check the current state before you repeat it.
 
 ${describeCodes(false)}
 
