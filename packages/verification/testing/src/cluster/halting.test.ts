@@ -128,15 +128,17 @@ describe('a region with one node', () => {
     expect((await db.get(leased)).value).toBeNull();
   });
 
-  test('halts when notifying watchers throws, and answers no command of that entry', async () => {
+  test.each([
+    ['while', { txnParts: [undefined] }],
+    ['after', { results: [undefined] }],
+  ])('halts on an exception %s it notifies watchers, and reveals nothing of the entry', async (_, damage) => {
     const cluster = await start({ regions: { eu: 1 } });
     const db = await cluster.connect();
     const watch = follow(db);
     await db.set('key', 'good');
     const { state } = assertPresent(replicaOf(cluster, 'eu-1').partitionsForTests[0], 'a partition');
     const apply = state.apply.bind(state);
-    // Watchers read `txnParts` after they have queued the entry's changes.
-    state.apply = (...parameters) => ({ ...apply(...parameters), txnParts: [undefined as never] });
+    state.apply = (...parameters) => ({ ...apply(...parameters), ...(damage as object) });
 
     expect(await cluster.finish(db.set('key', 'poison', brief))).toMatchObject({ outcome: 'undecided' });
     expect(replicaOf(cluster, 'eu-1').outOfService()).toMatchObject([{ kind: 'halted', keys: ['key'] }]);
