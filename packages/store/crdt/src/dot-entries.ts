@@ -27,8 +27,8 @@ export interface EntryIndex<T> {
 interface Table<T> {
   readonly byName: Map<string, DotEntry<T>>;
   index: EntryIndex<T> | null;
-  /** The argument of {@link DotEntries.sumOf}, once it was called. */
-  hashOf: ((entry: DotEntry<T>) => number) | null;
+  /** The argument of {@link DotEntries.sumOf}, once it was called. As a method, it leaves the type covariant. */
+  hashOf?(this: void, entry: DotEntry<T>): number;
 }
 
 /**
@@ -64,7 +64,7 @@ export class DotEntries<T> {
   static of<T>(entries: Iterable<DotEntry<T>>): DotEntries<T> {
     const byName = new Map<string, DotEntry<T>>();
     for (const entry of entries) byName.set(entryName(entry), entry);
-    return new DotEntries({ byName, index: null, hashOf: null }, null);
+    return new DotEntries({ byName, index: null }, null);
   }
 
   /** `name` is the entry's {@link entryName}. */
@@ -133,7 +133,7 @@ export class DotEntries<T> {
       digest = addDigests(digest, dotDigest(before.dot, before.field), -1);
     const next = new DotEntries(table, digest);
     const { hashOf } = table;
-    if (this.#sum !== null && hashOf !== null)
+    if (this.#sum !== null && hashOf !== undefined)
       next.#sum = (this.#sum - (before ? hashOf(before) : 0) + (entry ? hashOf(entry) : 0)) | 0;
     this.#table = null;
     this.#difference = { next, name, entry: before };

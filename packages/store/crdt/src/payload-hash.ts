@@ -1,5 +1,6 @@
-import { crc32, hashText, mixHash } from '@skerry/base';
+import { ByteWriter, crc32, hashText, mixHash } from '@skerry/base';
 import type { DotEntry } from './dot-entries.ts';
+import { encodeAccount, type Account } from './types/bounded/accounts.ts';
 import type { DocumentChunk } from './types/document.ts';
 import type { FieldValue } from './types/map/fields.ts';
 import type { Sibling } from './types/multi-register.ts';
@@ -29,6 +30,8 @@ function hashOfPart(part: Value['parts'][number], checksum: (bytes: Uint8Array) 
       return part.writes.entries.sumOf(hashChunk);
     case 'map':
       return part.writes.entries.sumOf(hashField);
+    case 'boundedCounter':
+      return part.writes.entries.sumOf(hashAccount);
     // The digest covers all that these types hold.
     case 'counter':
     case 'flag':
@@ -50,4 +53,10 @@ function hashChunk({ dot, payload }: DotEntry<DocumentChunk>): number {
 
 function hashField({ field = '', payload }: DotEntry<FieldValue>): number {
   return mixHash(hashText(payload.json), hashText(field));
+}
+
+function hashAccount({ dot, payload }: DotEntry<{ readonly account: Account }>): number {
+  const writer = new ByteWriter();
+  encodeAccount(writer, payload.account);
+  return mixHash(crc32(writer.borrow()), dot.sequence);
 }
