@@ -20,11 +20,14 @@ export interface UnsavedState {
   readonly deferredBytes: number;
   /** This includes overwritten values, so it measures what a restart would replay. */
   readonly changedBytes: number;
+  readonly durableSource?: { readonly reserveBytes?: number | undefined };
 }
 
 /** These two bound the pause that a save causes. Log appends wait for it, and for a new journal file if it fills most of one. */
 const recordsMax = 16_384;
 const bytesMax = 4 * 1_024 * 1_024;
+/** The storage does not count unsaved state, so that must fit into this share of its reserve. */
+const reserveShare = 1 / 4;
 /** These two bound the replay at a restart. */
 const changedBytesMax = 16 * 1_024 * 1_024;
 const ageMsMax = 2_000;
@@ -58,7 +61,8 @@ export class SaveSchedule {
   shouldSave(nowMs: number, unsaved: UnsavedState, partitions: readonly PartitionProgress[]): boolean {
     const { deferredCount, deferredBytes, changedBytes } = unsaved;
     if (deferredCount === 0) return false;
-    const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
+    const saveBytes = Math.min(bytesMax, reserveShare * (unsaved.durableSource?.reserveBytes ?? Infinity));
+    const fill = Math.max(deferredCount / recordsMax, deferredBytes / saveBytes, changedBytes / changedBytesMax);
     if (fill >= this.#scale) return true;
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;
