@@ -1,4 +1,4 @@
-import { fromHex, toHex } from '@skerry/base';
+import { DecodeError, SeededRandom, fromHex, toHex } from '@skerry/base';
 import { expect, test } from 'vitest';
 import { decodePeerFrame, encodePeerFrame } from './peer-frame.ts';
 import type { PeerMessage } from './peer-message.ts';
@@ -33,6 +33,24 @@ const frames = [
   [{ kind: 'peerState', storageFull: true }, '010a01'],
   [{ kind: 'relay', partition, region: 'r1', frame: Uint8Array.of(9), note: true }, '010b0102027231010901'],
   [{ kind: 'times', epoch: 1, leadMs: 2, partitions: [{ partition, index: 3, clusterMs: 4 }] }, '013401020101020304'],
+  // To 0.6, this is a `times` message and an announcement with an unknown field.
+  [
+    {
+      kind: 'times',
+      epoch: 1,
+      leadMs: 2,
+      partitions: [],
+      hashes: [
+        {
+          partition,
+          modulus: 1,
+          hashes: [{ covers: 'values', after: 0, index: 3, term: 4, hash: 5 }],
+          suspects: ['n1'],
+        },
+      ],
+    },
+    '0234010200330132110101020101010003040000000501026e31',
+  ],
   [{ kind: 'clockAsk', sentMs: 1 }, '010c01'],
   [{ kind: 'clock', sentMs: 1, wallMs: 2 }, '010d0102'],
   [{ kind: 'readAsk', partition, ask: 1, key: 'k' }, '010e010201016b'],
@@ -65,8 +83,8 @@ const frames = [
   [{ kind: 'lastDots', sequences: new Map([[1, 300]]) }, '01330111040101ac02'],
   [{ kind: 'slowDisk', syncMs: 700 }, '0133011202bc05'],
   [{ kind: 'receivingFrom', region: 'r2' }, '0133011503027232'],
-  [{ kind: 'outOfService', replicas: [{ partition: 2, kind: 'diverged' }] }, '0133011e03010201'],
-  [{ kind: 'snapshotAsk', partition: 2 }, '0133011f0102'],
+  [{ kind: 'outOfService', replicas: [{ partition: 2, kind: 'diverged' }] }, '0133011e0401000201'],
+  [{ kind: 'snapshotAsk', partition: 2 }, '0133011f020002'],
   [{ kind: 'progressAsk', ask: 7 }, '013301200107'],
   [{ kind: 'announcement', fields: {} }, '013300'],
   [
@@ -88,4 +106,20 @@ test('a notice of a later release reads as an empty announcement, and the rest o
     { kind: 'announcement', fields: {} },
     { kind: 'peerState', storageFull: true },
   ]);
+});
+
+test('a damaged frame decodes, or is refused with a DecodeError', () => {
+  const random = new SeededRandom(1);
+  const failures: unknown[] = [];
+  for (const [, hex] of frames)
+    for (let round = 0; round < 20; round++) {
+      const frame = fromHex(hex)!;
+      frame[random.uint32() % frame.length] = random.uint32() % 64;
+      try {
+        decodePeerFrame(frame);
+      } catch (error) {
+        if (!(error instanceof DecodeError)) failures.push([toHex(frame), error]);
+      }
+    }
+  expect(failures).toEqual([]);
 });

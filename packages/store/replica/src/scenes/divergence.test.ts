@@ -15,10 +15,17 @@ const stopped = (world: World): string[] =>
 
 /** Changes a stored record of a stopped node, with a valid checksum, as a bug in an earlier release might have. */
 function restartWith(world: World, name: string, change: { readonly key: string; readonly value: Uint8Array }): void {
-  world.run(500);
+  world.run(250);
   world.crash(name);
   world.restore(name, [...world.backup(name), change]);
   world.start(name);
+  world.run(100);
+}
+
+/** Skips to the next reports, and lets the replicas respond to them. */
+function exchangeHashes(world: World): void {
+  world.skip(10_000);
+  world.run(300);
 }
 
 function wrongRecord(world: World, key: string): { key: string; value: Uint8Array } {
@@ -32,26 +39,28 @@ describe('I36: the scrub', () => {
   it('finds a value that differed before the start, and both halves of a split stay stopped', () => {
     const world = filled();
     restartWith(world, 'n2', wrongRecord(world, goes));
-    world.until(() => stopped(world).length > 0, 12_000);
+    exchangeHashes(world);
     world.awaitLeader();
     split(world, 2);
     world.until(() => isSplit(world, 2));
     expect(stopped(world)).toEqual(['n2 0 diverged', 'n2 1 diverged']);
   });
 
-  it('finds a record other than a value, for which the other replicas scrub too', () => {
+  it('raises an alert for a record other than a value, for which the other replicas scrub too', () => {
     const world = filled();
     const { keys } = world.replica('n2').partitionsForTests[0]!.state;
     restartWith(world, 'n2', { key: keys.leaseKey('none', 'k0'), value: new Uint8Array() });
-    world.until(() => stopped(world).length > 0, 25_000);
-    expect(stopped(world)).toEqual(['n2 0 diverged']);
+    // A scrub of the records waits for the log to rest.
+    for (let round = 0; round < 3; round++) exchangeHashes(world);
+    expect(world.replica('n1').mismatches()).toMatchObject([{ kind: 'replicas', peers: ['n2'] }]);
+    expect(stopped(world)).toEqual([]);
   });
 
   it('only raises an alert while a replica runs another release', () => {
     const later = [...handshakeFeatures.filter((word) => word !== releaseField), 'release=0.99'];
     const world = filled({ featuresOf: (name) => (name === 'n3' ? later : handshakeFeatures) });
     restartWith(world, 'n2', wrongRecord(world, goes));
-    world.run(22_000);
+    for (let round = 0; round < 2; round++) exchangeHashes(world);
     expect(world.replica('n2').mismatches()).toMatchObject([{ kind: 'replicas', peers: { length: 2 } }]);
     expect(stopped(world)).toEqual([]);
   });
@@ -59,8 +68,8 @@ describe('I36: the scrub', () => {
   it('lets a stopped replica lead again as the sole survivor', () => {
     const world = filled();
     restartWith(world, 'n2', wrongRecord(world, goes));
-    world.until(() => stopped(world).length > 0, 12_000);
-    world.run(10);
+    exchangeHashes(world);
+    expect(stopped(world)).toEqual(['n2 0 diverged']);
     for (const name of world.names) world.crash(name);
     world.start('n2', { alone: true });
     expect(world.awaitLeader()).toBe('n2');
@@ -76,11 +85,14 @@ it('an idle region sends no hashes once its replicas have compared them', () => 
     if (message.kind === 'times' && message.hashes !== undefined) reportCount++;
     return true;
   };
-  world.run(11_000);
+  exchangeHashes(world);
   expect(reportCount).toBeGreaterThan(0);
-  world.skip(60_000);
-  world.run(1_000);
-  reportCount = 0;
-  world.run(11_000);
+  const appliedIndex = (): number | undefined => world.replica('n1').status().partitions[0]?.applied;
+  const before = appliedIndex();
+  for (let round = 0; round < 7; round++) {
+    reportCount = 0;
+    exchangeHashes(world);
+  }
+  expect(appliedIndex()).toBe(before);
   expect(reportCount).toBe(0);
 });

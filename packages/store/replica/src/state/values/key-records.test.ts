@@ -133,6 +133,7 @@ describe('the records of keys', () => {
     save();
     for (let i = 0; i < 2; i++) records.put('b', recordOf(new Uint8Array(largeBytes)));
     save();
+    memory.gets = 0;
     expect(textOf(records.read('a'))).toBe('0');
     expect(memory.gets).toBe(1);
   });
