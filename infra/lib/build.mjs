@@ -27,13 +27,13 @@ export async function compileTestProgram(name, entry = 'main') {
 
 /**
  * Compiles and bundles the changed sources, and resolves to the exit code. `./skerry` compares the modification time of
- * the `stamp` file with those of the sources.
+ * the `stamp` file with those of the sources. `npm run check` checks their types.
  */
 async function compile() {
   // The first one takes half a minute, the others a second.
   if (!existsSync(stamp)) console.error('Building…');
   const begun = new Date();
-  const code = (await runTsc(['-b'])) || (await buildConsole()) || (isBundled() ? 0 : await bundle());
+  const code = (await runTsc(['-b', '--noCheck'])) || (await buildConsole()) || (isBundled() ? 0 : await bundle());
   // What is saved while the compiler runs counts as newer.
   if (code === 0) {
     writeFileSync(stamp, '');

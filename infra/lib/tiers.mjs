@@ -7,7 +7,8 @@ import { CommandError, root, run, runTool } from './process.mjs';
 import { asOneTest, runSteps } from './steps.mjs';
 import { extendPath, missingPrograms, printMissing, programsOfTier } from './system-programs.mjs';
 import { coreFiles, filesOfKind, remainingFiles } from './test-files.mjs';
-import { runTsc, runTypeAwareLint } from './typescript.mjs';
+import { checkTypes } from './type-check.mjs';
+import { runTypeAwareLint } from './typescript.mjs';
 import { vitestReport } from './vitest.mjs';
 
 /**
@@ -51,7 +52,7 @@ function filterOf(path) {
 
 export function checkTier() {
   return runSteps([
-    ['types', () => asOneTest(runTsc(['-p', 'tsconfig.test.json']))],
+    ['types', () => asOneTest(checkTypes())],
     ['lint', () => asOneTest(runTypeAwareLint(['--deny-warnings']))],
     ['format', () => asOneTest(runTool('oxfmt/bin/oxfmt', ['--check', '.']))],
     ['generated pages', () => asOneTest(run(process.execPath, ['infra/generate/run.mjs', '--check']))],

@@ -25,7 +25,7 @@ describe('mutations', () => {
     expect(new Set(plantedBugs.map(({ name }) => name)).size).toBe(plantedBugs.length);
   });
 
-  it('edit only files that the build type-checks', () => {
+  it('edit only files that the build compiles', () => {
     const files = plantedBugs.flatMap(({ edits }) => edits.map(({ file }) => file));
     const isBuilt = (file: string): boolean =>
       /^packages\/[^/]+\/[^/]+\/src\//.test(file) && !/\/testing\/|\.test\.ts$/.test(file);
