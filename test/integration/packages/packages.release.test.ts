@@ -54,10 +54,13 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     },
   );
 
-  test('provide a test cluster that ten files of vitest run at the same time', async () => {
-    await compileClusterPrograms(project, '@skerry/');
-    expect(await runExampleTests(project, 'vitest', 10)).toHaveLength(10);
-  });
+  test.each(['vitest', 'node:test'] as const)(
+    'provide a test cluster that ten files of %s run at the same time',
+    async (runner) => {
+      await compileClusterPrograms(project, '@skerry/');
+      expect(await runExampleTests(project, runner, 10)).toHaveLength(10);
+    },
+  );
 
   test('also work when pnpm installs them', async () => {
     const other = new Project();

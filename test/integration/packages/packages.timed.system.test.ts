@@ -123,9 +123,5 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
       expect(timesMs).toHaveLength(1);
       expectTimeBelow(Math.max(...timesMs), 2_000);
     });
-
-    test('that ten files of node:test run at the same time', async () => {
-      expect(await runExampleTests(project, 'node:test', 10)).toHaveLength(10);
-    });
   });
 });

@@ -1,0 +1,3 @@
+import { testExpiryAcrossRegions } from './regions.ts';
+
+testExpiryAcrossRegions('nats');
