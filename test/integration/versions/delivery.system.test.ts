@@ -1,17 +1,22 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { flagsOf, runAs, writeRelease } from '../../scenarios/lib/delivery.ts';
+import { flagsOf, writeRelease } from '../../scenarios/lib/delivery.ts';
 import { askOnce } from '../../scenarios/lib/kept-extras.ts';
 import { cleanedUp, killedAtEnd } from '../../support/harness/cleanup.ts';
 import { skerryBin, startAgent } from '../../support/harness/cli.ts';
+import { outputIn } from '../../support/harness/in-process.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Region } from '../../support/harness/region.ts';
 import { deliveryRegion, lease, listingsOf, unpackAgent, type Recorded } from './delivery.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 import { startRegion } from './regions.ts';
 
-const operator = { bin: skerryBin, accessToken: bootstrapToken };
+const options = { ...deliveryRegion, launcher: inThisProcess };
+
+const run = (region: Region, line: string, token = bootstrapToken): Promise<string> =>
+  outputIn(region, [...line.split(' '), '--access-token', token]);
 
 describe.each(['0.4', '0.5', '0.6'])('data written by version %s', { timeout: 120_000 }, (release) => {
   const fixture = `release-${release}-delivery`;
@@ -24,13 +29,14 @@ describe.each(['0.4', '0.5', '0.6'])('data written by version %s', { timeout: 12
     expect((await db.get('shop/app.json')).value).toBe(JSON.stringify({ release: stored }));
     await expect(db.set('shop/app.json', '{"release":"none"}')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
     writeRelease(region, stored + 1);
-    expect(JSON.parse(await runAs(region, pipeline, 'plan config --prefix shop/ -o json'))).toMatchObject({
+    const line = `plan ${join(region.folder, 'config')} --prefix shop/ -o json`;
+    expect(JSON.parse(await run(region, line, user.accessToken))).toMatchObject({
       entries: [{ key: 'shop/app.json', action: 'update' }],
     });
   }
 
   test('lets a node and an agent continue with their issuer, schema, lease and open rollout', async () => {
-    const region = cleanedUp(await Region.plan({ ...deliveryRegion, folder: unpack(fixture) }));
+    const region = cleanedUp(await Region.plan({ ...options, folder: unpack(fixture) }));
     const directory = unpackAgent(fixture, region.folder);
     const file = (): string => readFileSync(join(region.folder, directory, 'app.json'), 'utf8');
     expect(file()).toBe('{"release":2}');
@@ -42,13 +48,13 @@ describe.each(['0.4', '0.5', '0.6'])('data written by version %s', { timeout: 12
 
     region.node('n1').start();
     await region.ready();
-    expect(await listingsOf(region, operator)).toMatchObject(listings);
-    const status: unknown = JSON.parse(await runAs(region, operator, 'upgrade status -o json'));
+    expect(await listingsOf((line) => run(region, line))).toMatchObject(listings);
+    const status: unknown = JSON.parse(await run(region, 'upgrade status -o json'));
     expect(status).toMatchObject({ state: 'waiting', clusterVersion: release });
     await expectRelease(region, 1);
 
-    await runAs(region, operator, 'upgrade finalize');
-    await runAs(region, pipeline, 'rollout promote shop/ --force');
+    await run(region, 'upgrade finalize');
+    await run(region, 'rollout promote shop/ --force', user.accessToken);
     await expectRelease(region, 2);
     await agent.until('the promoted release', () => file() === '{"release":2}');
     const db = await region.client(region.nodes, { accessToken: user.accessToken });
@@ -59,12 +65,8 @@ describe.each(['0.4', '0.5', '0.6'])('data written by version %s', { timeout: 12
   });
 
   test('includes a backup that restores the issuer, schema and apply record', async () => {
-    const region = await startRegion(deliveryRegion);
-    await runAs(
-      region,
-      operator,
-      `backup restore ${join(fixturePath(fixture), 'backup.jsonl')} --as new --with-access`,
-    );
+    const region = await startRegion(options);
+    await run(region, `backup restore ${join(fixturePath(fixture), 'backup.jsonl')} --as new --with-access`);
     await expectRelease(region, 1);
   });
 });

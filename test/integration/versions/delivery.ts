@@ -11,11 +11,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { runAs, setUpDelivery, type Operator } from '../../scenarios/lib/delivery.ts';
+import { runAs, setUpDelivery } from '../../scenarios/lib/delivery.ts';
 import type { Author } from '../../scenarios/lib/feature-load.ts';
 import { askOnce } from '../../scenarios/lib/kept-extras.ts';
 import { OpenRollout } from '../../scenarios/lib/open-rollout.ts';
-import { withRegion, type Region, type RegionOptions } from '../../support/harness/region.ts';
+import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
 import { fixturePath, pack, readJson, writeJson } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 
@@ -44,8 +44,8 @@ interface Entry {
 }
 
 /** The output of the commands that list access rules, schemas and history. */
-export async function listingsOf(region: Region, operator: Operator): Promise<object> {
-  const list = async (line: string): Promise<unknown> => JSON.parse(await runAs(region, operator, `${line} -o json`));
+export async function listingsOf(run: (line: string) => Promise<string>): Promise<object> {
+  const list = async (line: string): Promise<unknown> => JSON.parse(await run(`${line} -o json`));
   return {
     access: await list('access ls'),
     schemas: await list('schema ls'),
@@ -68,7 +68,7 @@ export async function recordDelivery(fixture: string, bin: string): Promise<void
     } finally {
       await rollout.close();
     }
-    const listings = await listingsOf(region, operator);
+    const listings = await listingsOf((line) => runAs(region, operator, line));
     await runAs(region, operator, `backup save ${join(fixturePath(fixture), 'backup.jsonl')} --with-access`);
     await region.stop();
     pack(region, fixture);

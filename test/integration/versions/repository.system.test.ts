@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { recordKey } from '@skerry/delivery-records';
 import { describe, expect, test } from 'vitest';
+import { outputIn } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
-import { outputOf } from '../../support/harness/program.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
+import { bootstrapToken } from './linked-regions.ts';
 import { startRepository, withSchemas } from './repository.ts';
 
 describe.each(['release-0.5-manifest', 'release-0.6-manifest'])('the repository of %s', (fixture) => {
@@ -12,20 +13,20 @@ describe.each(['release-0.5-manifest', 'release-0.6-manifest'])('the repository 
   test.each(['data directory', 'backup'])(
     'keeps its commit, its schemas and the right to change them in its %s',
     async (source) => {
-      const { db, run, commit, required } = await startRepository({
+      const { region, db, cwd, commit, required } = await startRepository({
         launcher: inThisProcess,
         ...(source !== 'backup' && { folder: unpack(fixture) }),
       });
+      const run = (accessToken: string, ...words: string[]): Promise<string> =>
+        outputIn(region, [...words, '--access-token', accessToken]);
+      const [manifest, backup] = [join(cwd, 'skerry.yaml'), join(fixturePath(fixture), 'backup.jsonl')];
       commit(withSchemas, 'old');
-      if (source === 'backup')
-        await outputOf(
-          run('0.7', `backup restore ${join(fixturePath(fixture), 'backup.jsonl')} --as new --with-access`),
-        );
+      if (source === 'backup') await run(bootstrapToken, 'backup', 'restore', backup, '--as', 'new', '--with-access');
       expect((await db.get(recordKey('apply', 'shop/'))).value).toContain(hash);
       expect(await required()).toBe('old');
-      await outputOf(run('0.7', 'plan --check', token));
+      await run(token, 'plan', '--check', '--file', manifest);
       commit(withSchemas, 'next');
-      await outputOf(run('0.7', 'apply', token));
+      await run(token, 'apply', '--file', manifest);
       expect([(await db.get('shop/app.json')).value, await required()]).toEqual(['{"next":1}', 'next']);
     },
   );
