@@ -56,6 +56,40 @@ tests:
             exp_annotations:
               summary: 'b is running, but waits for its peers or its data'
               runbook_url: docs/operations.md#skerrynodenotserving
+  - name: a node that stands aside or keeps ignoring a peer fires an alert, and a node of the majority does not
+    interval: 1m
+    input_series:
+      - { series: 'skerry_replicas_conflicting{region="north",node="a"}', values: '0 1 1 1' }
+      - { series: 'skerry_peers_conflicting{region="north",node="a"}', values: '1 0 0 0' }
+      - { series: 'skerry_replicas_conflicting{region="north",node="b"}', values: '0 0 0 0' }
+      - { series: 'skerry_peers_conflicting{region="north",node="b"}', values: '0 0 0 1' }
+      - { series: 'skerry_replicas_conflicting{region="south",node="c"}', values: '0 0 0 0' }
+      - { series: 'skerry_peers_conflicting{region="south",node="c"}', values: '1 1 1 1' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryHistoriesDiffer
+        exp_alerts:
+          - exp_labels: { severity: critical, region: north, node: a }
+            exp_annotations:
+              summary: 'a has committed other writes than its peers, and may have their only copy'
+              runbook_url: docs/operations.md#skerryhistoriesdiffer
+          - exp_labels: { severity: critical, region: south, node: c }
+            exp_annotations:
+              summary: 'c has committed other writes than its peers, and may have their only copy'
+              runbook_url: docs/operations.md#skerryhistoriesdiffer
+  - name: a restored region that keeps waiting fires an alert
+    interval: 1m
+    input_series:
+      - { series: 'skerry_restore_awaited_nodes{region="north",node="a"}', values: '2 1 1 1' }
+      - { series: 'skerry_restore_awaited_nodes{region="south",node="c"}', values: '2 1 0 0' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryRestoreWaiting
+        exp_alerts:
+          - exp_labels: { severity: critical, region: north }
+            exp_annotations:
+              summary: 'north was restored, and elects no leader until further nodes start: 1'
+              runbook_url: docs/operations.md#skerryrestorewaiting
   - name: a disk that is nearly full fires an alert
     interval: 1m
     input_series:

@@ -76,6 +76,20 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: a write has other bytes in another region'
           runbook_url: docs/operations.md#skerryregionvaluesdiffer
+      - alert: SkerryHistoriesDiffer
+        expr: max by (region, node) (skerry_replicas_conflicting + skerry_peers_conflicting) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.node }} has committed other writes than its peers, and may have their only copy'
+          runbook_url: docs/operations.md#skerryhistoriesdiffer
+      - alert: SkerryRestoreWaiting
+        expr: max by (region) (skerry_restore_awaited_nodes) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }} was restored, and elects no leader until further nodes start: {{ $value }}'
+          runbook_url: docs/operations.md#skerryrestorewaiting
       - alert: SkerryDiskLow
         expr: min by (region, node) (skerry_storage_free_bytes / skerry_storage_capacity_bytes) < 0.15
         for: 5m

@@ -33,8 +33,8 @@ const startModeWarnings: Record<RecoveryMode, string> = {
     'voters have is lost',
   soleSurvivor: 'is continuing as the only member, with its own data; data that only the other members have is lost',
   restored:
-    'is treating its data directory as a restored backup and will write under a new identity; once it is ' +
-    'ready, omit --restored from later starts',
+    'is treating its data directory as a restored backup and will write under a new identity; it waits for all ' +
+    'voters, and once it is ready, omit --restored from later starts',
 };
 
 /** Runs a node until it is stopped or fails, and resolves to the exit code of its process. */

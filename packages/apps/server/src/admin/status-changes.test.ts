@@ -57,6 +57,16 @@ describe('the log of status changes', () => {
     expect(told(all, all)).toEqual([]);
   });
 
+  test('names the nodes for which a restore waits whenever they change, and a differing peer once', () => {
+    const waiting = facts({ restoreAwaits: ['c'], differingPeers: ['b'] });
+    expect(told(facts({ restoreAwaits: ['b', 'c'] }), waiting)).toEqual([
+      expect.stringMatching(/^error: a ignores b, because their histories differ/),
+      expect.stringMatching(/^warn: not ready: .* waits for c in order/),
+    ]);
+    expect(told(waiting, waiting)).toEqual([]);
+    expect(told(waiting, facts())).toEqual(['info: the restored region waits for no further node']);
+  });
+
   test('reports once that housekeeping is stalled, with the error code, and once that it has recovered', () => {
     const overdue = (forMs: number) =>
       facts({ stalls: [{ partition: 1, task: 'leases', forMs, refusal: 'SESSION_EXPIRED' }] });

@@ -86,6 +86,20 @@ const frames = [
   [{ kind: 'outOfService', replicas: [{ partition: 2, kind: 'diverged' }] }, '0133011e0401000201'],
   [{ kind: 'snapshotAsk', partition: 2 }, '0133011f020002'],
   [{ kind: 'progressAsk', ask: 7 }, '013301200107'],
+  [
+    { kind: 'history', partitions: [{ partition, marks: [{ index: 5, term: 4, checksum: 9 }] }] },
+    '013301280b0101020105040100000009',
+  ],
+  [{ kind: 'historyDiffers', differences: [{ partition, index: 5, leader: 'n1' }] }, '01330129080101020501026e31'],
+  [
+    {
+      kind: 'copies',
+      isWaiting: true,
+      compared: ['n1'],
+      newest: [{ index: 5, term: 4, partition, node: 'n1', voters: ['n2'], applied: 3 }],
+    },
+    '0133012a120101026e310105040102026e3101026e3203',
+  ],
   [{ kind: 'announcement', fields: {} }, '013300'],
   [
     { kind: 'announcement', fields: { clusterVersion: { release: 5, isOrdered: true }, lineage: 5 } },
