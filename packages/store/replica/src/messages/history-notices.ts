@@ -39,8 +39,14 @@ export type HistoryNotice =
       readonly newest: readonly PartitionCopy[];
     };
 
-const indexField: Field<LogIndex> = { write: count.write, read: (reader) => logIndex(count.read(reader)) };
-const termField: Field<Term> = { write: count.write, read: (reader) => term(count.read(reader)) };
+const indexField: Field<LogIndex> = {
+  write: (writer, value) => writer.varint(value),
+  read: (reader) => logIndex(count.read(reader)),
+};
+const termField: Field<Term> = {
+  write: (writer, value) => writer.varint(value),
+  read: (reader) => term(count.read(reader)),
+};
 const position = { index: indexField, term: termField };
 const marks = list(record<HistoryMark>({ ...position, checksum: optional(uint32) }));
 const difference = record<HistoryDifference>({ partition, index: count, leader: optional(node) });

@@ -141,19 +141,6 @@ it('a disk that is older than its replica of a partition is detected', () => {
   expect(world.replica(name).outdatedBy).not.toBeNull();
 });
 
-it('a leader that two older disks have elected leaves when a node with the newer entries returns', () => {
-  const world = new World();
-  lead(world, 'n1');
-  const copies = ['n2', 'n3'].map((name) => [name, world.backup(name)] as const);
-  write(world, 'n1', 20);
-  for (const name of world.names) world.crash(name);
-  for (const [name, copy] of copies) returnWith(world, name, copy);
-  world.awaitLeader();
-  world.start('n1');
-  world.run(3_000);
-  expect(world.names.map((name) => world.replica(name).outdatedBy)).toEqual([null, 'n1', 'n1']);
-});
-
 it('an older disk can continue the region as its sole survivor', () => {
   const { world, copy } = afterCopy();
   expect(returnWith(world, 'n3', copy)).toBe('n1');

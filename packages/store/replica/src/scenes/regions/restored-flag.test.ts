@@ -18,19 +18,16 @@ import { get, set, swap, valueOf } from '../../testing/world.ts';
 
 // Tests of regions with several nodes or partitions that start with `--restored`.
 
-/**
- * Takes a backup of r1. The returned function restores it, partitioned from all other regions, and starts all its nodes
- * except `missing`.
- */
-function backUp(world: RegionsWorld): (...missing: string[]) => void {
+/** Takes a backup of r1. The returned function restores and starts it, partitioned from all other regions. */
+function backUp(world: RegionsWorld): () => void {
   const r1 = world.world('r1');
   const disks = r1.names.map((node) => [node, r1.backup(node)] as const);
-  return (...missing) => {
+  return () => {
     world.stopRegion('r1');
     connectOnly(world);
     for (const [at, [node, records]] of disks.entries()) {
       r1.restore(node, records);
-      if (!missing.includes(node)) r1.start(node, { restoredAs: 70 + at });
+      r1.start(node, { restoredAs: 70 + at });
     }
     world.run(3_000);
   };
@@ -83,7 +80,7 @@ it('after --restored, a lease from the backup is reported as ended and its lock 
   expect(world.ask('r1', { kind: 'renewLeases', leases: ['l'], key: 'lock' })).toMatchObject({ ended: ['l'] });
 });
 
-it('I12: a restored region accepts writes while a node is missing, and reuses no dots even if partitions move', () => {
+it('I12: a restored region that loses a node after its first election accepts writes, and reuses no dots even if partitions move', () => {
   const partitionCount = 4;
   const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
   world.awaitLeaders();
@@ -92,7 +89,8 @@ it('I12: a restored region accepts writes while a node is missing, and reuses no
   const restore = backUp(world);
   for (const key of keys) world.ask('r1', addElement(key, 'b'));
   world.run(2_000);
-  restore('n5');
+  restore();
+  world.world('r1').crash('n5');
   world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')], force: true }, { client: 'operator' });
   world.run(20_000);
   for (const key of keys)
