@@ -65,6 +65,8 @@ export class FullRegion {
 
   #nextIntake(): Intake {
     if (isPartitionFull(this.#partition)) return 'full';
+    // The first removals may have freed only little, so a running search goes on.
+    if (this.intake === 'full' && this.#parts.antiEntropy.isRunning) return 'full';
     if (this.intake === 'full') this.#target = this.#partition.state.header.ahead?.positions ?? new Map();
     // Without a region to catch up from, the logs are the only way forward.
     return this.intake !== 'pulling' && this.#regionsCoveringMerges().length > 0 ? 'catchingUp' : 'pulling';
