@@ -163,6 +163,11 @@ export class Replica {
     });
     this.#upgrade = new Upgrade(this.#turn, { ...hosted, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
+    this.#resume();
+  }
+
+  /** Brings the components up to the stored state and logs. */
+  #resume(): void {
     this.#admin.membersChanged();
     for (const { divergence } of this.#partitions) divergence.resume();
     for (const partition of this.#partitions) partition.replay();
