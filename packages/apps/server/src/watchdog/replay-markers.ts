@@ -11,7 +11,9 @@ const recordSchema = z.object({
 });
 
 /** An entry in which processes have died, and which none has finished since. */
-type Suspect = z.infer<typeof recordSchema>['suspects'][number];
+interface Suspect extends EntryId {
+  deaths: number;
+}
 
 export interface ReplayMarkersOptions {
   readonly path: string;
