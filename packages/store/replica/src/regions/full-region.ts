@@ -55,7 +55,7 @@ export class FullRegion {
     if (this.intake === 'pulling' || !isLeader) return;
     if (!usesCausalMerge(state.header) || state.header.reseeding !== null) return;
     if (this.intake === 'full') return this.#searchIfDue();
-    const [source] = this.#regionsCoveringMerges();
+    const [source] = this.#regionsToCatchUpFrom();
     if (source !== undefined) this.#parts.antiEntropy.begin(source);
   }
 
@@ -69,7 +69,7 @@ export class FullRegion {
     if (this.intake === 'full' && this.#parts.antiEntropy.isRunning) return 'full';
     if (this.intake === 'full') this.#target = this.#partition.state.header.ahead?.positions ?? new Map();
     // Without a region to catch up from, the logs are the only way forward.
-    return this.intake !== 'pulling' && this.#regionsCoveringMerges().length > 0 ? 'catchingUp' : 'pulling';
+    return this.intake !== 'pulling' && this.#regionsToCatchUpFrom().length > 0 ? 'catchingUp' : 'pulling';
   }
 
   #setIntake(intake: Intake): void {
@@ -83,10 +83,11 @@ export class FullRegion {
     logReceiver.setPaused(intake !== 'pulling');
   }
 
-  /** The reachable regions that have all the log entries whose effects were merged here ahead of the logs. */
-  #regionsCoveringMerges(): RegionId[] {
-    const merged = this.#partition.state.regions.unreached(this.#target);
-    return merged.size === 0 ? [] : this.#regionsWhere((_, positions) => covers(positions, merged));
+  /** The reachable regions that are ahead in a log whose target is not reached. Their heartbeats may be older than the target. */
+  #regionsToCatchUpFrom(): RegionId[] {
+    const { regions } = this.#partition.state;
+    const logs = [...regions.unreached(this.#target).keys()];
+    return this.#regionsWhere((_, positions) => logs.some((log) => (positions.get(log) ?? 0) > regions.taken(log)));
   }
 
   #searchIfDue(): void {
