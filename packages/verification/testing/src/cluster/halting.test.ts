@@ -1,7 +1,7 @@
 /* An entry that cannot be applied halts only its partition (I35), as clients of real nodes see it. */
 import { assertPresent, clientId, hashText, nodeId, utf8Encode } from '@skerry/base';
 import { connectWith, type Client, type WatchBatch } from '@skerry/client';
-import type { ClientRequest, NodeAnswer, Replica } from '@skerry/replica';
+import { StorageCorruptError, type ClientRequest, type NodeAnswer, type Replica } from '@skerry/replica';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Machine } from '../machines/machine.ts';
 import { plantBug, type PlantedBug, type ThrowingBug } from '../machines/planted-bug.ts';
@@ -154,6 +154,21 @@ describe('a region with one node', () => {
     await cluster.advance(100);
     expect(replicaOf(cluster, 'eu-1').outOfService()).toMatchObject([{ keys: ['bad'], origins: ['eu'] }]);
     expect(replicaOf(cluster, 'eu-1').status().partitions).toMatchObject([{ pending: 1 }]);
+    expect(await cluster.finish(db.get('bad', local))).toMatchObject({ value: 'poison', behind: true });
+
+    // A local read merges the pending write, and may run into the same bug.
+    const [held] = replicaOf(cluster, 'eu-1').partitionsForTests[0]?.pending.ofKey('bad') ?? [];
+    Object.assign(assertPresent(held, 'a pending write').write.op, { body: null });
+    expect(await cluster.finish(db.get('bad', local))).toMatchObject({ value: null, behind: true });
+  });
+
+  test('does not halt for damaged storage, which ends the process', async () => {
+    const cluster = await startVirtualCluster({ regions: { eu: 1 }, timing });
+    const db = await cluster.connect();
+    assertPresent(replicaOf(cluster, 'eu-1').partitionsForTests[0], 'a partition').state.apply = () => {
+      throw new StorageCorruptError('a checksum differs', 'data.mdb');
+    };
+    await expect(cluster.finish(db.set('key', 'v', brief))).rejects.toThrow('a checksum differs');
   });
 });
 
@@ -193,6 +208,7 @@ describe('several regions', () => {
     const cluster = await start({ regions: { eu: 1, us: 1 } });
     const bug = plant(cluster, 'bad');
     const db = await cluster.connect('eu');
+    follow(db);
     const blocking = [db.set('bad', 'poison')];
     await cluster.advance(100);
     blocking.push(db.set('bad', 'poison again'));
@@ -292,7 +308,10 @@ describe('a region with three nodes', () => {
     await cluster.converged();
     await cluster.advance(500);
 
-    const { role, firstIndex = 0, lastIndex = 0 } = replicaOf(cluster, halted).status().partitions[0] ?? {};
+    const { role, firstIndex, lastIndex } = assertPresent(
+      replicaOf(cluster, halted).status().partitions[0],
+      'a status',
+    );
     expect(role).toBe('follower');
     expect(lastIndex - firstIndex).toBeLessThan(30);
     await cluster.restart(halted);
@@ -304,7 +323,7 @@ describe('a region with three nodes', () => {
     async (partition) => {
       const cluster = await start({ regions: { eu: 3 }, partitions: 2 });
       const keys = [keyIn(0, 'part'), keyIn(1, 'part')];
-      const [bad = '', leased, free] = [keys[partition], keyIn(partition, 'leased'), keyIn(1 - partition, 'free')];
+      const [bad, leased, free] = [keyIn(partition, 'part'), keyIn(partition, 'leased'), keyIn(1 - partition, 'free')];
       const bug = plant(cluster, bad);
       const db = await cluster.connect();
       const holder = await cluster.connect();
