@@ -5,7 +5,7 @@ test('kv du counts each key in one prefix, largest first, also on a disk that st
   const cli = await startCli();
   const sizes = { a: 1, 'a/1': 100, 'a/b/1': 3_000, 'a/c': 100, b: 1, 'c\u001b/1': 10 };
   for (const [key, size] of Object.entries(sizes)) await cli.db.set(key, 'x'.repeat(size));
-  await cli.line('set add d/s abc de');
+  await cli.line('set add d/s abcde');
   for (const { disk } of cli.cluster.regions[0]?.machines.values() ?? []) disk.setFull(true);
 
   const { code, out } = await cli.line('kv du --limit 3');
