@@ -1,6 +1,12 @@
 import type { Transaction } from 'lmdb';
 import { compareText } from '@skerry/base';
-import { StorageCorruptError, type StorageRange, type StorageReader, type StorageRecord } from '@skerry/replica';
+import {
+  StorageCorruptError,
+  StorageFailedError,
+  type StorageRange,
+  type StorageReader,
+  type StorageRecord,
+} from '@skerry/replica';
 import { checkedRange, type CheckedRecord, type Snapshot, type StoredRange } from './checked-range.ts';
 import { errorNumberOf, type Environment } from './environment.ts';
 import type { KnownKeys } from './known-keys.ts';
@@ -70,7 +76,9 @@ export class LmdbReader implements StorageReader {
   #reported(error: unknown): unknown {
     const problem = asCorrupt(error);
     if (problem !== null) this.#onCorrupt(problem);
-    return problem ?? error;
+    if (problem !== null || errorNumberOf(error) === null) return problem ?? error;
+    // A replica would take any other exception for a bug in applying its entry, and halt instead of ending the process.
+    return new StorageFailedError(`LMDB cannot read: ${(error as Error).message}`, { cause: error });
   }
 }
 
