@@ -1,5 +1,5 @@
-import { Buffer } from 'node:buffer';
 import type { RangeOptions, Transaction } from 'lmdb';
+import { compareBytes } from '@skerry/base';
 import type { Environment } from './environment.ts';
 import { checkValue, recordDamage, type CheckedValue } from './record.ts';
 
@@ -34,17 +34,17 @@ export function* checkedRange(snapshot: Snapshot, { low, high, reverse }: Stored
   const behind = firstKey(snapshot, { start, reverse: !reverse });
   // The identity record precedes every range.
   if (behind === null && !(reverse && isEnd(snapshot, start))) throw hidden(start);
-  const startOrder = behind === null ? -1 : sign * Buffer.compare(behind, start);
+  const startOrder = behind === null ? -1 : sign * compareBytes(behind, start);
   if (startOrder > 0) throw outOfOrder(start);
 
   let previous: Uint8Array | null = null;
   for (const { key, value } of snapshot.environment.getRange({ start, reverse, ...snapshot.options })) {
     const { payload, isCompressed, keyHash } = checkValue(key, value);
-    const order = sign * Buffer.compare(key, previous ?? start);
+    const order = sign * compareBytes(key, previous ?? start);
     // If the start is a stored key, both searches must find it.
     if (order < 0 || (order === 0) !== (previous === null && startOrder === 0)) throw outOfOrder(key);
     previous = key;
-    if (reverse ? Buffer.compare(key, low) < 0 : Buffer.compare(key, high) >= 0) return;
+    if (reverse ? compareBytes(key, low) < 0 : compareBytes(key, high) >= 0) return;
     if (!reverse || order > 0) yield { storedKey: key, payload, isCompressed, keyHash };
   }
   if (reverse || !isEnd(snapshot, previous ?? start)) throw hidden(previous ?? start);
@@ -65,7 +65,7 @@ function firstKey({ environment, options }: Snapshot, range: RangeOptions): Uint
 function isEnd(snapshot: Snapshot, key: Uint8Array): boolean {
   const last = firstKey(snapshot, { reverse: true });
   if (last === null) return false;
-  return Buffer.compare(last, key) <= 0 || firstKey(snapshot, { start: key, exclusiveStart: true }) !== null;
+  return compareBytes(last, key) <= 0 || firstKey(snapshot, { start: key, exclusiveStart: true }) !== null;
 }
 
 function outOfOrder(storedKey: Uint8Array): Error {
