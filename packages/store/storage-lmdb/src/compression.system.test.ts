@@ -112,15 +112,16 @@ describe('storage with compressed values', () => {
 
   it.each(records)('reports a flipped bit in $key during the startup check, a read and a scrub', async (record) => {
     const folder = await folderWithRecords();
+    // The startup check always reads the first page, so the damage must come later.
+    const events = new RecordedEvents();
+    const storage = await openStorage({ folder, events });
     const file = readFileSync(join(folder, dataFileName));
     const stored = storedOf(record.value, record.key);
     // Free pages may hold stale copies of the record, so corrupt every occurrence.
     for (let at = file.indexOf(stored); at >= 0; at = file.indexOf(stored)) file[at] = (file[at] as number) ^ 0x40;
-    writeFileSync(join(folder, dataFileName), file);
+    writeFileSync(join(folder, dataFileName), file, { flag: 'r+' });
     const named = { where: expect.stringContaining(record.key) as string };
     await expect(verifyFolder(folder, { budgetMs: 60_000 })).rejects.toMatchObject(named);
-    const events = new RecordedEvents();
-    const storage = await openStorage({ folder, events, verify: { budgetMs: 0 } });
     expect(() => storage.get(record.key)).toThrow(StorageCorruptError);
     expect(() => storage.scrub({ budgetMs: 60_000 })).toThrow(StorageCorruptError);
     expect(events.corrupt).toMatchObject([named, named]);
