@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { NodeStatus } from '@skerry/protocol';
@@ -39,7 +39,7 @@ it('a backup skips unreachable nodes, and names a partition that has no reachabl
 /** Returns the parts that a backup requests from nodes that respond with `statuses` in order. */
 async function askedOf(statuses: readonly number[]): Promise<string[]> {
   const asked: string[] = [];
-  const server = createServer(async (request, response) => {
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { url = '', headers } = request;
     const { pathname } = new URL(url, 'http://n');
     const [, node, path] = /^\/([\w-]+)(.*)/.exec(pathname) ?? [];
@@ -52,7 +52,8 @@ async function askedOf(statuses: readonly number[]): Promise<string[]> {
     asked.push(id);
     response.statusCode = statuses[asked.length - 1] ?? 200;
     response.end(response.statusCode === 200 ? 'x' : '{"detail":"because"}');
-  }).listen(0, '127.0.0.1');
+  };
+  const server = createServer((request, response) => void respond(request, response)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   let looks = 0;

@@ -25,6 +25,7 @@ const lineSchema = z.discriminatedUnion('skerry', [
 type ReplicaLine = Extract<z.output<typeof lineSchema>, { skerry: 'replica' }>;
 
 interface Replica extends SavedReplica, Pick<ReplicaLine, 'applied' | 'preparedKeys'> {
+  readonly region: string;
   readonly states: Map<string, Uint8Array>;
 }
 

@@ -26,7 +26,6 @@ import { knowledgeLayout, savedWriteLayout, type Knowledge, type SavedWrite } fr
 
 /** One replica in a local backup. It owns the keys whose hash modulo `modulus` is `partition`. */
 export interface SavedReplica {
-  readonly region: string;
   readonly partition: number;
   readonly modulus: number;
   readonly halt: (Pick<Halted, 'keys' | 'keyCount'> & { readonly origins: readonly string[] }) | null;
@@ -40,7 +39,7 @@ export interface MergeInput {
   readonly replicas: readonly SavedReplica[];
   /** The encoded pending writes of all nodes. */
   readonly pending: readonly Uint8Array[];
-  /** The keys with a bad write. Each gets the value that it has on the replicas that halted before that write, if there are any. */
+  /** The keys with a bad write. Each is merged only from the replicas that have not applied that write, and without pending writes. */
   readonly without: ReadonlySet<string>;
 }
 
@@ -96,7 +95,7 @@ export function mergeReplicas({ replicas, pending, without }: MergeInput): Merge
   for (const key of [...names].sort(compareText)) {
     const owners = sources.filter(({ partition, modulus }) => hasKey({ id: partitionId(partition), modulus }, key));
     const isBad = without.has(key);
-    const chosen = isBad ? haltedBefore(key, owners) : owners;
+    const chosen = isBad ? beforeBadWrite(key, owners) : owners;
     if (isBad && chosen.length === 0) omittedKeys.push(key);
     try {
       const { record, hasConflict } = mergeKey(key, chosen, isBad ? [] : (writes.get(key) ?? []));
@@ -114,16 +113,24 @@ export function mergeReplicas({ replicas, pending, without }: MergeInput): Merge
 }
 
 /**
- * The replicas that have halted before a write to `key`. A halt lists only its first keys. The region of origin has applied its own
- * write, even if it has halted at another region's write to the same key.
+ * The replicas that cannot have applied the bad write to `key`, because they have no more writes of its region of origin than the
+ * replicas that halted at it. A halt lists only its first keys.
  */
-function haltedBefore(key: string, owners: readonly Source[]): Source[] {
+function beforeBadWrite(key: string, owners: readonly Source[]): Source[] {
   const naming = owners.filter(({ halt }) => halt?.keys.includes(key));
   const halted = naming.length > 0 ? naming : owners.filter(({ halt }) => halt && halt.keyCount > halt.keys.length);
-  const origins = new Set<string>(
-    halted.flatMap(({ region, halt }) => halt?.origins.filter((one) => one !== region) ?? []),
-  );
-  return halted.filter(({ region }) => !origins.has(region));
+  const safeByOrigin = new Map<string, Side>();
+  for (const { halt, side } of halted)
+    for (const origin of halt?.origins ?? []) safeByOrigin.set(origin, union(safeByOrigin.get(origin) ?? side, side));
+  if (safeByOrigin.size === 0) return halted;
+  const isSafe = ({ side }: Source): boolean =>
+    [...safeByOrigin].every(([origin, safe]) =>
+      side.context
+        .minus(safe.context)
+        .replicas()
+        .every((writer) => (side.replicaRegions.get(writer) ?? origin) !== origin),
+    );
+  return owners.filter(isSafe);
 }
 
 function mergeKey(
@@ -201,8 +208,8 @@ function union(a: Side, b: Side): Side {
   const [context, takenAway] = [a.context.clone(), a.takenAway.clone()];
   context.merge(b.context);
   takenAway.merge(b.takenAway);
-  const clusterVersion = (a.clusterVersion.release > b.clusterVersion.release ? a : b).clusterVersion;
-  const both = sideOf({ context, takenAway, collected: stampMax(a.collected, b.collected), clusterVersion });
+  const newer = a.clusterVersion.release > b.clusterVersion.release ? a : b;
+  const both = sideOf({ ...newer, context, takenAway, collected: stampMax(a.collected, b.collected) });
   a.unions.set(b, both);
   return both;
 }

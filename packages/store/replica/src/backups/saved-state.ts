@@ -1,7 +1,7 @@
 import { decodeOperation, encodeOperation, type Operation } from '@skerry/crdt';
 import { clusterVersionLayout } from '../state/cluster-version.ts';
 import type { StateHeader } from '../state/header.ts';
-import { context, record, stamp, text, type Field } from '../state/record.ts';
+import { context, map, record, region, replica, stamp, text, type Field } from '../state/record.ts';
 import { unseenRemovalsLayout } from '../state/values/unseen-removals.ts';
 
 /*
@@ -10,13 +10,14 @@ import { unseenRemovalsLayout } from '../state/values/unseen-removals.ts';
  */
 
 /** The writes whose outcome a replica knows. It tells a key that was deleted from a key that has not arrived. */
-export type Knowledge = Pick<StateHeader, 'context' | 'takenAway' | 'collected' | 'clusterVersion'>;
+export type Knowledge = Pick<StateHeader, 'context' | 'takenAway' | 'collected' | 'clusterVersion' | 'replicaRegions'>;
 
 export const knowledgeLayout: Field<Knowledge> = record<Knowledge>({
   context,
   takenAway: unseenRemovalsLayout,
   collected: stamp,
   clusterVersion: clusterVersionLayout,
+  replicaRegions: map(replica, region),
 });
 
 /** A pending quorum-less write. */
