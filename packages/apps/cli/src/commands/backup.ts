@@ -127,7 +127,7 @@ function mergeCommand(context: CliContext): Command {
     .description("merge several nodes' local backups into one, as replication would have merged their data")
     .argument('<file>', 'output file, or - for standard output')
     .argument('<backups...>', 'files of skerry backup save --local, from any regions of one cluster')
-    .option('--without <key>', 'give this key the value that it had when replicas halted at it; repeatable', collect)
+    .option('--without <key>', 'leave out the write to this key at which replicas have halted; repeatable', collect)
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
       'after',
