@@ -18,6 +18,7 @@ import { repositoryBugs } from './bugs-repositories.ts';
 import { restartBugs } from './bugs-restarts.ts';
 import { rolloutBugs } from './bugs-rollouts.ts';
 import { ruleBugs } from './bugs-rules.ts';
+import { sharedFateBugs } from './bugs-shared-fate.ts';
 import { slowLinkBugs } from './bugs-slow-links.ts';
 import { storageBugs } from './bugs-storage.ts';
 import { topologyBugs } from './bugs-topologies.ts';
@@ -49,4 +50,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...slowLinkBugs,
   ...ruleBugs,
   ...deadlineBugs,
+  ...sharedFateBugs,
 ];

@@ -263,7 +263,7 @@ export class Instance {
       this.#hooks.onMove?.(region);
     };
     const endpoints = this.#fleet.system.machines.map(({ name }) => `ws://${name}/client`);
-    this.db = await this.process.connect(
+    this.db = await this.process.connectPlainly(
       typeof failover === 'boolean' ? { failover } : { endpoints, region: home.region, timing: failover, onMove },
     );
     return this.#tap(this.db);

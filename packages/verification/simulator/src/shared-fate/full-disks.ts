@@ -121,23 +121,18 @@ export class FullDisks implements Workload {
   }
 
   /**
-   * Enlarges the disks whose reserve is used up, and returns whether there were any. A follower stores whatever is committed,
-   * and a backlog arrives all at once. Without either, the leaders must keep the reserve.
+   * Enlarges the disks whose reserve is used up, and returns whether there were any. That may happen to a minority, which
+   * stores whatever the others commit, but never to a majority.
    */
   #relieveStalls(): boolean {
-    const [incident, { scope, roughMs }] = [this.#incident, this.#plan];
-    const { limits, replication, slowLinks } = incident.system.plan;
-    const stalled = incident.isSteady(this.#victim) ? this.#small.filter(({ disk }) => disk.isStalled) : [];
-    const hasBacklog =
-      roughMs > 0 ||
-      !incident.isAllSteady ||
-      slowLinks !== undefined ||
-      (limits.regionLogBytesMax ?? Infinity) < 2 ** 20;
-    for (const machine of stalled) {
-      if (scope !== 'node' && replication === undefined && !hasBacklog)
-        incident.fail(`${machine.label} has used up its reserve`);
-      machine.disk.setCapacity(null);
-    }
+    const [incident, victim] = [this.#incident, this.#victim];
+    const { replication, users, load, slowLinks } = incident.system.plan;
+    const stalled = incident.isSteady(victim) ? this.#small.filter(({ disk }) => disk.isStalled) : [];
+    // A single value of these workloads can exceed the small reserve. With placement, each partition has its own majority.
+    const mustKeepReserve = (users ?? load ?? slowLinks ?? replication) === undefined;
+    if (mustKeepReserve && 2 * stalled.filter(({ name }) => victim.members.has(name)).length > victim.members.size)
+      incident.fail(`${stalled.map(({ label }) => label).join(' and ')} have used up their reserve`);
+    for (const { disk } of stalled) disk.setCapacity(null);
     return stalled.length > 0;
   }
 

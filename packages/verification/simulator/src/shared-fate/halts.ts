@@ -2,7 +2,7 @@ import { randomInt, randomPick, randomShuffle, utf8Encode } from '@skerry/base';
 import type { WriteOperation } from '@skerry/replica';
 import { plantBug, type Machine, type PlantedBug } from '@skerry/testing/internal';
 import type { Run, Workload } from '../framework/option.ts';
-import { sleep, until } from '../framework/time.ts';
+import { until } from '../framework/time.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { HaltChecks, isMajorityHalted, poison, type HaltKeys } from './halt-checks.ts';

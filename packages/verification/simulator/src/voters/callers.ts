@@ -2,6 +2,7 @@ import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
 import { Road, UserProcess, type ClientListeners } from '@skerry/testing/internal';
 import { until } from '../framework/time.ts';
+import { waitingForSpace } from '../shared-fate/patient-client.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
@@ -41,7 +42,8 @@ export class Callers {
       onRun: () => this.#system.owePromises(),
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
-    const caller = { world, db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
+    const db = await connectWith(process, { endpoints, connectTimeoutMs: 120_000 });
+    const caller = { world, db: waitingForSpace(this.#system, db), process };
     this.all.push(caller);
     return caller;
   }

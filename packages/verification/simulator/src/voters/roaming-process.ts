@@ -8,6 +8,7 @@ import {
   type ClientListeners,
   type Roads,
 } from '@skerry/testing/internal';
+import { waitingForSpace } from '../shared-fate/patient-client.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
@@ -70,8 +71,16 @@ export class RoamingProcess {
     return this.#system.queue.nowMs <= this.#pausedUntilMs;
   }
 
-  /** The client knows only the endpoints of its home region. */
+  /** Like {@link connectPlainly}, for a simulated application. */
   connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
+    const connected = this.connectPlainly(options);
+    // A further promise would change the order of events in stored plans.
+    if (this.#system.plan.fullDisks === undefined) return connected;
+    return connected.then((db) => waitingForSpace(this.#system, db));
+  }
+
+  /** The client knows only the endpoints of its home region, and passes on every error. */
+  connectPlainly(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const endpoints = [...this.home.machines.keys()].map((node) => `ws://${node}/client`);
     return connectWith(this.#host, { endpoints, connectTimeoutMs: 120_000, ...options });
   }

@@ -21,6 +21,10 @@ export class FailingReads implements StorageSource {
     this.#source = source;
   }
 
+  get reserveBytes(): number | undefined {
+    return this.#source.reserveBytes;
+  }
+
   /** Makes a read fail after this many further successful reads by the node. Null cancels the failure. */
   failAfter(reads: number | null): void {
     this.#left = reads;

@@ -1,0 +1,105 @@
+import { plan, type PlantedBug } from './lib/bug.ts';
+
+const replica = 'packages/store/replica/src';
+
+/** Bugs in the handling of entries that throw (I35), replicas that differ (I36) and full disks. */
+export const sharedFateBugs: readonly PlantedBug[] = [
+  {
+    name: 'halt-without-rollback',
+    what: 'A halted replica keeps the changes of the half-applied entry.',
+    edits: [{ file: `${replica}/group/rollback.ts`, find: 'failed.store.discardDeferred(failed.keys);', replace: '' }],
+    caughtBy: plan('halts+keys-109'),
+  },
+  {
+    name: 'halt-skips-the-entry',
+    what: 'A replica skips an entry that throws, and so loses its writes.',
+    edits: [
+      {
+        file: `${replica}/partition.ts`,
+        find: 'return this.#haltBefore(entry, failedWrite, causeOf(error));',
+        replace:
+          'if (failedWrite === null) return this.#haltBefore(entry, failedWrite, causeOf(error));\nthis.state.skip(entry.index, entry.term, config);\nthis.#host.saveState();',
+      },
+    ],
+    caughtBy: plan('halts-107'),
+  },
+  {
+    name: 'halted-majority-is-led',
+    what: 'A replica in service leads a halted majority, so cluster time passes and leases expire.',
+    edits: [
+      {
+        file: `${replica}/group/stand-by.ts`,
+        find: 'outOfService === null ? !isMajorityHalted : this.#isLastResort()',
+        replace: 'outOfService === null || this.#isLastResort()',
+      },
+    ],
+    caughtBy: plan('halts-106'),
+  },
+  {
+    name: 'partial-hashes-are-compared',
+    what: 'A restarted replica compares its partial running hash with complete ones, which raises a false alarm.',
+    edits: [{ file: `${replica}/state/checkpoints.ts`, find: ' && a.after === b.after', replace: '' }],
+    caughtBy: plan('halts+keys-109'),
+  },
+  {
+    name: 'conflict-counts-as-an-older-disk',
+    what: 'A node whose log conflicts with that of the majority declares its disk outdated, and is then wiped.',
+    edits: [
+      {
+        file: `${replica}/admin/history-guard.ts`,
+        find: 'this.#differences.set(peer, differences.set(partition, { index, claim: null }));',
+        replace:
+          'this.#differences.set(peer, differences.set(partition, { index, claim: null }));\nif (this.#workingLeaderOf(partition) === null) this.#turn.outdated.record(peer);',
+      },
+    ],
+    caughtBy: plan('divergence-201'),
+  },
+  {
+    name: 'hashes-are-not-compared',
+    what: 'Replicas exchange their hashes, but never find them different.',
+    edits: [
+      {
+        file: `${replica}/group/divergence.ts`,
+        find: 'mine.hash === theirs.hash',
+        replace: 'mine.index === theirs.index',
+      },
+    ],
+    caughtBy: plan('divergence-201'),
+  },
+  {
+    name: 'diverged-replica-serves-reads',
+    what: 'A node answers reads from its replica that has diverged, instead of forwarding them.',
+    edits: [
+      {
+        file: `${replica}/placement/places.ts`,
+        find: ': outOfService !== null;',
+        replace: ": outOfService?.kind === 'conflicting';",
+      },
+    ],
+    caughtBy: plan('divergence-201'),
+  },
+  {
+    name: 'full-disk-refuses-deletes',
+    what: 'A full disk refuses the deletes that would free it.',
+    edits: [
+      {
+        file: `${replica}/validation/needs-space.ts`,
+        find: "      return true;\n    case 'delete':\n",
+        replace: "    case 'delete':\n      return true;\n",
+      },
+    ],
+    caughtBy: plan('full-disks-305'),
+  },
+  {
+    name: 'full-region-takes-no-removals',
+    what: 'A full region never gets the deletes of another region, because they lie behind the writes that do not fit.',
+    edits: [
+      {
+        file: `${replica}/regions/full-region.ts`,
+        find: 'if (monoMs < this.#nextSearchMs) return;',
+        replace: 'if (monoMs < this.#nextSearchMs || this.#searchCount === 0) return;',
+      },
+    ],
+    caughtBy: plan('full-disks-305'),
+  },
+];
