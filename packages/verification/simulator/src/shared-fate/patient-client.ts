@@ -24,5 +24,6 @@ export function waitingForSpace(system: System, db: Client): Client {
         return repeating(name)(...parameters);
       });
     };
-  return proxyOf(db, Object.fromEntries(writeMethods.map((name) => [name, repeating(name)])));
+  const overrides: object = Object.fromEntries(writeMethods.map((name) => [name, repeating(name)]));
+  return proxyOf(db, overrides);
 }
