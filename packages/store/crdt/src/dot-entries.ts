@@ -101,7 +101,7 @@ export class DotEntries<T> {
     return digest;
   }
 
-  /** The sum of the entries' hashes, modulo 2^32. Later versions update it, so always pass the same function. */
+  /** The sum of the entries' hashes, as a signed 32-bit integer. Later versions update it, so always pass the same function. */
   sumOf(hashOf: (entry: DotEntry<T>) => number): number {
     if (this.#sum !== null) return this.#sum;
     const table = this.#acquireTable();
