@@ -11,13 +11,13 @@ interface Place {
 
 const runbook = 'docs/operations.md#skerrydiskfull';
 const mebibyte = 1_024 * 1_024;
-/** Ending a smaller retention would not help. */
+/** Ending a smaller retention would not help, except for the history, which grows with every delete. */
 const namedBytesMin = mebibyte;
 
 const retentions: Readonly<Record<RetentionKind, { readonly name: string; readonly todo: string }>> = {
   history: {
-    name: 'The history, which also keeps deleted values,',
-    todo: 'Run `skerry history disable` in this region, which erases it, or lower limits.historyBytesMax and send SIGHUP.',
+    name: 'The history, into which deleted values move,',
+    todo: 'Before you delete keys, run `skerry history disable` in this region, which erases it, or lower limits.historyBytesMax and send SIGHUP.',
   },
   regionLogs: {
     name: 'The log for other regions',
@@ -60,7 +60,9 @@ export function spaceWarnings(place: Place, status: SpaceStatus): SpaceWarning[]
     : `Find the largest prefixes with \`skerry kv du\`, and delete keys in any region, or enlarge the disk: see ${runbook}.`;
   const isRegion = !isStalled && status.fullNodes.length > 0;
   const title = isRegion ? `Region ${place.region} is full` : `${place.node} has no space`;
-  const large = (status.retained ?? []).filter(({ bytes, isLowerBound }) => isLowerBound || bytes >= namedBytesMin);
+  const large = (status.retained ?? []).filter(
+    ({ kind, bytes, isLowerBound }) => kind === 'history' || isLowerBound || bytes >= namedBytesMin,
+  );
   return [
     { id: isRegion ? 'full region' : `full disk ${place.node}`, title, what, todo },
     ...large.map((retained) => retentionWarning(place, retained, status.laggingRegions)),

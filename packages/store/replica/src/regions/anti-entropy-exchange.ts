@@ -41,6 +41,8 @@ export interface Comparison {
 
 export interface QueuedCommand {
   readonly bytes: Uint8Array;
+  /** The size of the stored values that the command may copy into the history. */
+  readonly historyBytes?: number;
   /** The values that the command merges, or null for a command of another kind. */
   readonly values: readonly { readonly key: string; readonly isPresent: boolean }[] | null;
 }
@@ -321,7 +323,8 @@ export class Exchange {
     let bytes = 0;
     for (const one of given) {
       if (one.value === null && !this.isJoin) continue;
-      const size = one.value?.length ?? records.bytesToDecode(one.key) + lookupCostBytes;
+      const size =
+        (one.value?.length ?? records.bytesToDecode(one.key) + lookupCostBytes) + this.#historyBytesOf(one.key);
       if (part.length > 0 && bytes + size > bytesMax) {
         this.#queueMerge(part, positions);
         [part, bytes] = [[], 0];
@@ -332,13 +335,21 @@ export class Exchange {
     if (part.length > 0) this.#queueMerge(part, positions);
   }
 
+  /** A merge moves the value that it replaces into the history. That matters only on a disk that can fill up. */
+  #historyBytesOf(key: string): number {
+    const { state, turn } = this.#partition;
+    const matters = state.header.history.isEnabled && Number.isFinite(uncheckedBytesMax(turn));
+    return matters ? state.values.records.storedBytes(key) : 0;
+  }
+
   #queueMerge(values: PageValues, positions: Positions): void {
     const { peer: region } = this;
     const merged = values.map(({ key, value }) => ({ key, isPresent: value !== null }));
     if (this.isJoin && this.#digests !== null) {
       const { context, takenAway, collected } = this.#digests;
+      const historyBytes = values.reduce((sum, { key }) => sum + this.#historyBytesOf(key), 0);
       const bytes = commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });
-      return void this.#queued.push({ bytes, values: merged });
+      return void this.#queued.push({ bytes, historyBytes, values: merged });
     }
     const present = values.flatMap(({ key, value }) => (value === null ? [] : [{ key, value }]));
     const bytes = commandBytes({ kind: 'mergeValues', region, positions, values: present });

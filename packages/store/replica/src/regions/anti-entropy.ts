@@ -262,12 +262,12 @@ export class AntiEntropy {
     return this.#unapplied.every((other) => other.exchange === exchange);
   }
 
-  #propose(exchange: Exchange, { bytes, values }: QueuedCommand): boolean {
+  #propose(exchange: Exchange, { bytes, values, historyBytes = 0 }: QueuedCommand): boolean {
     const unappliedBytes = this.#unapplied.reduce((sum, merge) => sum + merge.bytes, 0);
     if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#partition.turn)) return false;
     if (!this.#partition.proposals.add(bytes, null, { decodeBytes: bytes.length })) return false;
     if (values === null || !exchange.isJoin) return true;
-    this.#unapplied.push({ exchange, bytes: bytes.length });
+    this.#unapplied.push({ exchange, bytes: bytes.length + historyBytes });
     for (const { exchange: other } of this.#slots.values())
       if (other !== exchange && isAdoptingJoin(other))
         for (const { key, isPresent } of values) if (isPresent) other.markStale(key);

@@ -57,6 +57,8 @@ const groupBytesMax = 1_024 * 1_024;
 const fullKept = 1;
 /** The limit on full files that wait in memory for a checkpoint. At the limit, new submits wait too. */
 const fullMax = 4;
+/** The same limit on a full disk, where further files would take the space that the checkpoint needs. */
+const fullMaxOnReserve = 2;
 /** Limits the checkpoint work per event-loop iteration to 1 or 2 ms, or about 5 ms if every value is compressed. */
 const sliceRecordsMax = 512;
 const sliceBytesMax = 512 * 1_024;
@@ -221,7 +223,8 @@ export class JournalStorage implements FolderStorage {
   }
 
   get #isBehind(): boolean {
-    return this.#overlay.fullCount >= fullMax && this.#treeFailure === null && !this.#closing;
+    const countMax = this.#space?.isFull === true ? fullMaxOnReserve : fullMax;
+    return this.#overlay.fullCount >= countMax && this.#treeFailure === null && !this.#closing;
   }
 
   async #commit(group: readonly JournalBatch[]): Promise<void> {
