@@ -4,8 +4,8 @@ import { markBytes } from './mark.ts';
 /** This path resolves to the compiled thread from `dist`, and also from `src`, which the tests run. */
 const entry = new URL('../../dist/watchdog/watchdog-thread.js', import.meta.url);
 
-/** The thread holds several MB, so it ends after a period of this length in which no entry was applied. */
-const idleMs = 15_000;
+/** The thread holds several MB, and its start takes 100 ms of CPU time. So it ends only after this long without an entry. */
+const idleMs = 300_000;
 
 export interface WatchdogSettings {
   readonly node: string;
