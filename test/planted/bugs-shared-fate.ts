@@ -21,7 +21,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
           'if (failedWrite === null) return this.#haltBefore(entry, failedWrite, causeOf(error));\nthis.state.skip(entry.index, entry.term, config);\nthis.#host.saveState();',
       },
     ],
-    caughtBy: plan('halts-107'),
+    caughtBy: plan('halts-106'),
   },
   {
     name: 'halted-majority-is-led',
