@@ -86,7 +86,8 @@ describe('a region of three nodes', () => {
     );
     expect(await db.set(otherKey, 'available')).toMatchObject({ valid: true });
     expect(isAnswered).toBe(false);
-    for (const node of region.nodes) expect(node.log).toContain(keys[halting]);
+    for (const node of region.nodes)
+      await until(`${node.name} to log the key`, () => node.log.includes(keys[halting] ?? ''));
 
     for (const node of region.nodes) {
       await node.stop();

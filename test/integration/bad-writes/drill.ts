@@ -108,6 +108,8 @@ export class Drill {
       await this.#set(0, 'data/after', 'new');
       await this.#order(0, {});
     } else await this.#untilHalted(first);
+    // A client sends its quorum-less writes to another region for a while after its node has died.
+    await this.#connect();
     await this.#set(1, 'data/pending', 'new', local);
     await this.#order(1, local);
   }
@@ -164,17 +166,19 @@ export class Drill {
         .filter((line) => line.startsWith(start));
     const { stderr } = await this.#run(commandsOf('skerry status')[0] ?? '');
     const origin = this.#bug.onlyRemote === true ? 'region-1' : 'region-2';
-    expect(stderr).toMatch(
-      new RegExp(
-        `partition 0 on region-2-1 has halted before entry \\d+ \\(region of origin: ${origin}; keys: "shop/limit"\\)`,
-      ),
-    );
+    // The watchdog cannot tell which write of an entry has looped, so such a halt names all of them.
+    const isLoop = this.#bug.kind === 'loop';
+    const writes = isLoop
+      ? `regions? of origin: .*${origin}.*"shop/limit".*`
+      : `region of origin: ${origin}; keys: "shop/limit"`;
+    expect(stderr).toMatch(new RegExp(`partition 0 on region-2-1 has halted before entry \\d+ \\(${writes}\\)`));
     expect(stderr).not.toContain('poison');
     const saved = await Promise.all(commandsOf('skerry backup save').map((line) => this.#succeed(line)));
     expect(saved.map(({ stdout }) => /of (\S+)\n$/.exec(stdout)?.[1])).toEqual(
       regions.map(({ name }) => `${name}/${name}-1`),
     );
-    expect(await this.#succeed(commandsOf('skerry backup merge')[0] ?? '')).toMatchObject({ stderr: '' });
+    const { stderr: warnings } = await this.#succeed(commandsOf('skerry backup merge')[0] ?? '');
+    expect(warnings).toMatch(isLoop ? /^(Warning: replicas have halted at .*: data\/\w+(, data\/\w+)*\n)?$/ : /^$/);
     await Promise.all(nodes.map((node) => node.stop()));
     for (const { dataFolder } of nodes) renameSync(dataFolder, `${dataFolder}.old`);
 

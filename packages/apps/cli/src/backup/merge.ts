@@ -41,7 +41,9 @@ export async function mergeBackups(
     throw new CliError(
       `--without: no backup has the key ${visible(JSON.stringify(unknown))}. The replicas have halted at: ${named(merged.haltedKeys) || 'no key'}`,
     );
-  const warnings = [...inputWarnings(heads, merge), ...keyWarnings(merged, without)];
+  // After an endless loop, a halt names all keys of its entry. Those that no backup has, such as reports, cannot return.
+  const haltedKeys = merged.haltedKeys.filter((key) => merge.has(key));
+  const warnings = [...inputWarnings(heads, merge), ...keyWarnings({ ...merged, haltedKeys }, without)];
   return { pieces: merged.pieces, warnings: warnings.map((text) => `Warning: ${visible(text)}\n`) };
 }
 

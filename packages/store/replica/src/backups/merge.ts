@@ -119,9 +119,13 @@ export function mergeReplicas({ replicas, pending, without }: MergeInput): Merge
 function beforeBadWrite(key: string, owners: readonly Source[]): Source[] {
   const naming = owners.filter(({ halt }) => halt?.keys.includes(key));
   const halted = naming.length > 0 ? naming : owners.filter(({ halt }) => halt && halt.keyCount > halt.keys.length);
+  // An entry can have the writes of several regions. If all halts name some region, the bad write comes from there.
+  const common =
+    halted[0]?.halt?.origins.filter((one) => halted.every(({ halt }) => halt?.origins.includes(one))) ?? [];
   const safeByOrigin = new Map<string, Side>();
   for (const { halt, side } of halted)
-    for (const origin of halt?.origins ?? []) safeByOrigin.set(origin, union(safeByOrigin.get(origin) ?? side, side));
+    for (const origin of common.length > 0 ? common : (halt?.origins ?? []))
+      safeByOrigin.set(origin, union(safeByOrigin.get(origin) ?? side, side));
   if (safeByOrigin.size === 0) return halted;
   const isSafe = ({ side }: Source): boolean =>
     [...safeByOrigin].every(([origin, safe]) =>
