@@ -132,6 +132,7 @@ Examples:
       '--link-limits',
       '--journal-file-bytes',
       '--scrub-interval-ms',
+      '--apply-cpu-ms-max',
       '--stop-wait-ms-max',
       '--stop-ms-max',
     ],
