@@ -95,6 +95,11 @@ export function hasQuorum({ partitions }: NodeStatus): boolean {
   return partitions.length > 0 && partitions.every(({ quorum }) => quorum);
 }
 
+/** The role of the node's first replica that is out of service, or null if all are in service. */
+export function outOfServiceRole(status: NodeStatus | null): string | null {
+  return status?.partitions.find(({ role }) => ['halted', 'diverged', 'conflicting'].includes(role))?.role ?? null;
+}
+
 /** The node whose report stands for its region: the leader of partition 0 if it responds, and otherwise a node with a quorum. */
 export function reporterOf(nodes: readonly NodeFact[]): NodeStatus | undefined {
   const statuses = statusesOf(nodes);

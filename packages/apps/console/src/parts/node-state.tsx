@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { hasQuorum, type NodeView } from '../model/map.ts';
+import { hasQuorum, type NodeView, outOfServiceRole } from '../model/map.ts';
 import { State } from './state.tsx';
 
 export function NodeState({ node: { presence, status } }: { readonly node: NodeView }): JSX.Element {
@@ -7,6 +7,8 @@ export function NodeState({ node: { presence, status } }: { readonly node: NodeV
   if (presence === 'hidden') return <State tone="quiet">unknown</State>;
   if (status === null) return <State tone="quiet">connecting</State>;
   if (status.stopping) return <State tone="soon">stopping</State>;
+  const role = outOfServiceRole(status);
+  if (role !== null) return <State tone="wrong">{role}</State>;
   if (typeof status.notReady === 'string') return <State tone="soon">not ready</State>;
   if (status.storageFull) return <State tone="wrong">disk full</State>;
   return hasQuorum(status) ? <State tone="well">healthy</State> : <State tone="soon">no quorum</State>;

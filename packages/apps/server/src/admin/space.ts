@@ -56,7 +56,7 @@ export function spaceWarnings(place: Place, status: SpaceStatus): SpaceWarning[]
   if (what === null) return status.catchingUp.length === 0 ? [] : [catchUpWarning(place)];
   const isStalled = status.disk === 'stalled';
   const todo = isStalled
-    ? `Enlarge the disk or delete other files on it, or rebuild the node: see ${runbook}.`
+    ? `Enlarge the disk or delete other files on it, or rebuild the node: see docs/operations.md#skerrydiskexhausted.`
     : `Find the largest prefixes with \`skerry kv du\`, and delete keys in any region, or enlarge the disk: see ${runbook}.`;
   const isRegion = !isStalled && status.fullNodes.length > 0;
   const title = isRegion ? `Region ${place.region} is full` : `${place.node} has no space`;

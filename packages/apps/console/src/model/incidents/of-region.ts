@@ -1,5 +1,13 @@
 import { statusesOf } from '../cluster.ts';
-import { hasQuorum, isRunning, type NodeView, type RegionView, spareVoters, toleratedFailures } from '../map.ts';
+import {
+  hasQuorum,
+  isRunning,
+  type NodeView,
+  outOfServiceRole,
+  type RegionView,
+  spareVoters,
+  toleratedFailures,
+} from '../map.ts';
 import { isServing, type Overview, regionsWithMajority } from '../overview.ts';
 import { countText } from '../text.ts';
 import {
@@ -16,6 +24,9 @@ import {
 
 /** A disk write that has been pending for longer than this counts as stalled. */
 const diskMsMax = 1_000;
+
+/** Matches the ids of the nodes' warnings that mean failing calls or data at risk. */
+const criticalWarning = /^(halted|diverged|conflicting|mismatch|other bytes|differing peers|full region)\b/;
 
 /**
  * Returns the faults inside one region. A larger fault, such as a lost quorum, replaces the node failures that cause
@@ -106,12 +117,18 @@ function quorumLost(region: RegionView, failed: readonly NodeView[], overview: O
 
 function noLeader(region: RegionView, overview: Overview): Finding {
   const isInjected = statusesOf(region.nodes).some(({ cut }) => cut.length > 0);
+  const halted = region.nodes.filter(
+    ({ presence, status }) => presence === 'up' && outOfServiceRole(status) === 'halted',
+  );
+  const usualStep = isInjected
+    ? healStep
+    : 'Enough nodes are running, so check that they can reach each other’s peer ports.';
   return {
     id: `no-leader ${region.name}`,
     severity: 'critical',
     title: `Region ${region.name} cannot elect a leader`,
     effect: sentences(withoutLeader(region), majorityEffect(overview), globalLockEffect(overview)),
-    nextStep: isInjected ? healStep : 'Enough nodes are running, so check that they can reach each other’s peer ports.',
+    nextStep: halted.length > 0 ? `Resume the halted replicas on ${namesOf(halted)} (docs/bad-writes.md).` : usualStep,
     startedAtMs: latest(faultStarts(region.nodes, 'noQuorum')),
     mayBeTransient: true,
   };
@@ -147,7 +164,8 @@ function nodeFindings(node: NodeView, region: RegionView): Finding[] {
     const nextStep = `The node reports: ${status.notReady}.`;
     return [{ ...common, id: `not-ready ${id}`, title: `Node ${name} is not ready`, nextStep, mayBeTransient: true }];
   }
-  return region.state === 'up' && !hasQuorum(status) && !isDiskStalled(node) ? [partitioned(node, region)] : [];
+  const hasOtherCause = isDiskStalled(node) || outOfServiceRole(status) !== null;
+  return region.state === 'up' && !hasQuorum(status) && !hasOtherCause ? [partitioned(node, region)] : [];
 }
 
 function partitioned(node: NodeView, region: RegionView): Finding {
@@ -174,13 +192,17 @@ function diskFindings(node: NodeView, region: RegionView): Finding[] {
   const { id, name, presence, status } = node;
   const common = { id: `disk ${id}`, severity: 'critical', nodes: [id] } as const;
   if (presence === 'up' && status?.storageFull === true) {
+    // Only the node's warning says whether its reserve is used up too.
+    const warning = status.warnings?.find((one) => one.id === `full disk ${name}`);
     return [
       {
         ...common,
         title: `The disk of ${name} is full`,
         effect:
+          warning?.what ??
           'The node rejects writes that need space. Reads continue, and deletes and renewals do while its reserve lasts.',
         nextStep:
+          warning?.todo ??
           'Find large prefixes with `skerry kv du` and delete keys, or enlarge the disk. The node then resumes automatically.',
         startedAtMs: latest(faultStarts([node], 'diskFull')),
       },
@@ -222,11 +244,13 @@ function warnings({ name, nodes }: RegionView): Finding[] {
       )
       // One finding about the links covers the clocks of all regions.
       .filter(({ id }) => id !== 'region clocks')
+      // A full disk has its own finding.
+      .filter(({ id }) => id?.startsWith('full disk ') !== true)
       .map((warning) => [warning.id ?? warning.what, warning]),
   );
   return Array.from(reported, ([id, { title, what, todo }]) => ({
     id: `placement ${name} ${id}`,
-    severity: 'warning',
+    severity: criticalWarning.test(id) ? 'critical' : 'warning',
     title: title ?? `Partition placement in ${name} needs attention`,
     effect: what,
     nextStep: todo,

@@ -1,0 +1,87 @@
+// The console derives its incidents from the warnings that the server words, so this file joins the two.
+import { nodeId, partitionId, regionId } from '@skerry/base';
+import { expect, test } from 'vitest';
+import { diagnose } from '../../../packages/apps/console/src/model/incidents/diagnose.ts';
+import type { NodeStatus } from '../../../packages/apps/console/src/model/status.ts';
+import { clusterOf, partitionOf } from '../../../packages/apps/console/src/testing/statuses.ts';
+import { awaitsCopies } from '../../../packages/apps/node/src/lifecycle/not-ready-reason.ts';
+import { differingPeersWarnings } from '../../../packages/apps/server/src/admin/differing-peers.ts';
+import { mismatchWarning } from '../../../packages/apps/server/src/admin/mismatch-warning.ts';
+import { outOfServiceWarning } from '../../../packages/apps/server/src/admin/out-of-service.ts';
+import { spaceWarnings } from '../../../packages/apps/server/src/admin/space.ts';
+import type { OutOfServiceReplica, SpaceStatus } from '../../../packages/store/replica/src/index.ts';
+
+type Change = Partial<NodeStatus>;
+
+const members = ['a-1', 'a-2', 'a-3'];
+const [partition, index, peer] = [partitionId(0), 42, nodeId('a-1')];
+const halt: OutOfServiceReplica = {
+  kind: 'halted',
+  partition,
+  index,
+  origins: [regionId('b')],
+  keys: ['k'],
+  keyCount: 1,
+  cause: 'TypeError',
+};
+
+function outOfService(replica: OutOfServiceReplica): Change {
+  return {
+    warnings: [outOfServiceWarning('a-2', replica)],
+    partitions: [partitionOf('a-2', members, { role: replica.kind })],
+  };
+}
+
+function withoutSpace(disk: SpaceStatus['disk'], fullNodes: SpaceStatus['fullNodes'] = []): Change {
+  const status = { disk, fullNodes, fullPartitions: [], catchingUp: [], retained: null, laggingRegions: [] };
+  return { storageFull: disk !== 'ok', warnings: spaceWarnings({ node: 'a-2', region: 'a' }, status) };
+}
+
+test.each<readonly [string, Change, string]>([
+  ['A replica has halted', outOfService(halt), 'entry 42 (region of origin: b; keys: "k")'],
+  ['A replica has diverged', outOfService({ kind: 'diverged', partition, index }), 'serves no reads'],
+  [
+    'A replica has a conflicting history',
+    outOfService({ kind: 'conflicting', partition, index, leader: peer }),
+    'its leader a-1',
+  ],
+  ['Nodes have conflicting histories', { warnings: differingPeersWarnings('a-2', [peer]) }, 'ignores a-1'],
+  [
+    'Replicas differ',
+    { warnings: [mismatchWarning('a-2', { kind: 'replicas', partition, index, peers: [peer] })] },
+    'on a-1',
+  ],
+  [
+    'A value differs between regions',
+    { warnings: [mismatchWarning('a-2', { kind: 'regions', partition, regions: [regionId('b')] })] },
+    'than in b',
+  ],
+  ['The disk of a-2 is full', withoutSpace('reserve'), 'accepts only deletes and renewals'],
+  ['The disk of a-2 is full', withoutSpace('stalled'), 'its reserve is used up'],
+  ['Region a is full', withoutSpace('ok', [peer, nodeId('a-3')]), 'no space on a-1, a-3'],
+])('the console shows one critical incident with a runbook: %s (%#)', (title, change, effect) => {
+  expect(diagnose(clusterOf({ a: 3 }, { 'a-2': change }))).toMatchObject([
+    {
+      title,
+      severity: 'critical',
+      effect: expect.stringContaining(effect),
+      nextStep: expect.stringMatching(/docs\/[\w-]+\.md#/),
+    },
+  ]);
+});
+
+test('the console names the node for which a restored region waits', () => {
+  const waiting = { notReady: awaitsCopies(['a-3']).detail };
+  expect(diagnose(clusterOf({ a: 3 }, { 'a-1': waiting, 'a-2': waiting }))).toMatchObject([
+    { severity: 'critical', nextStep: expect.stringContaining('was restored, and waits for a-3') },
+  ]);
+});
+
+test('the console does not blame the network for a halted region', () => {
+  const partitions = [partitionOf('a-1', ['a-1'], { role: 'halted', leader: null, quorum: false })];
+  const change = { partitions, warnings: [outOfServiceWarning('a-1', halt)] };
+  expect(diagnose(clusterOf({ a: 1 }, { 'a-1': change }))).toMatchObject([
+    { title: 'Region a cannot elect a leader', nextStep: expect.stringContaining('halted replicas on a-1') },
+    { title: 'A replica has halted' },
+  ]);
+});
