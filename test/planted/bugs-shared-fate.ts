@@ -1,8 +1,8 @@
-import { plan, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const replica = 'packages/store/replica/src';
 
-/** Bugs in the handling of entries that throw (I35), replicas that differ (I36) and full disks. */
+/** Bugs in the handling of entries that throw (I35), replicas that differ (I36), full disks and administrative timeouts (I8). */
 export const sharedFateBugs: readonly PlantedBug[] = [
   {
     name: 'halt-without-rollback',
@@ -101,5 +101,104 @@ export const sharedFateBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: plan('full-disks-305'),
+  },
+  {
+    name: 'lock-region-timeout-is-definite',
+    what: 'A change of a lock region that times out gets a definite error, although it takes effect later.',
+    edits: [
+      {
+        file: `${replica}/admin/lock-regions.ts`,
+        find: 'return changeTimedOut;',
+        replace: "return errorAnswer('NO_LEADER', JSON.stringify(changeTimedOut));",
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/timed-out-changes.test.ts',
+      'a change of a lock region that times out is indefinite, and takes effect later (I8)',
+    ),
+  },
+  {
+    name: 'finalization-timeout-is-definite',
+    what: 'A finalization that times out gets a definite error, although it takes effect later.',
+    edits: [
+      {
+        file: `${replica}/admin/upgrade.ts`,
+        find: 'answer(changeTimedOut)',
+        replace: "answer(errorAnswer('NO_LEADER', JSON.stringify(changeTimedOut)))",
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/timed-out-changes.test.ts',
+      'a finalization that times out is indefinite, and takes effect later (I8)',
+    ),
+  },
+  {
+    name: 'lost-change-is-forgotten',
+    what: 'The refusal of an administrative change is definite, although an earlier attempt got no response.',
+    edits: [
+      {
+        file: 'packages/store/client/src/dispatch/call.ts',
+        find: 'isKnown && !this.#mayHaveChanged',
+        replace: 'isKnown',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/client/src/dispatch/call.test.ts',
+      'is refused definitely only if no earlier attempt was lost',
+    ),
+  },
+  {
+    name: 'lost-member-change-is-forgotten',
+    what: 'The refusal of a change of members is definite, although an earlier attempt got no response.',
+    edits: [
+      {
+        file: 'packages/store/client/src/operations/member-change.ts',
+        find: 'definite: false,',
+        replace: 'definite: true,',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/client/src/operations/member-change.test.ts',
+      'a membership change fails on any error that is not explained by an earlier attempt whose response was lost',
+    ),
+  },
+  {
+    name: 'backup-merge-keeps-the-bad-write',
+    what: 'A merge of backups takes a key of --without from a replica that has applied the bad write.',
+    edits: [
+      {
+        file: `${replica}/backups/merge.ts`,
+        find: 'owners.filter(isSafe)',
+        replace: 'owners.filter((one) => isSafe(one) || one.halt === null)',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/bad-writes/merge.test.ts',
+      'the merged backups of halted regions restore what a corrected build would have replicated, except the bad write',
+    ),
+  },
+  {
+    name: 'backup-merge-repeats-a-pending-write',
+    what: 'A merge of backups applies a pending write once for each node that has an attempt of it.',
+    edits: [
+      {
+        file: `${replica}/backups/merge.ts`,
+        find: 'firstAttempts.get(name)',
+        replace: 'firstAttempts.get(`${name}/`)',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/bad-writes/merge.test.ts',
+      'the backup of a node without a quorum restores its pending writes, and a merge counts those of two nodes once',
+    ),
+  },
+  {
+    name: 'backup-merge-mixes-prefixes',
+    what: 'A merge accepts backups of different prefixes, so the keys that one of them omits look deleted.',
+    edits: [{ file: 'packages/apps/cli/src/backup/merge.ts', find: 'head.prefix !== first.prefix || ', replace: '' }],
+    caughtBy: test(
+      'test/integration/bad-writes/merge.test.ts',
+      'a merge refuses backups that would lose data together',
+    ),
   },
 ];
