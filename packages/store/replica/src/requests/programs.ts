@@ -34,7 +34,7 @@ function intervalsOf({ steps }: ProgramOperation): KeyInterval[] {
 /**
  * Serves programs: lists of steps that run atomically, in one revision (see `ProgramOperation`). A program that can
  * write becomes a command, and any other reads this node's replica without a log entry. Every node hosts partition 0,
- * so a program is never forwarded.
+ * so a program is forwarded only while that replica is out of service.
  */
 export class Programs {
   readonly #turn: Turn;

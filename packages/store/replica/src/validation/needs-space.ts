@@ -1,4 +1,10 @@
-import type { ProgramOperation, ProgramStep, TxnOperation, WriteOperation } from '@skerry/api';
+import {
+  purgeMarkerPrefix,
+  type ProgramOperation,
+  type ProgramStep,
+  type TxnOperation,
+  type WriteOperation,
+} from '@skerry/api';
 
 /**
  * False for the writes that may use the reserve of a full disk: those that only remove data, change a deadline, or keep
@@ -34,7 +40,9 @@ export function isRemovalStep(step: TxnOperation): boolean {
 }
 
 function stepNeedsSpace(step: TxnOperation): boolean {
-  return step.kind === 'set' || (step.kind === 'update' && !isRemovalStep(step));
+  // A purge is not complete until the node has stored its small marker.
+  if (step.kind === 'set') return !step.key.startsWith(purgeMarkerPrefix);
+  return step.kind === 'update' && !isRemovalStep(step);
 }
 
 function programStepNeedsSpace(step: ProgramStep): boolean {

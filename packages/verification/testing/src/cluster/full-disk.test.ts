@@ -154,6 +154,7 @@ describe('a region on its reserve', () => {
     expect(await keysOf(db)).toEqual([...keys, 'leased'].sort());
 
     await db.delete('single');
+    expect(await db.purge('single', { blocking: false, timeoutMs: 2_000 })).toMatchObject({ valid: true });
     await db.delete('local', { consistent: false, w: 3 });
     await db.swap('swapped', null, 'v');
     await db.txn({ then: [{ delete: 'txn/1' }, { delete: 'txn/2' }, { delete: 'txn/3' }] });

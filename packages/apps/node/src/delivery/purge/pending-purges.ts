@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { systemPrefix } from '@skerry/protocol';
+import { purgeMarkerPrefix } from '@skerry/protocol';
 import type { NodeAnswer, RequestHandle } from '@skerry/replica';
 import { z } from 'zod';
 import { parseJson } from '../../callers/records.ts';
@@ -14,9 +14,6 @@ export interface PendingPurgesOptions extends RecordStoreOptions {
   readonly isLeader: () => boolean;
   readonly log: Log;
 }
-
-/** The system keys of the markers, which no client can read. */
-const markerPrefix = `${systemPrefix}purge/`;
 
 /** `kept` is the hash of the value that the key had at the purge, and `below` is its version. */
 const markerSchema = z.object({
@@ -51,7 +48,7 @@ export class PendingPurges implements RequestOwner {
 
   start(): void {
     if (this.#isStopped) return;
-    const operation = { kind: 'watch', key: markerPrefix, prefix: true, cursor: '' } as const;
+    const operation = { kind: 'watch', key: purgeMarkerPrefix, prefix: true, cursor: '' } as const;
     this.#watch = this.#options.requests.open(this, { operation, timeoutMs: null }, null);
   }
 
@@ -65,7 +62,7 @@ export class PendingPurges implements RequestOwner {
   async add(key: string, author: string | null): Promise<void> {
     const current = await this.store.get(key);
     const marker = { key, author, kept: hashesOf(current), below: current?.version ?? null };
-    const markerKey = markerPrefix + this.#options.runtime.randomHex(12);
+    const markerKey = purgeMarkerPrefix + this.#options.runtime.randomHex(12);
     await this.store.write([{ kind: 'set', key: markerKey, value: utf8Encode(JSON.stringify(marker)) }]);
     await eraseFromRecords(this.store, { ...marker, bounds: null, timeMs: this.#options.runtime.wallMs() });
   }
@@ -87,7 +84,7 @@ export class PendingPurges implements RequestOwner {
     for (let delayMs = retryDelayMsMin; !this.#isStopped; delayMs = Math.min(2 * delayMs, retryDelayMsMax)) {
       try {
         this.#hasNews = false;
-        const markers = await this.store.keys(markerPrefix);
+        const markers = await this.store.keys(purgeMarkerPrefix);
         if (markers.length === 0 && !this.#hasNews) break;
         if (!this.#options.isLeader()) await pause(delayMs, this.#options.runtime);
         else if (await this.#sweep(markers, delayMs)) delayMs = retryDelayMsMin;
