@@ -1,3 +1,4 @@
+import { CliError, exitCode } from '@skerry/processes';
 import { callAccess, type AccessRules, type Binding, type Token } from '../access/access-api.ts';
 import { visible } from '../output/format.ts';
 import type { CliContext } from '../session/command.ts';
@@ -27,7 +28,8 @@ export async function missingAccess(
   api: Api,
   context: CliContext,
 ): Promise<BackupAccess[]> {
-  const { roles, tokens, issuers, bindings } = await callAccess<AccessRules>(api, context, { path: '' });
+  if (saved.length === 0) return [];
+  const { roles, tokens, issuers, bindings } = await presentRules(api, context);
   const namesOf = (records: readonly { readonly name: string }[]): Set<string> =>
     new Set(records.map(({ name }) => name));
   const present = {
@@ -45,6 +47,19 @@ export async function missingAccess(
     if (!isUsable) context.terminal.err(`Warning: skipping binding ${visible(id)}, whose issuer or role was deleted\n`);
     return isUsable;
   });
+}
+
+async function presentRules(api: Api, context: CliContext): Promise<AccessRules> {
+  try {
+    return await callAccess<AccessRules>(api, context, { path: '' });
+  } catch (error) {
+    if (error instanceof ApiError && error.problem.code === 'FORBIDDEN')
+      throw new CliError(
+        `${error.message}. Nothing was changed. To restore without the backup's roles and tokens, omit --with-access`,
+        exitCode.refused,
+      );
+    throw error;
+  }
 }
 
 /** Restores as much of each record as the cluster accepts, and warns of the rest. Rules only allow, so leaving one out is safe. */

@@ -386,7 +386,7 @@ async function restoreFrom(
   warnOfGaps(head, terminal);
   if (withAccess && head.access !== true)
     throw new CliError(
-      `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed`,
+      `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed. Omit that flag`,
     );
   const isNew = flags.as === 'new';
   if (latestDeadlineMs > 0)
