@@ -80,7 +80,10 @@ async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string
   const { deleted, timeout } = result;
   if (output === 'json') terminal.out(formatJson(result));
   else if (!timeout) terminal.out(`deleted ${countOf(deleted)}\n`);
-  else terminal.err(`timeout after deleting ${countOf(deleted)}. Run the same command again to delete the rest\n`);
+  else
+    terminal.err(
+      `timeout after deleting at least ${countOf(deleted)}. Run the same command again to delete the rest\n`,
+    );
   return timeout ? exitCode.timeout : exitCode.valid;
 }
 

@@ -88,7 +88,7 @@ describe('kv del --prefix', () => {
     const run = await cli.run(['kv', 'del', 'a', '--prefix', '--yes', '--timeout', '100']);
     expect([run.code, run.errors()]).toEqual([
       3,
-      'timeout after deleting 1 key. Run the same command again to delete the rest\n',
+      'timeout after deleting at least 1 key. Run the same command again to delete the rest\n',
     ]);
   });
 });

@@ -110,7 +110,7 @@ async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, dele
     const { code, detail, details } = error.problem;
     // An earlier request with the same idempotency key may have deleted keys.
     if (isRuleRefusal(code) && deleted === 0 && steps.idempotency === undefined) throw error;
-    const rest = `${deleted} keys were deleted; repeat the request to delete the rest`;
+    const rest = `at least ${deleted} keys were deleted; repeat the request to delete the rest`;
     throw new HttpError(code, `${detail}; ${rest}`, { definite: false, deleted, details });
   }
   return deleted;

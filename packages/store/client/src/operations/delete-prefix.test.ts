@@ -77,6 +77,27 @@ describe('deletePrefix', () => {
     expect([...keys]).toEqual(['a/3']);
   });
 
+  it('reports its count as a lower bound if it is aborted while deletes are in flight', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    const keys = new Set(['a/1', 'a/2']);
+    const keep = keeper(keys);
+    cluster.onRequest = (arrived) => {
+      const answer = keep(arrived);
+      return keys.size === 0 ? undefined : answer;
+    };
+    const abort = new AbortController();
+    const done = track(db.deletePrefix('a/', { signal: abort.signal }));
+    await cluster.host.advance(10);
+    abort.abort();
+    await cluster.host.settle();
+    expect(keys.size).toBe(0);
+    expect(done.error).toMatchObject({
+      detail: expect.stringContaining('at least 1 keys were deleted before the error, and deletes in flight') as string,
+      definite: false,
+    });
+  });
+
   it('applies one deadline to all its requests', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();

@@ -39,6 +39,8 @@ export async function deletePrefix(
   const hasSecondPass = calls.regionsOf(options) !== 1;
   const local = (): DeleteOptions => (hasSecondPass ? { ...call(), regions: 1 } : call());
   let deleted = 0;
+  /** False once a delete may have taken effect without being counted. */
+  let isExact = true;
   let region: string | null = null;
   /** Returns false if the deadline has passed. */
   const pass = async (listing: () => DeleteOptions, remove: (entry: Entry) => Promise<End>): Promise<boolean> => {
@@ -63,6 +65,7 @@ export async function deletePrefix(
       if (page.timeout) return false;
       const ends = await Promise.allSettled(page.entries.map((entry) => remove(entry)));
       deleted += ends.filter((end) => end.status === 'fulfilled' && end.value === 'deleted').length;
+      isExact &&= ends.every(isDefinite);
       onProgress?.(deleted);
       const failed = ends.find((end) => end.status === 'rejected');
       if (failed !== undefined) throw failed.reason;
@@ -70,18 +73,29 @@ export async function deletePrefix(
     }
     return true;
   };
+  const removeRemote = (entry: Entry): Promise<End> =>
+    deleteRemoteWrites(calls, entry, local).catch((error: unknown) => {
+      // Even a definite error may come from the check that follows the delete.
+      isExact = false;
+      throw error;
+    });
   try {
     const isDone =
       (await pass(local, (entry) => deleteOne(calls, entry, local()))) &&
-      (!hasSecondPass || (await pass(call, (entry) => deleteRemoteWrites(calls, entry, local))));
+      (!hasSecondPass || (await pass(call, removeRemote)));
     const timeout = !isDone || (await calls.confirm(call()))?.timeout === true;
     return { deleted, timeout, region };
   } catch (error) {
-    throw error instanceof SkerryError ? afterSome(error, deleted) : error;
+    throw error instanceof SkerryError ? afterSome(error, deleted, isExact) : error;
   }
 }
 
 type End = 'deleted' | 'gone' | 'kept' | 'timeout';
+
+function isDefinite(end: PromiseSettledResult<End>): boolean {
+  if (end.status === 'fulfilled') return end.value !== 'timeout';
+  return end.reason instanceof SkerryError && end.reason.definite;
+}
 
 /**
  * Deletes one key. A consistent delete checks and deletes in one transaction, so only one of two concurrent callers
@@ -119,15 +133,16 @@ async function deleteRemoteWrites(
 }
 
 /** Adds the number of deleted keys to the error. The caller can repeat the call to delete the remaining keys. */
-function afterSome(error: SkerryError, deleted: number): SkerryError {
+function afterSome(error: SkerryError, deleted: number, isExact: boolean): SkerryError {
   const { code, detail, details, ticket, region } = error;
-  const done = `${deleted} keys were deleted before the error`;
+  const counted = `${deleted} keys were deleted before the error`;
+  const done = isExact ? counted : `at least ${counted}, and deletes in flight may have taken effect too`;
   return new SkerryError({
     code,
     detail: detail === '' ? done : `${detail}; ${done}`,
     details,
     ...(ticket === null ? {} : { ticket }),
-    definite: error.definite && deleted === 0,
+    definite: error.definite && deleted === 0 && isExact,
     region,
   });
 }
