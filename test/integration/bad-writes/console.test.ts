@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../../packages/apps/console/src/model/status
 import { clusterOf, partitionOf } from '../../../packages/apps/console/src/testing/statuses.ts';
 import { awaitsCopies } from '../../../packages/apps/node/src/lifecycle/not-ready-reason.ts';
 import { differingPeersWarnings } from '../../../packages/apps/server/src/admin/differing-peers.ts';
-import { mismatchWarning } from '../../../packages/apps/server/src/admin/mismatch-warning.ts';
+import { mismatchWarning, mismatchWarnings } from '../../../packages/apps/server/src/admin/mismatch-warning.ts';
 import { outOfServiceWarning } from '../../../packages/apps/server/src/admin/out-of-service.ts';
 import { spaceWarnings } from '../../../packages/apps/server/src/admin/space.ts';
 import type { OutOfServiceReplica, SpaceStatus } from '../../../packages/store/replica/src/index.ts';
@@ -33,7 +33,15 @@ function outOfService(replica: OutOfServiceReplica): Change {
 }
 
 function withoutSpace(disk: SpaceStatus['disk'], fullNodes: SpaceStatus['fullNodes'] = []): Change {
-  const status = { disk, fullNodes, fullPartitions: [], catchingUp: [], retained: null, laggingRegions: [] };
+  const status = {
+    disk,
+    fullNodes,
+    fullPartitions: [],
+    catchingUp: [],
+    retained: null,
+    laggingRegions: [],
+    hasPeers: true,
+  };
   return { storageFull: disk !== 'ok', warnings: spaceWarnings({ node: 'a-2', region: 'a' }, status) };
 }
 
@@ -48,7 +56,7 @@ test.each<readonly [string, Change, string]>([
   ['Nodes have conflicting histories', { warnings: differingPeersWarnings('a-2', [peer]) }, 'ignores a-1'],
   [
     'Replicas differ',
-    { warnings: [mismatchWarning('a-2', { kind: 'replicas', partition, index, peers: [peer] })] },
+    { warnings: [mismatchWarning('a-2', { kind: 'replicas', partition, index, peers: [peer], diverged: [] })] },
     'on a-1',
   ],
   [
@@ -83,5 +91,15 @@ test('the console does not blame the network for a halted region', () => {
   expect(diagnose(clusterOf({ a: 1 }, { 'a-1': change }))).toMatchObject([
     { title: 'Region a cannot elect a leader', nextStep: expect.stringContaining('halted replicas on a-1') },
     { title: 'A replica has halted' },
+  ]);
+});
+
+test('a difference with a replica that has stopped raises no warning on either side', () => {
+  const other = nodeId('a-3');
+  const mismatch = { kind: 'replicas', partition, index, diverged: [peer] } as const;
+  expect(mismatchWarnings(peer, [{ ...mismatch, peers: [other] }])).toEqual([]);
+  expect(mismatchWarnings('a-2', [{ ...mismatch, peers: [peer] }])).toEqual([]);
+  expect(mismatchWarnings('a-2', [{ ...mismatch, peers: [peer, other] }])).toMatchObject([
+    { what: `The replica of partition ${partition} on a-2 differs from that on a-3.` },
   ]);
 });

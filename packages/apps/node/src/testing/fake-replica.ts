@@ -293,7 +293,15 @@ export class FakeReplica implements ReplicaLike {
   }
 
   spaceStatus(): ReturnType<ReplicaLike['spaceStatus']> {
-    return { disk: 'ok', fullPartitions: [], fullNodes: [], catchingUp: [], retained: null, laggingRegions: [] };
+    return {
+      disk: 'ok',
+      fullPartitions: [],
+      fullNodes: [],
+      catchingUp: [],
+      retained: null,
+      laggingRegions: [],
+      hasPeers: false,
+    };
   }
 
   placementWarnings(): ReturnType<ReplicaLike['placementWarnings']> {

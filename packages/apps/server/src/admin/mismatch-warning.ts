@@ -1,6 +1,16 @@
 import type { Mismatch } from '@skerry/replica';
 import type { OutOfServiceWarning } from './out-of-service.ts';
 
+/** Leaves out the differences with a replica that has stopped as diverged, because its own warning names the wrong side. */
+export function mismatchWarnings(node: string, mismatches: readonly Mismatch[]): OutOfServiceWarning[] {
+  return mismatches.flatMap((mismatch) => {
+    if (mismatch.kind === 'regions') return [mismatchWarning(node, mismatch)];
+    if (mismatch.diverged.some((one) => one === node)) return [];
+    const peers = mismatch.peers.filter((peer) => !mismatch.diverged.includes(peer));
+    return peers.length === 0 ? [] : [mismatchWarning(node, { ...mismatch, peers })];
+  });
+}
+
 /** Describes hashes that differ, for the log, `skerry status` and the console. All nodes describe a region's mismatch alike. */
 export function mismatchWarning(node: string, mismatch: Mismatch): OutOfServiceWarning {
   const { partition } = mismatch;

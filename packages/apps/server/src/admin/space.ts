@@ -16,7 +16,7 @@ const namedBytesMin = mebibyte;
 
 const retentions: Readonly<Record<RetentionKind, { readonly name: string; readonly todo: string }>> = {
   history: {
-    name: 'The history, into which deleted values move,',
+    name: 'The history',
     todo: 'Before you delete keys, run `skerry history disable` in this region, which erases it, or lower limits.historyBytesMax and send SIGHUP.',
   },
   regionLogs: {
@@ -25,7 +25,7 @@ const retentions: Readonly<Record<RetentionKind, { readonly name: string; readon
   },
   raftLog: {
     name: 'The Raft log',
-    todo: 'It shrinks by itself once the followers have it. Replace a follower that stays behind.',
+    todo: 'It shrinks by itself.',
   },
   tombstones: {
     name: 'The index of tombstones',
@@ -65,21 +65,37 @@ export function spaceWarnings(place: Place, status: SpaceStatus): SpaceWarning[]
   );
   return [
     { id: isRegion ? 'full region' : `full disk ${place.node}`, title, what, todo },
-    ...large.map((retained) => retentionWarning(place, retained, status.laggingRegions)),
+    ...large.map((retained) => retentionWarning(place, retained, status)),
   ];
 }
 
-function retentionWarning({ node }: Place, retained: Retained, lagging: readonly string[]): SpaceWarning {
+function retentionWarning({ node }: Place, retained: Retained, status: SpaceStatus): SpaceWarning {
   const { kind, bytes, isLowerBound } = retained;
   const { name, todo } = retentions[kind];
   const size = `${isLowerBound ? 'at least ' : ''}${(Math.floor((10 * bytes) / mebibyte) / 10).toFixed(1)} MiB`;
-  const isForRegions = kind === 'regionLogs' && lagging.length > 0;
+  const { cause = '', remedy = '' } = circumstancesOf(kind, status);
   return {
     id: `retained ${kind} ${node}`,
     title: `Retention holds space on ${node}`,
-    what: `${name} holds ${size} on ${node}${isForRegions ? `, and waits for ${lagging.join(', ')}` : ''}.`,
-    todo: isForRegions ? `${todo} For a lost region, run \`skerry region evict REGION\`.` : todo,
+    what: `${name} holds ${size} on ${node}${cause}.`,
+    todo: `${todo}${remedy}`,
   };
+}
+
+/** What to append to the description and to the advice for a retention. */
+function circumstancesOf(
+  kind: RetentionKind,
+  { laggingRegions, hasPeers }: SpaceStatus,
+): { readonly cause?: string; readonly remedy?: string } {
+  if (kind === 'history') return { cause: ', but deleted values move into it, so a delete may free no space' };
+  if (kind === 'raftLog' && hasPeers)
+    return { remedy: ' If a follower stays behind and holds it back, replace that node.' };
+  if (kind === 'regionLogs' && laggingRegions.length > 0)
+    return {
+      cause: `, and waits for ${laggingRegions.join(', ')}`,
+      remedy: ' For a lost region, run `skerry region evict REGION`.',
+    };
+  return {};
 }
 
 function catchUpWarning({ region }: Place): SpaceWarning {

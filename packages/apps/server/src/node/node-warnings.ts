@@ -3,7 +3,7 @@ import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@s
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { differingPeersWarnings } from '../admin/differing-peers.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
-import { mismatchWarning } from '../admin/mismatch-warning.ts';
+import { mismatchWarnings } from '../admin/mismatch-warning.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
 import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
@@ -35,7 +35,7 @@ export function nodeWarnings(
   return [
     ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
     ...(replica === null ? [] : spaceWarnings(config, replica.spaceStatus())),
-    ...(replica?.mismatches().map((one) => mismatchWarning(config.node, one)) ?? []),
+    ...mismatchWarnings(config.node, replica?.mismatches() ?? []),
     ...differingPeersWarnings(config.node, replica?.differingPeers ?? []),
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),

@@ -9,15 +9,19 @@ export type Mismatch =
       readonly partition: PartitionId;
       readonly index: number;
       readonly peers: readonly NodeId[];
+      /** The nodes whose replica has stopped as diverged, which may include this node. */
+      readonly diverged: readonly NodeId[];
     }
   /** These regions have the same writes with other bytes. */
   | { readonly kind: 'regions'; readonly partition: PartitionId; readonly regions: readonly RegionId[] };
 
-export function mismatchesOf({ id: partition, divergence, links }: Partition): Mismatch[] {
+export function mismatchesOf({ id: partition, divergence, links, turn }: Partition): Mismatch[] {
   const { mismatch } = divergence;
+  const diverged = (): NodeId[] =>
+    divergence.replicas.filter((node) => turn.outOfService.kindOf(node, partition) === 'diverged');
   const regions = links.payloads.differingRegions;
   return [
-    ...(mismatch === null ? [] : [{ kind: 'replicas', partition, ...mismatch } as const]),
+    ...(mismatch === null ? [] : [{ kind: 'replicas', partition, ...mismatch, diverged: diverged() } as const]),
     ...(regions.length === 0 ? [] : [{ kind: 'regions', partition, regions } as const]),
   ];
 }

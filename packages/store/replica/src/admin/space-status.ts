@@ -38,6 +38,8 @@ export interface SpaceStatus {
   readonly retained: readonly Retained[] | null;
   /** The regions that lack entries of the region logs here. */
   readonly laggingRegions: readonly RegionId[];
+  /** False if no other node has a replica of this node's partitions. */
+  readonly hasPeers: boolean;
 }
 
 type Size = Omit<Retained, 'kind'>;
@@ -64,6 +66,7 @@ export function spaceStatus(turn: Turn, hosted: readonly Partition[]): SpaceStat
     catchingUp: hosted.filter(({ links }) => links.fullRegion.intake === 'catchingUp').map(({ id }) => id),
     retained: turn.storageFull ? retainedBy(hosted) : null,
     laggingRegions: [...new Set(hosted.flatMap(laggingRegionsOf))].sort(),
+    hasPeers: hosted.some(({ divergence }) => divergence.replicas.length > 1),
   };
 }
 

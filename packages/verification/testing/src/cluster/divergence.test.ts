@@ -45,7 +45,9 @@ describe('I36: a replica that stores other bytes', () => {
       expect(stoppedIn(cluster, 'eu')).toEqual([wrong]);
       expect(leaderOf(cluster)).not.toBe(wrong);
       expect(await read()).toEqual(['5000', '5000']);
-      expect(replicaOf(cluster, leaderOf(cluster)).mismatches()).toMatchObject([{ kind: 'replicas', peers: [wrong] }]);
+      expect(replicaOf(cluster, leaderOf(cluster)).mismatches()).toMatchObject([
+        { kind: 'replicas', peers: [wrong], diverged: [wrong] },
+      ]);
 
       bug.correct();
       await cluster.restart(wrong);
