@@ -27,14 +27,14 @@ interface Sources {
 
 /** A checkpoint precedes the first entry in each period of this much cluster time, so it needs no entry of its own. */
 const periodMs = 5_000;
-/** The hashes that are kept for replicas that lag: two for each checkpoint, which covers five minutes of writes. */
-const keptCountMax = 128;
+/** Hashes are kept for this long, for replicas that lag. Each checkpoint has at most two. */
+const keepMs = 300_000;
 
 /** The running hash of one replica's writes, cut at checkpoints that all replicas derive from the log (I36). */
 export class Checkpoints {
   readonly #sources: Sources;
   /** Oldest first. */
-  readonly #kept: StateHash[] = [];
+  #kept: readonly { readonly clusterMs: number; readonly hash: StateHash }[] = [];
   /**
    * The index at which the running hash began. After a restart or a snapshot, this is usually no checkpoint. The partial
    * hash then covers a range of entries that no other replica reports, so it is never compared.
@@ -51,8 +51,10 @@ export class Checkpoints {
   beginEntry(clusterMs: number): void {
     const { header, writeHash } = this.#sources;
     if (Math.floor(clusterMs / periodMs) > Math.floor(header.clusterMs / periodMs)) {
-      this.#kept.push(...this.#current());
-      this.#kept.splice(0, this.#kept.length - keptCountMax);
+      this.#kept = [
+        ...this.#kept.filter((kept) => clusterMs - kept.clusterMs < keepMs),
+        ...this.#current().map((hash) => ({ clusterMs, hash })),
+      ];
       this.#after = header.applied;
       this.#running = 0;
     }
@@ -67,8 +69,8 @@ export class Checkpoints {
   }
 
   /** The last `countMax` hashes at checkpoints, and those at the applied index, at which idle replicas meet. Oldest first. */
-  latest(countMax: number = keptCountMax): StateHash[] {
-    return [...this.#kept.slice(-countMax), ...this.#current()];
+  latest(countMax: number = this.#kept.length): StateHash[] {
+    return [...this.#kept.slice(-countMax).map(({ hash }) => hash), ...this.#current()];
   }
 
   #current(): StateHash[] {
