@@ -202,8 +202,20 @@ function isElectable(core: RaftCore, { lastIndex, lastTerm }: PreVoteMessage | V
  */
 function outranks(core: RaftCore, message: PreVoteMessage): boolean {
   if (core.role !== 'preCandidate' || core.campaigns > 1 || core.electionElapsed > sameTimeTicks) return false;
-  const sameLog = message.lastTerm === core.log.lastTerm && message.lastIndex === core.log.lastIndex;
-  return sameLog && core.id > message.from;
+  return winsTie(core, message);
+}
+
+function winsTie({ log, id }: RaftCore, rival: PreVoteMessage | VoteMessage): boolean {
+  return rival.lastTerm === log.lastTerm && rival.lastIndex === log.lastIndex && id > rival.from;
+}
+
+/**
+ * On slow links, every split vote costs seconds, and random timeouts can collide several times in a row. So the weaker of
+ * two candidates waits until the other's next election has reached it.
+ */
+function yieldAfterSplitVote(core: RaftCore, rival: VoteMessage): void {
+  if (core.tickWeight === 1 || !isElectable(core, rival) || winsTie(core, rival)) return;
+  core.electionTimeoutTicks = core.settings.electionTicksMax + core.settings.electionTicksMin;
 }
 
 export function handlePreVoteResponse(core: RaftCore, message: PreVoteResponseMessage): void {
@@ -229,7 +241,7 @@ export function handleVote(core: RaftCore, message: VoteMessage): void {
     }
     core.resetElectionTimer();
     core.campaigns = 0;
-  }
+  } else if (core.role === 'candidate') yieldAfterSplitVote(core, message);
   core.sendAfterPersist({
     kind: 'voteResponse',
     from: core.id,

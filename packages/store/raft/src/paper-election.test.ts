@@ -247,6 +247,21 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'b', term: 1 });
   });
 
+  it('after a split vote on slow links, the candidate with the higher ID wins the next election', () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const group = new Group({ seed, raft: { preVote: false } });
+      group.node('c').crash();
+      for (const { raft } of [group.node('a'), group.node('b')]) {
+        raft.setRoundTrip(testTicks.electionTicksMin);
+        raft.campaign();
+      }
+      group.settle();
+      expect(group.leader()).toBeNull();
+      while (group.leader() === null) group.tick();
+      expect(group.leader()?.raft.status()).toMatchObject({ id: 'b', term: 2 });
+    }
+  });
+
   it('a rejected pre-vote is retried early, in case the voter has a slower clock', () => {
     const ticksUntilLeader = (seed: number): number => {
       const group = new Group({ seed });
