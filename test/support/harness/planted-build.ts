@@ -1,6 +1,7 @@
 // The published build has no switch that plants a bug, so tests run their nodes from a patched copy of the bundle.
-import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { createTestDirectory } from '../directories.mjs';
 import { checkoutRoot, skerryBin } from './cli.ts';
 
 /** A bug that strikes when a replica applies a write of a register whose value is the text `value`. */
@@ -21,7 +22,7 @@ const target = /^\s*#apply\(key, op, \{[^\n]* region = this\.#parts\.region\b[^\
  * Pass that as `bin` to a region or a node. Throws if the code to patch has changed.
  */
 export function plantedBin(directory: string, ...bugs: readonly PlantedBug[]): string {
-  const copy = mkdtempSync(join(directory, 'planted-'));
+  const copy = createTestDirectory('planted', directory);
   cpSync(dirname(skerryBin), copy, { recursive: true, filter: (path) => basename(path) !== 'compiled' });
   symlinkSync(join(checkoutRoot, 'node_modules'), join(copy, 'node_modules'));
   const server = join(copy, 'server.cjs');

@@ -114,7 +114,7 @@ function tellingOfRoom({ folder }: OpenFolder, wanted: string): (cause: unknown)
 }
 
 /**
- * Combines the reports of the tree and the journal. The disk is full while either says so. The journal goes on while
+ * Combines the reports of the tree and the journal. The disk is full while either says so. The journal continues while
  * only the tree waits for space, so writes are stalled only once the journal waits too.
  */
 function joinFull(events: StorageEvents): {

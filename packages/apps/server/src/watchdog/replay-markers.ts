@@ -19,7 +19,7 @@ export interface ReplayMarkersOptions {
   readonly path: string;
   /** Describes what an operator may change to get past an entry, such as the build. A change always earns another attempt. */
   readonly conditions: string;
-  /** The node goes on without markers, because they must not stop it, for example on a full disk. */
+  /** The node continues without markers, because they must not stop it, for example on a full disk. */
   readonly onFailure: (error: Error) => void;
 }
 

@@ -4,9 +4,9 @@ import type { RegionState } from './region-state.ts';
 
 /** The events that a partition reports to its node. */
 export interface PartitionEvents<Partition> {
-  /** A batch was applied, and none of its commands has been answered yet. */
+  /** A batch was applied, and none of its commands has a response yet. */
   onChanges(partition: Partition, batch: AppliedBatch): void;
-  /** A batch was applied, and its commands have been answered. */
+  /** A batch was applied, and its commands have their responses. */
   onApplied(partition: Partition, batch: AppliedBatch): void;
   /** The key's local view may have changed without a change of its committed state. */
   readonly onLocalChange: (key: string) => void;

@@ -6,7 +6,7 @@ const leaderlessTimeoutsMax = 3;
 
 /**
  * Keeps a replica from leading while it is out of service, and every replica while a majority is halted. The partition then
- * has no leader, so it takes no proposals, and its cluster time stands still.
+ * has no leader, so it takes no proposals, and its cluster time is paused.
  *
  * A replica that is out of service may have the longest log, so that no other voter can win an election. It then campaigns
  * as a last resort, and leads in Raft only until it has passed its log and the leadership to a voter in service. The rest

@@ -65,7 +65,7 @@ export class FullRegion {
 
   #nextIntake(): Intake {
     if (isPartitionFull(this.#partition)) return 'full';
-    // The first removals may have freed only little, so a running search goes on.
+    // The first removals may have freed only little, so a running search continues.
     if (this.intake === 'full' && this.#parts.antiEntropy.isRunning) return 'full';
     if (this.intake === 'full') this.#target = this.#partition.state.header.ahead?.positions ?? new Map();
     // Without a region to catch up from, the logs are the only way forward.

@@ -7,7 +7,7 @@ import type { Refusal } from '../validation/validate.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf } from './route.ts';
 
-/* How requests are answered while a partition is halted (I35). */
+/* How a node responds to requests while a partition is halted (I35). */
 
 /**
  * Refuses a new call that needs the leader of a partition whose majority is halted, because no election will help. A retry
@@ -23,7 +23,7 @@ export function refusalOfHalted(open: OpenRequest, turn: Turn, places: Places): 
   };
 }
 
-/** True if this node is about to answer the request from a state that stands still. */
+/** True if this node is about to serve the request from a halted state. */
 export function readsHaltedState(open: OpenRequest, turn: Turn, places: Places): boolean {
   if (turn.outOfService.isEmpty || !isLocalRead(open.request.operation)) return false;
   return partitionsOf(open, turn).some(

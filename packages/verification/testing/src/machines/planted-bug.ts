@@ -129,7 +129,7 @@ function patchWrites(state: StateMachine, { machine, bugs }: Build): void {
       if (bug.kind !== 'throw' || bug.key !== key || (bug.isRemoteOnly === true && region === machine.region)) continue;
       if (bug.value !== undefined && !registerTextOf(record).includes(bug.value)) continue;
       strike(bug, region);
-      throw new PlantedError(bug.message ?? 'a planted bug struck');
+      throw new PlantedError(bug.message ?? 'an exception that a test has planted');
     }
   };
   const putRecord = values.records.put.bind(values.records);
