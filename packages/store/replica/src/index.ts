@@ -1,5 +1,6 @@
 export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
+export { stateKindLength } from './store/keys.ts';
 export { scanOver } from './store/scan-over.ts';
 export {
   currentRelease,

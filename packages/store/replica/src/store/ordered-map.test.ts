@@ -1,5 +1,5 @@
 import { SeededRandom, randomInt } from '@skerry/base';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { OrderedMap } from './ordered-map.ts';
 
 describe('an ordered map', () => {
@@ -56,6 +56,19 @@ describe('an ordered map', () => {
       expect(found).toEqual([...new Set(found)].sort());
       expect(found).toHaveLength([...model].filter((one) => one >= from && one < to).length);
     }
+  });
+
+  it('does not keep passing over keys that came and went between two scans', () => {
+    const table = new Map();
+    const map = new OrderedMap(table);
+    map.set('q/last', true);
+    expect([...map.range('q/', 'q0')]).toEqual(['q/last']);
+    for (let at = 0; at < 1_000; at++) map.set(`q/${at}`, true);
+    for (let at = 0; at < 1_000; at++) map.delete(`q/${at}`);
+    expect([...map.range('q/', 'q0')]).toEqual(['q/last']);
+    const lookups = vi.spyOn(table, 'has');
+    for (let scans = 0; scans < 10; scans++) expect([...map.range('q/', 'q0')]).toEqual(['q/last']);
+    expect(lookups).toHaveBeenCalledTimes(10);
   });
 
   it('stays sorted after more insertions than its index tracks', () => {

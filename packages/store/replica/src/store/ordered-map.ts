@@ -128,7 +128,8 @@ export class OrderedMap<V> {
       index.deletedCount = this.#deletedCount;
     }
     if (index.added.length === 0) return index.ordered;
-    insertAll(index.ordered, sort(index.added));
+    // A key that is gone already would stay listed, and every scan of its queue would pass over it.
+    insertAll(index.ordered, sort(index.added.filter((key) => this.#values.has(key))));
     index.added = [];
     return index.ordered;
   }

@@ -11,8 +11,8 @@ interface Wait {
   readonly isOpen: () => boolean;
 }
 
-/** A search that has read this many records assumes that the range has a due key. */
-const recordsMax = 1_024;
+/** A search that has read this many records assumes that the range has a due key. A wait for one entry costs less than one for the sweep. */
+const recordsMax = { decided: 64, published: 1_024 };
 
 /** Delays a consistent call that meets a due key, until the partition has committed that key's expiry (I3, I34). */
 export class ExpiryBarrier {
@@ -51,7 +51,7 @@ export class ExpiryBarrier {
     const period = { afterMs: this.timeMs, untilMs: this.#partition.turn.clocks.wallMs() };
     if (!this.isNeeded) return wait.run();
     const mayReturn = intervals.length > 0 && this.#partition.state.values.expiry.needsCorrection(period.untilMs);
-    if (!mayReturn && !this.#meets(intervals, period)) return wait.run();
+    if (!mayReturn && !this.#meets(intervals, period, recordsMax.decided)) return wait.run();
     // A scan skips hidden values, so it would miss those whose return is not published yet.
     const isReady = (): boolean => !this.#partition.state.values.expiry.isReturning;
     this.#forEntry.push({
@@ -65,7 +65,7 @@ export class ExpiryBarrier {
   whenPublished(intervals: readonly KeyInterval[], wait: Wait): void {
     const run = (): void => {
       const untilMs = this.timeMs;
-      if (!this.isNeeded || !this.#meets(intervals, { afterMs: 0, untilMs })) return wait.run();
+      if (!this.isNeeded || !this.#meets(intervals, { afterMs: 0, untilMs }, recordsMax.published)) return wait.run();
       // The time can advance faster than the sweep, so the call waits only for the keys that are due now.
       const isReady = (): boolean => {
         const { expiry } = this.#partition.state.values;
@@ -88,8 +88,8 @@ export class ExpiryBarrier {
     }
   }
 
-  #meets(intervals: readonly KeyInterval[], period: Period): boolean {
-    let left = recordsMax + intervals.length;
+  #meets(intervals: readonly KeyInterval[], period: Period, countMax: number): boolean {
+    let left = countMax + intervals.length;
     for (const interval of intervals)
       for (const key of unpublishedKeysIn(this.#partition.state, interval, period))
         if (key !== null || left-- === 0) return true;

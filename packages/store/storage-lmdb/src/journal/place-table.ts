@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { randomInt } from 'node:crypto';
 import { asciiText } from '@skerry/base';
-import type { KeyTable } from '@skerry/replica';
+import { stateKindLength, type KeyTable } from '@skerry/replica';
 
 /** A buffer of batch data. `buffer` and `byteOffset` are those of `bytes`, cached for creating views. */
 export interface Memory {
@@ -34,6 +34,8 @@ export class PlaceTable implements KeyTable<Place> {
    */
   #slots: Int32Array = new Int32Array(4 * capacityFirst);
   #entries: Int32Array = new Int32Array(entryLength * capacityFirst);
+  /** For each entry, the character of its key that names the kind of a state record. A rare kind is then found quickly. */
+  #kinds: Uint8Array = new Uint8Array(capacityFirst);
   readonly #memories: Memory[] = [];
   readonly #hashOf: (key: string) => number;
   #size = 0;
@@ -61,6 +63,7 @@ export class PlaceTable implements KeyTable<Place> {
     const slot = this.#slotOf(key, hash);
     if (this.#slots[slot + 1] === 0) {
       this.#slots[slot] = hash;
+      this.#kinds[this.#size] = key.charCodeAt(stateKindLength - 1);
       this.#slots[slot + 1] = ++this.#size;
     }
     if (this.#memories.at(-1) !== memory) this.#memories.push(memory);
@@ -76,9 +79,16 @@ export class PlaceTable implements KeyTable<Place> {
   }
 
   *keys(prefix = ''): Iterable<string> {
-    for (let number = 1; number <= this.#size; number++) {
+    const kind = prefix.length < stateKindLength ? null : prefix.charCodeAt(stateKindLength - 1) & 0xff;
+    for (let number = this.#nextOf(kind, 0); number > 0; number = this.#nextOf(kind, number)) {
       if (this.#compareStart(number, prefix) !== 'differs') yield this.#keyOf(number);
     }
+  }
+
+  /** The number of the next entry that may be of this kind, or of any kind if it is null. Returns 0 at the end. */
+  #nextOf(kind: number | null, after: number): number {
+    const number = (kind === null ? after : this.#kinds.indexOf(kind, after)) + 1;
+    return number <= this.#size ? number : 0;
   }
 
   /** Returns the key's slot or, if the key is absent, the free slot where it would be inserted. */
@@ -136,6 +146,8 @@ export class PlaceTable implements KeyTable<Place> {
   #grow(): void {
     const entries = new Int32Array(2 * this.#entries.length);
     entries.set(this.#entries);
+    const kinds = new Uint8Array(2 * this.#kinds.length);
+    kinds.set(this.#kinds);
     const slots = new Int32Array(2 * this.#slots.length);
     const mask = slots.length - 2;
     for (let from = 0; from < this.#slots.length; from += 2) {
@@ -148,6 +160,7 @@ export class PlaceTable implements KeyTable<Place> {
       slots[slot + 1] = number;
     }
     this.#entries = entries;
+    this.#kinds = kinds;
     this.#slots = slots;
   }
 }
