@@ -47,6 +47,8 @@ export class Space {
   isFull = false;
   /** True while the reserve is near. */
   isTight = false;
+  /** The bytes beyond the reserve at the last measurement. */
+  spareBytes = 0;
   journalUse: () => JournalUse = () => ({ surplusBytes: 0, pendingBytes: 0 });
   readonly #options: SpaceOptions;
   /** An estimate of the pages that all commits have written, in bytes. */
@@ -95,6 +97,7 @@ export class Space {
     if (diskFreeBytes === null) return;
     const { reserveBytes, onMeasured } = this.#options;
     const available = this.availableBytes(diskFreeBytes);
+    this.spareBytes = Math.max(0, available - reserveBytes);
     this.isFull = available < reserveBytes * (this.isFull ? resumeFactor : 1);
     this.isTight = Math.min(available, diskFreeBytes) < reserveBytes * tightFactor && reserveBytes > 0;
     onMeasured();

@@ -15,6 +15,9 @@ import { setFlagsFromString } from 'node:v8';
  * Little survives a young collection, so helper threads cost more CPU time than they save, and the event loop waits for
  * them when the cores are busy.
  *
+ * If a young collection falls into a large log entry, V8 finds all of that entry's changes alive, and allocates later ones
+ * in the old generation. There they keep everything alive that they refer to, and young collections take four times as long.
+ *
  * V8 forgets the shape of a class after two full collections that find no instance, and discards all optimized code
  * that uses it. Byte readers and writers exist only within a turn, so nearly every hot function would be recompiled
  * repeatedly.
@@ -23,6 +26,7 @@ const serverFlags: readonly string[] = [
   '--always-sparkplug',
   '--flush-baseline-code',
   '--heap-growing-percent=150',
+  '--no-allocation-site-pretenuring',
   '--no-parallel-scavenge',
   '--retain-maps-for-n-gc=1000000',
 ];

@@ -130,10 +130,9 @@ export class StagedStore implements StorageReader {
     this.#defer(key, value);
   }
 
-  /** Like {@link defer}, for the record of a user's key that holds a register. `value` is copied. */
+  /** Like {@link defer}, for the record of a user's key that holds a register. `value` is copied, and the caller hashes it. */
   deferRegister(key: string, value: Uint8Array): void {
     this.#recordChange(key, key.length + value.length);
-    this.writeHash.addRecord(key, value);
     this.#registers.write(key, value);
   }
 

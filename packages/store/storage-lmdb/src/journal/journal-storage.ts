@@ -69,6 +69,8 @@ const sliceBytesMax = 512 * 1_024;
 const slicesAtOnce = 4;
 /** A fast writer could use up the reserve between two polls, so the space is also measured after this many bytes. */
 const measureEveryBytes = 256 * 1_024;
+/** A disk with more room is measured only after the spare space divided by this. */
+const spareShare = 256;
 /**
  * An early checkpoint writes a whole new file. It follows this many bytes at the next poll, and fewer bytes only after
  * some polls, because renewals keep writing a little.
@@ -239,7 +241,8 @@ export class JournalStorage implements FolderStorage {
       this.#overlay.add(batch, file);
       this.#unmeasuredBytes += batch.bytes;
     }
-    if (this.#unmeasuredBytes >= measureEveryBytes) this.#measure();
+    if (this.#unmeasuredBytes >= Math.max(measureEveryBytes, (this.#space?.spareBytes ?? 0) / spareShare))
+      this.#measure();
     this.#carry();
   }
 

@@ -88,7 +88,7 @@ export class ValueSums {
     this.#total?.add(one, 1);
     pass?.sums.add(one, 1);
     pass?.addDigest(key, after.value);
-    // The store encodes a value of another type only when it is saved, so it cannot hash the bytes.
+    // The store does not hash the records of keys, so that their bytes are read only once.
     this.#store.writeHash.add(one.records);
   }
 
