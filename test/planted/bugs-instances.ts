@@ -92,7 +92,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     name: 'instance-resets-silently',
     what: 'An instance gives up lost values without saying so.',
     edits: [{ file: storedVersions, find: '    if (keys.length > 0)\n', replace: '    if (keys.length < 0)\n' }],
-    caughtBy: plan('instances-201010'),
+    caughtBy: plan('instances-101001'),
   },
   {
     name: 'instance-gives-up-early',
