@@ -1,6 +1,7 @@
 import { compareText, isName, isWellFormed, utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
 import { systemPrefix } from '@skerry/api';
 import { patternProblem } from './key-patterns.ts';
+import { parseStage, stagesProblem } from './stages.ts';
 
 /*
  * Protections and freezes (I31). Each rule is a register among the access rules, so the same watch keeps it current on every node.
@@ -24,6 +25,10 @@ export interface Protection extends RuleScope {
   readonly kind: 'protection';
   /** How long the rollout must have lasted, counted from the version of its start. */
   readonly minRolloutMs: number;
+  /** The stages with which the rollout must begin, such as `['1', '25%']`. Absent if it may have any. It needs cluster version 0.7. */
+  readonly stages?: readonly string[];
+  /** The shortest bake time that the rollout may have. Absent if it may have any. It needs cluster version 0.7. */
+  readonly minBakeMs?: number;
 }
 
 /** The covered keys do not change, and no rollout of them starts or is promoted. Times are milliseconds since the Unix epoch. */
@@ -41,7 +46,7 @@ export type ChangeRule = Protection | Freeze;
 /** Identifies a rule. */
 export type ChangeRuleName = Pick<ChangeRule, 'kind' | 'name'>;
 
-/** A rule whose fields with defaults may be absent. By default, a rule has no exceptions, message, minimum time or beginning. */
+/** A rule whose fields with defaults may be absent. By default, a rule has no exceptions, message, minimum times, stages or beginning. */
 export type ChangeRuleInput =
   | (Pick<Protection, 'kind' | 'name' | 'keys'> & Partial<Protection>)
   | (Pick<Freeze, 'kind' | 'name' | 'keys' | 'untilMs'> & Partial<Freeze>);
@@ -81,9 +86,16 @@ export function compareChangeRules(a: ChangeRuleName, b: ChangeRuleName): number
 export function changeRuleOf(input: ChangeRuleInput): ChangeRule {
   const { name, keys, except = [], message = null } = input;
   const scope = { name, keys, except, message };
-  return input.kind === 'freeze'
-    ? { kind: input.kind, ...scope, fromMs: input.fromMs ?? null, untilMs: input.untilMs }
-    : { kind: input.kind, ...scope, minRolloutMs: input.minRolloutMs ?? 0 };
+  if (input.kind === 'freeze')
+    return { kind: input.kind, ...scope, fromMs: input.fromMs ?? null, untilMs: input.untilMs };
+  const { stages = [], minBakeMs = 0 } = input;
+  return {
+    kind: input.kind,
+    ...scope,
+    minRolloutMs: input.minRolloutMs ?? 0,
+    ...(!(Array.isArray(stages) && stages.length === 0) && { stages }),
+    ...(minBakeMs !== 0 && { minBakeMs }),
+  };
 }
 
 /** Returns why the kind or name is not valid, or null. */
@@ -103,7 +115,8 @@ export function changeRuleProblem(input: ChangeRuleInput): string | null {
     patternsProblem('except', rule.except) ??
     (rule.keys.length === 0 ? 'keys: must have at least one pattern' : null) ??
     messageProblem(rule.message) ??
-    timesProblem(rule)
+    timesProblem(rule) ??
+    (rule.kind === 'protection' && rule.stages !== undefined ? fixedStagesProblem(rule.stages) : null)
   );
 }
 
@@ -127,12 +140,25 @@ function messageProblem(message: unknown): string | null {
   return isValid ? null : `message: must be text of at most ${messageBytesMax} bytes`;
 }
 
+function fixedStagesProblem(texts: unknown): string | null {
+  const parsed = Array.isArray(texts)
+    ? Array.from(texts, (text) => (typeof text === 'string' ? parseStage(text) : null))
+    : [null];
+  const problem = parsed.every((stage) => stage !== null)
+    ? stagesProblem(parsed)
+    : 'must be a list of strings, each a positive count, a percentage up to 100%, or region:NAME';
+  return problem === null ? null : `stages: ${problem}`;
+}
+
 function timesProblem(rule: ChangeRule): string | null {
   const problemOf = (field: string, ms: number): string | null =>
     Number.isInteger(ms) && ms >= 0 && ms <= timeMsMax
       ? null
       : `${field}: must be an integer number of milliseconds from 0 to ${timeMsMax}`;
-  if (rule.kind === 'protection') return problemOf('minRolloutMs', rule.minRolloutMs);
+  if (rule.kind === 'protection') {
+    const { minRolloutMs, minBakeMs = 0 } = rule;
+    return problemOf('minRolloutMs', minRolloutMs) ?? problemOf('minBakeMs', minBakeMs);
+  }
   const fromMs = rule.fromMs ?? 0;
   return (
     problemOf('fromMs', fromMs) ??

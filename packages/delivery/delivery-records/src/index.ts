@@ -1,6 +1,7 @@
 export * from './change-rules.ts';
 export * from './delivery-keys.ts';
 export * from './encrypted-names.ts';
+export * from './fixed-stages.ts';
 export { KeyPatterns, patternProblem, prefixesOf } from './key-patterns.ts';
 export * from './rollout-archive.ts';
 export * from './rollout-effect.ts';
@@ -9,3 +10,4 @@ export * from './rollout-values.ts';
 export * from './rollouts.ts';
 export { RuleMatcher } from './rule-matcher.ts';
 export * from './schema-records.ts';
+export * from './stages.ts';

@@ -25,7 +25,9 @@ export interface RolloutKeys {
   rollCall(id: string, controller: string): string;
   /** A {@link RolloutSelection}. Each instance watches only its own. */
   selection(processId: string): string;
-  /** A record that only controllers read, such as a stage. */
+  /** Exists once the stage with this number has begun. The first has the number 1. */
+  stage(id: string, number: number): string;
+  /** A record that only controllers read. */
   controller(name: string): string;
   /** What the rollout was about. It is written with the start, and outlasts it. */
   summary(id: string): string;
@@ -79,6 +81,7 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     promotion: (id) => key(`events/${id}/promotion`),
     rollCall: (id, controller) => key(`events/${id}/call/${controller}`),
     selection: (processId) => key(`selection/${processId}`),
+    stage: (id, number) => key(`controller/stage/${id}/${number}`),
     controller: (name) => key(`controller/${name}`),
     summary: (id) => key(`controller/summary/${id}`),
     applyRecord: (id) => key(`controller/record/${id}`),

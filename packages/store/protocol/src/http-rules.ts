@@ -14,11 +14,13 @@ const patterns = z.array(z.string()).readonly();
 const milliseconds = z.int().min(0);
 const message = z.string().nullable();
 const scope = { keys: patterns, except: patterns.exactOptional(), message: message.exactOptional() };
+const staging = { stages: z.array(z.string()).readonly().exactOptional(), minBakeMs: milliseconds.exactOptional() };
 const stored = { name: z.string(), keys: patterns, except: patterns, message };
 
 export const httpProtectionBodySchema: z.ZodType<Body<Protection, 'keys'>> = z.strictObject({
   ...scope,
   minRolloutMs: milliseconds.exactOptional(),
+  ...staging,
 });
 
 export const httpFreezeBodySchema: z.ZodType<Body<Freeze, 'keys' | 'untilMs'>> = z.strictObject({
@@ -30,7 +32,7 @@ export const httpFreezeBodySchema: z.ZodType<Body<Freeze, 'keys' | 'untilMs'>> =
 export const httpRulesResponseSchema: z.ZodType<HttpRulesResponse> = z.object({
   rules: z.array(
     z.union([
-      z.object({ kind: z.literal('protection'), ...stored, minRolloutMs: milliseconds }),
+      z.object({ kind: z.literal('protection'), ...stored, minRolloutMs: milliseconds, ...staging }),
       z.object({ kind: z.literal('freeze'), ...stored, fromMs: milliseconds.nullable(), untilMs: milliseconds }),
     ]),
   ),

@@ -1,39 +1,63 @@
 import { durationMsOf } from '@skerry/base';
-import type { Protection } from '@skerry/delivery-records';
+import { changeRuleOf, stageText, type Protection, type Stage } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { durationText } from '../../output/duration.ts';
+import { parseStages } from '../rollout/flags.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../rules/rule-commands.ts';
 import type { CliContext } from '../../session/command.ts';
+
+interface ProtectFlags extends ScopeFlags {
+  readonly minRollout?: number;
+  readonly stages?: readonly Stage[];
+  readonly minBake?: number;
+}
 
 export function protectCommand(context: CliContext): Command {
   const protect = new Command('protect').addHelpText(
     'after',
     `
 Nodes refuse every change of a protected key, through every API, except the promotion of a rollout. skerry apply uses a
-rollout by itself. Any other change needs --bypass REASON. See docs/protect.md.
+rollout by itself. Any other change needs --bypass REASON. Without --stages and --min-bake, a rollout can give a change to all
+instances at once. Those two flags need cluster version 0.7. See docs/protect.md.
 
 Examples:
-  skerry protect set prod --keys 'prod/**' --except 'prod/*/kill-switch.json' --min-rollout 2m
+  skerry protect set prod --keys 'prod/**' --except 'prod/*/kill-switch.json' --stages 1,25% --min-bake 1m
   skerry protect ls
   skerry protect rm prod`,
   );
-  const set = setCommand('protection').option(
-    '--min-rollout <duration>',
-    'how long a rollout must last before its promotion, such as 2m (default: no minimum)',
-    parseMinRollout,
-  );
-  onSet<ScopeFlags & { readonly minRollout?: number }>(context, set, (scope, { minRollout = 0 }) => ({
-    kind: 'protection',
-    ...scope,
-    minRolloutMs: minRollout,
-  }));
+  const set = setCommand('protection')
+    .option(
+      '--min-rollout <duration>',
+      'how long a rollout must last before its promotion, such as 2m (default: no minimum)',
+      parseMinimum,
+    )
+    .option(
+      '--stages <stages>',
+      'the stages with which a rollout must begin, such as 1,25% (default: any)',
+      parseStages,
+    )
+    .option(
+      '--min-bake <duration>',
+      'the shortest bake time that a rollout may have, such as 1m (default: no minimum)',
+      parseMinimum,
+    );
+  onSet<ProtectFlags>(context, set, (scope, { minRollout = 0, stages = [], minBake = 0 }) => {
+    if (stages.length > 0 && minBake === 0)
+      context.terminal.err(
+        'Warning: without --min-bake, a rollout with --bake 1ms passes these stages within seconds\n',
+      );
+    const staging = { stages: stages.map(stageText), minBakeMs: minBake };
+    return changeRuleOf({ kind: 'protection', ...scope, minRolloutMs: minRollout, ...staging });
+  });
   const list = listCommand<Protection>(context, 'protection', [
     { heading: 'MIN ROLLOUT', cell: ({ minRolloutMs }) => durationText(minRolloutMs) },
+    { heading: 'STAGES', cell: ({ stages }) => stages?.join(',') ?? null },
+    { heading: 'MIN BAKE', cell: ({ minBakeMs }) => (minBakeMs === undefined ? null : durationText(minBakeMs)) },
   ]);
   return protect.addCommand(set).addCommand(list).addCommand(removeCommand(context, 'protection'));
 }
 
-function parseMinRollout(text: string): number {
+function parseMinimum(text: string): number {
   const ms = durationMsOf(text.trim());
   if (ms === null) throw new InvalidArgumentError('It must be a duration with a unit, such as 30s, 2m or 1h30m.');
   return Math.ceil(ms);

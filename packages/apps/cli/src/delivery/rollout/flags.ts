@@ -93,7 +93,7 @@ function parseWithUnit(text: string): number {
   return parseDuration(text);
 }
 
-function parseStages(text: string): Stage[] {
+export function parseStages(text: string): Stage[] {
   return text.split(',').map((part) => {
     const stage = parseStage(part.trim());
     if (stage !== null) return stage;

@@ -17,7 +17,13 @@ export function ruleText(rule: ChangeRule): string {
 function effectText(rule: ChangeRule): string {
   if (rule.kind === 'freeze')
     return `no changes ${rule.fromMs === null ? '' : `from ${utcText(rule.fromMs)} `}until ${utcText(rule.untilMs)}`;
-  return `changes need a rollout${rule.minRolloutMs === 0 ? '' : ` of at least ${durationText(rule.minRolloutMs)}`}`;
+  const { minRolloutMs, stages, minBakeMs } = rule;
+  const lasting = minRolloutMs === 0 ? '' : ` of at least ${durationText(minRolloutMs)}`;
+  const fixed = [
+    ...(stages === undefined ? [] : [`begins with the stages ${stages.join(',')}`]),
+    ...(minBakeMs === undefined ? [] : [`bakes for at least ${durationText(minBakeMs)}`]),
+  ];
+  return `changes need a rollout${lasting}${fixed.length === 0 ? '' : ` that ${fixed.join(' and ')}`}`;
 }
 
 /** The rule, and for a freeze also its state, and its times in UTC. */

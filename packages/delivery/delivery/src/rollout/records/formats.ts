@@ -21,8 +21,6 @@ import type { RolloutSettings } from './settings.ts';
 /* The records that only controllers read, and the fields that they add to the shared ones. A malformed record reads as null. */
 
 export interface ControllerKeys extends RolloutKeys {
-  /** A {@link StageRecord}. */
-  stage(id: string, number: number): string;
   /** Exists once the promotion was undone. */
   undone(id: string): string;
   /**
@@ -41,7 +39,6 @@ export function controllerKeys(prefix: string): ControllerKeys {
   const keys = rolloutKeys(prefix);
   return {
     ...keys,
-    stage: (id, number) => keys.controller(`stage/${id}/${number}`),
     undone: (id) => keys.controller(`undone/${id}`),
     verdict: (id, code) => keys.controller(`verdict/${id}/${code}`),
     probe: keys.controller('ping'),
