@@ -6,6 +6,7 @@ import type {
   FailureMark,
   InstanceFailure,
   InstanceReport,
+  PromotionRemarks,
   RollCall,
   RolloutAbort,
   RolloutAttendance,
@@ -15,6 +16,7 @@ import type {
   SlotClaim,
   StopNotice,
 } from './rollouts.ts';
+import type { Staging } from './fixed-stages.ts';
 
 /*
  * Readers of the rollout records. Any token with write access can store any bytes, so a malformed record reads as null.
@@ -68,6 +70,14 @@ const change = objectOf<CandidateChange>({
   replaces: textOrNull,
 });
 
+const stageForms = { region: text, count: amount, percent: amount } as const;
+/** A stage with two forms could be read in two ways. */
+const stage: Test = (value) => {
+  const fields = typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
+  const present = Object.entries(stageForms).filter(([name]) => name in fields);
+  return present.length === 1 && present.every(([name, test]) => test(fields[name]));
+};
+
 export const readCurrentRollout: RecordReader<CurrentRollout> = readerOf<CurrentRollout>({ id });
 export const readRolloutStart: RecordReader<RolloutStart> = readerOf<RolloutStart>({
   id,
@@ -75,6 +85,13 @@ export const readRolloutStart: RecordReader<RolloutStart> = readerOf<RolloutStar
   bakeMs: amount,
   includeUnhealthy: optional(flag),
   hasHeartbeat: optional(flag),
+});
+/** Reads the settings of a start that a protection can fix. */
+export const readStaging: RecordReader<Staging> = readerOf<Staging>({ stages: listOf(stage), bakeMs: amount });
+/** Reads what a controller states about its promotion. A controller of 0.4 states nothing. */
+export const readPromotionRemarks: RecordReader<PromotionRemarks> = readerOf<PromotionRemarks>({
+  forced: optional(flag),
+  untested: optional(listOf(text)),
 });
 export const readArchivedChanges: RecordReader<ArchivedChanges> = readerOf<ArchivedChanges>({
   changes: listOf(change),

@@ -173,6 +173,14 @@ export interface RolloutPromotion {
   readonly timeMs: number;
 }
 
+/** The fields of a promotion that state how it came about. */
+export interface PromotionRemarks {
+  /** True if an operator forced the promotion. A controller of 0.4 does not record this. */
+  readonly forced?: boolean;
+  /** The changed keys that an instance would run, and that none had confirmed. */
+  readonly untested?: readonly string[];
+}
+
 /** Selects an instance for a stage of a rollout. A selection is never withdrawn, only replaced by a later rollout. */
 export interface RolloutSelection {
   readonly id: string;

@@ -45,6 +45,9 @@ export const restoreFeature = 'restore';
 /** A client can read maps, and the `field` of a conflict. A node accepts reads and updates of maps. */
 export const mapsFeature = 'maps';
 
+/** The peer knows `stages` and `minBakeMs` of a protection. They came in the same release as maps, so one announcement covers both. */
+export const fixedStagesFeature: string = mapsFeature;
+
 /** The node accepts `pendingKeys` on a watch. Events have `pending` only in reply to it. */
 export const localWatchFeature = 'localWatch';
 

@@ -37,6 +37,7 @@ export {
 export {
   afterFeature,
   expiryFeature,
+  fixedStagesFeature,
   mapsFeature,
   historyFeature,
   indirectFeature,

@@ -78,7 +78,12 @@ function ruleText(rule: ChangeRule): string {
   const scope = rule.keys.join(', ') + (rule.except.length === 0 ? '' : ` except ${rule.except.join(', ')}`);
   if (rule.kind === 'protection') {
     const length = rule.minRolloutMs === 0 ? '' : ` of at least ${durationText(rule.minRolloutMs / 1_000)}`;
-    return `The protection ${rule.name} lets only a rollout${length} change ${scope}.`;
+    const fixed = [
+      ...(rule.stages === undefined ? [] : [`begin with the stages ${rule.stages.join(', ')}`]),
+      ...(rule.minBakeMs === undefined ? [] : [`bake for at least ${durationText(rule.minBakeMs / 1_000)}`]),
+    ];
+    const staging = fixed.length === 0 ? '' : ` It must ${fixed.join(' and ')}.`;
+    return `The protection ${rule.name} lets only a rollout${length} change ${scope}.${staging}`;
   }
   const start = rule.fromMs === null ? '' : ` from ${timeText(rule.fromMs)}`;
   return `The freeze ${rule.name} allows no change of ${scope}${start} until ${timeText(rule.untilMs)}.`;

@@ -6,7 +6,7 @@ import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
 import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
 import { leaseOwner, type Caller } from '../callers/table.ts';
-import { ruleWriteOf } from '../delivery/checks/record-access/rule-changes.ts';
+import { ruleWriteOf, storesFixedStages } from '../delivery/checks/record-access/rule-changes.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {
@@ -87,6 +87,8 @@ export function checkAccess(
   // A node of 0.5 would enforce nothing.
   if (ruleWriteOf(request.operation) !== null && isBefore(6, access))
     return refuseVersion('protections and freezes', 6, access);
+  if (storesFixedStages(request.operation) && isBefore(7, access))
+    return refuseVersion('protections with stages or a minimum bake time', 7, access);
   if (usesRecords && isBefore(4, access)) return refuseVersion('plan, apply and rollouts', 4, access);
   if (usesRecords && isBefore(6, access) && storesDotenvSchema(request.operation))
     return refuseVersion('schemas of the format dotenv', 6, access);

@@ -8,6 +8,7 @@ import {
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
+  fixedStagesFeature,
   mapsFeature,
   lifeIn,
   localWatchFeature,
@@ -116,6 +117,8 @@ export class Link {
   /** False for a node of 0.6, which cannot read a request with a deadline. */
   knowsExpiry = false;
   knowsMaps = false;
+  /** True if the node enforces the stages that a protection fixes. */
+  knowsFixedStages = false;
   /** False for a node of 0.6, whose watches cannot follow pending writes. */
   knowsLocalWatch = false;
   /** False for a node of 0.6, whose transactions use only registers. */
@@ -406,6 +409,7 @@ export class Link {
       this.knowsLocalWatch = message.features.includes(localWatchFeature);
       this.knowsRestore = message.features.includes(restoreFeature);
       this.knowsTypedSteps = message.features.includes(typedStepsFeature);
+      this.knowsFixedStages = message.features.includes(fixedStagesFeature);
       this.knowsMaps = message.features.includes(mapsFeature);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);

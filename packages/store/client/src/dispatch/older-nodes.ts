@@ -1,3 +1,4 @@
+import { recordFixesStages } from '@skerry/delivery-records';
 import {
   concernsMap,
   forNodeWithoutExpiry,
@@ -16,5 +17,8 @@ export function operationFor(
   if (operation.kind === 'txn' && !link.knowsTypedSteps && hasTypedSteps(operation))
     return 'a transaction that reads or updates a data type';
   if (!link.knowsMaps && concernsMap(operation)) return 'a map';
+  // Such a node would store the rule, and enforce only its other fields.
+  if (!link.knowsFixedStages && operation.kind === 'set' && recordFixesStages(operation.key, operation.value))
+    return 'a protection with stages or a minimum bake time';
   return link.knowsExpiry ? operation : (forNodeWithoutExpiry(operation) ?? 'a deadline');
 }

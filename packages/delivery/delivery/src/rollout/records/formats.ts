@@ -8,6 +8,7 @@ import {
   rolloutKeys,
   type ArchivedChange,
   type CandidateChange,
+  type PromotionRemarks,
   type RolloutAbort,
   type RolloutKeys,
   type RolloutPromotion,
@@ -138,12 +139,7 @@ export interface AbortRecord extends RolloutAbort, Located {
   readonly commit?: string;
 }
 
-export interface PromotionRecord extends RolloutPromotion, Located {
-  /** True if an operator forced the promotion. A controller of 0.4 does not record this. */
-  readonly forced?: boolean;
-  /** The changed keys that an instance would run, and that none had confirmed. */
-  readonly untested?: readonly string[];
-}
+export interface PromotionRecord extends RolloutPromotion, PromotionRemarks, Located {}
 
 export interface HoldRecord {
   /**

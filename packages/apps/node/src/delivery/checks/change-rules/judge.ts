@@ -5,6 +5,7 @@ import { changesOfStart, checkPromotion, malformed } from './promotion.ts';
 import type { RecordReader } from './record-reader.ts';
 import { directWrite, frozen, protectedBy, type Covered, type ErrorAnswer } from './refusals.ts';
 import type { RuleTable } from './rule-table.ts';
+import { skippedStageRefusal, startRefusal } from './staging.ts';
 import type { Target } from './targets.ts';
 
 type Operation = ClientRequest['operation'];
@@ -24,12 +25,15 @@ export async function judge(operation: Operation, targets: readonly Target[], so
     table,
     targets.flatMap((one) => (one.kind === 'keys' ? one.interval : [])),
   );
-  const started = coveredIn(
-    table,
-    targets.flatMap((one) => (one.kind === 'start' ? candidateKeys(one.prefix, one.value) : [])),
-  );
-  const freeze = freezeRefusal([...written, ...started]);
+  const starts = targets
+    .filter((one) => one.kind === 'start')
+    .map(({ prefix, value }) => ({ value, covered: coveredIn(table, candidateKeys(prefix, value)) }));
+  const freeze = freezeRefusal([...written, ...starts.flatMap(({ covered }) => covered)]);
   if (freeze !== null) return freeze;
+  for (const { value, covered } of starts) {
+    const conflict = startRefusal(value, protectionsIn(covered), 'change its --stages or --bake, or the manifest');
+    if (conflict !== null) return conflict;
+  }
   const promotions = targets
     .filter((one) => one.kind === 'promotion')
     .filter((one) => table.covering(one.interval).length > 0);
@@ -52,6 +56,8 @@ export async function judge(operation: Operation, targets: readonly Target[], so
   const refusal = freezeRefusal(covered) ?? (await evidenceRefusal(operation, targets, sources));
   const protection = strictest(covered);
   if (refusal !== null || protection === undefined) return refusal;
+  const skipped = start && (await skippedStageRefusal({ ...promotion, start }, protectionsIn(covered), reader));
+  if (skipped !== null) return skipped;
   const protectedKeys = written.map(({ interval }) => interval.key);
   const checked = { operation, prefix, id, start, protectedKeys, rule: protection.rule };
   const result = await checkPromotion(checked, reader, () => table.nowMs());
@@ -80,8 +86,11 @@ function freezeRefusal(covered: readonly Covered<ChangeRule>[]): ErrorAnswer | n
 
 /** The protection that requires the longest rollout. */
 function strictest(covered: readonly Covered<ChangeRule>[]): Covered<Protection> | undefined {
-  const protections = covered.flatMap(({ rule, interval }) => (rule.kind === 'protection' ? { rule, interval } : []));
-  return protections.sort((a, b) => b.rule.minRolloutMs - a.rule.minRolloutMs)[0];
+  return protectionsIn(covered).sort((a, b) => b.rule.minRolloutMs - a.rule.minRolloutMs)[0];
+}
+
+function protectionsIn(covered: readonly Covered<ChangeRule>[]): Covered<Protection>[] {
+  return covered.flatMap(({ rule, interval }) => (rule.kind === 'protection' ? { rule, interval } : []));
 }
 
 /** Without its abort, promotion or failures, a rollout whose start still exists could be promoted, or promoted again. */

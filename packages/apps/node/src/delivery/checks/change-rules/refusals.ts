@@ -12,7 +12,7 @@ export interface Covered<Rule> {
 
 /** Why a protection refuses a write. `why` completes the error's text. */
 export interface Objection {
-  readonly reason: 'direct' | 'not-a-promotion' | 'too-early' | 'failed' | 'evidence';
+  readonly reason: 'direct' | 'not-a-promotion' | 'too-early' | 'failed' | 'evidence' | 'stages' | 'skipped-stage';
   readonly why: string;
   readonly remainingMs?: number;
 }

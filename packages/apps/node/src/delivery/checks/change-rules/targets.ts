@@ -19,7 +19,7 @@ export type Target = { readonly interval: KeyInterval } & (
   /** The write of a rollout's start. */
   | { readonly kind: 'start'; readonly prefix: string; readonly value: Uint8Array }
   /** The write of a rollout's promotion. Its instances then keep the candidate, whether or not the keys are written. */
-  | { readonly kind: 'promotion'; readonly prefix: string; readonly id: string }
+  | { readonly kind: 'promotion'; readonly prefix: string; readonly id: string; readonly value: Uint8Array }
   /** The removal of a rollout's abort, promotion or failure, by a delete or through a lease. */
   | { readonly kind: 'evidence'; readonly prefix: string; readonly id: string }
 );
@@ -112,7 +112,8 @@ function targetsOfStep(step: TxnOperation, deleted: ReadonlySet<string>): readon
   const interval = prefixInterval(prefix);
   if (event === 'start') return step.kind === 'set' ? [{ kind: 'start', interval, prefix, value: step.value }] : none;
   const targets: Target[] = [];
-  if (event === 'promotion' && step.kind === 'set') targets.push({ kind: 'promotion', interval, prefix, id });
+  if (event === 'promotion' && step.kind === 'set')
+    targets.push({ kind: 'promotion', interval, prefix, id, value: step.value });
   if (step.kind === 'set' ? step.lease !== undefined : !deleted.has(rolloutKeys(prefix).start(id)))
     targets.push({ kind: 'evidence', interval, prefix, id });
   return targets;

@@ -4,6 +4,7 @@ import {
   encodeChangeRule,
   isChangeRuleKey,
   parseChangeRuleKey,
+  recordFixesStages,
 } from '@skerry/delivery-records';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Rights } from '../../../callers/rights.ts';
@@ -16,6 +17,11 @@ export type RuleWrite = Extract<Operation, { kind: 'set' | 'delete' }>;
 /** The operation, if it sets or deletes a protection or a freeze. */
 export function ruleWriteOf(operation: Operation): RuleWrite | null {
   return (operation.kind === 'set' || operation.kind === 'delete') && isChangeRuleKey(operation.key) ? operation : null;
+}
+
+export function storesFixedStages(operation: Operation): boolean {
+  const write = ruleWriteOf(operation);
+  return write?.kind === 'set' && recordFixesStages(write.key, write.value);
 }
 
 export function listsRules(operation: Operation): boolean {
