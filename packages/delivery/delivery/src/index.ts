@@ -32,7 +32,7 @@ export { applyRepository } from './repository/apply-repository.ts';
 export { checkRepository } from './repository/check.ts';
 export { commitText, modificationText, type Checkout } from './repository/checkout.ts';
 export { readHead } from './repository/git.ts';
-export { rolloutSettingsOf, stagesOf } from './repository/decisions.ts';
+export { choicesFor, rolloutSettingsOf, stagesOf } from './repository/decisions.ts';
 export { planRepository, type RepositoryClient, type RepositoryPlanOptions } from './repository/plan-repository.ts';
 export { prepareRepository, type PreparedTargets } from './repository/preflight.ts';
 export {

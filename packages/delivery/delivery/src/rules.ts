@@ -47,10 +47,14 @@ function rulesOnWrites({ rules = [], entries }: Plan, { drift }: RuleDecisions):
     .filter(({ keys }) => keys.length > 0);
 }
 
+/** The rules that an apply with these decisions must obey. With a bypass, there are none. */
+export function bindingRules(plan: Plan, decisions: RuleDecisions): PlanRule[] {
+  return decisions.bypass === undefined ? rulesOnWrites(plan, decisions) : [];
+}
+
 /** A protection that allows the changes of a plan only as a rollout, or null if there is none or it is bypassed. */
 export function findProtection(plan: Plan, decisions: RuleDecisions): PlanRule | null {
-  if (decisions.bypass !== undefined) return null;
-  return rulesOnWrites(plan, decisions).find(({ rule }) => rule.kind === 'protection') ?? null;
+  return bindingRules(plan, decisions).find(({ rule }) => rule.kind === 'protection') ?? null;
 }
 
 /** The freeze that is in force and ends last, or null. */

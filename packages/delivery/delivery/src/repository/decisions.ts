@@ -5,6 +5,7 @@ import { DeliveryError } from '../errors.ts';
 import type { Plan } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
 import type { Head } from '../rollout/starting/abandoned.ts';
+import { requiredStaging } from '../rollout/decisions/fixed-stages.ts';
 import { listText, RolloutRefusal } from '../rollout/records/reasons.ts';
 import {
   bakeMsDefault,
@@ -15,7 +16,7 @@ import {
 } from '../rollout/records/settings.ts';
 import { requireRulesAllowRollout } from '../rollout/starting/start.ts';
 import { rejection } from '../rollout/starting/verdicts.ts';
-import { bypassFor, findProtection, type RuleDecisions } from '../rules.ts';
+import { bindingRules, bypassFor, findProtection, type RuleDecisions } from '../rules.ts';
 import type { Store } from '../store.ts';
 import { commitText } from './checkout.ts';
 import { foreignRefusal } from './foreign-values.ts';
@@ -44,10 +45,23 @@ export function rolloutSettingsOf(choices: RolloutChoices): RolloutSettings | nu
 
 export type StageDecisions = RuleDecisions & Pick<RepositoryApplyOptions, 'noStages'>;
 
-/** The stages in which a plan is applied. Under a protection, a plan without stages of its own gets the default ones. */
-export function stagesOf(plan: Plan, { stages = [] }: RolloutChoices, decisions: StageDecisions): readonly Stage[] {
-  if (decisions.noStages === true) return [];
-  return stages.length > 0 || findProtection(plan, decisions) === null ? stages : protectedStages;
+/** Under a protection, a plan without stages of its own gets the fixed ones or else the default ones, and the minimum bake time. */
+export function choicesFor(plan: Plan, choices: RolloutChoices, decisions: StageDecisions): RolloutChoices {
+  if (decisions.noStages === true) return {};
+  if (findProtection(plan, decisions) === null) return choices;
+  const required = requiredStaging(bindingRules(plan, decisions));
+  const { stages = [], bakeMs } = choices;
+  if (stages.length > 0) return { ...choices, bakeMs: bakeMs ?? Math.max(bakeMsDefault, required.bakeMs) };
+  return {
+    ...choices,
+    stages: required.stages.length > 0 ? required.stages : protectedStages,
+    bakeMs: bakeMs ?? (required.bakeMs > 0 ? required.bakeMs : bakeMsDefault),
+  };
+}
+
+/** The stages in which a plan is applied. */
+export function stagesOf(plan: Plan, choices: RolloutChoices, decisions: StageDecisions): readonly Stage[] {
+  return choicesFor(plan, choices, decisions).stages ?? [];
 }
 
 /** A repository refuses untested changes unless it is told otherwise. */
@@ -55,8 +69,7 @@ export function settingsOf(
   { target: { rollout }, plan }: TargetPlan,
   decisions: StageDecisions,
 ): RolloutSettings | null {
-  const stages = stagesOf(plan, rollout, decisions);
-  return rolloutSettingsOf({ ...rollout, stages, untested: rollout.untested ?? 'refuse' });
+  return rolloutSettingsOf({ ...choicesFor(plan, rollout, decisions), untested: rollout.untested ?? 'refuse' });
 }
 
 export function headOfPlan({ commit, checkout }: Pick<RepositoryPlan, 'commit' | 'checkout'>): Head | undefined {

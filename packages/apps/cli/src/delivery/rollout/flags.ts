@@ -1,9 +1,9 @@
 import {
+  choicesFor,
   parseAmount,
   parseStage,
   rolloutSettingsOf,
   settingsProblem,
-  stagesOf,
   type Amount,
   type Plan,
   type RolloutChoices,
@@ -136,17 +136,17 @@ export function settingsOf(flags: StageFlags & { readonly atomic: boolean }): Ro
   return settings;
 }
 
-/** Like {@link settingsOf}, but a plan of protected keys gets the default stages. */
+/** Like {@link settingsOf}, but a plan of protected keys gets the stages and the bake time that its protections require. */
 export function settingsFor(
   plan: Plan,
   flags: StageFlags & RuleDecisions & { readonly atomic: boolean },
 ): RolloutSettings | null {
-  const own = settingsOf(flags);
-  const stages = stagesOf(plan, {}, { ...flags, noStages: flags.stages === false });
-  if (own !== null || stages.length === 0) return own;
-  if (flags.waitRegions !== undefined)
+  const settings = rolloutSettingsOf(
+    choicesFor(plan, choicesOf(flags), { ...flags, noStages: flags.stages === false }),
+  );
+  if (settingsOf(flags) === null && settings !== null && flags.waitRegions !== undefined)
     throw new CliError('protected keys need a rollout, which cannot be used with --wait-regions');
-  return rolloutSettingsOf({ stages });
+  return settings;
 }
 
 function requireNoStageFlags(flags: StageFlags, problem: string): void {

@@ -210,7 +210,7 @@ class Controller {
   async #beginNextStage(evidence: Evidence): Promise<void> {
     const [store, start, observer] = [this.#store, this.#start, this.#observer];
     const { records, reachable, effects } = evidence;
-    await this.#rules.requireUnfrozen();
+    await this.#rules.requireNextStage();
     const stage = chooseStage(evidence, effects, observer.stage.number + 1);
     if ('code' in stage) throw new Stop(stage);
     const [key, value] = [store.keys.stage(start.id, stage.number), JSON.stringify(stage)];

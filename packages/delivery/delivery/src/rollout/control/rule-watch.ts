@@ -2,6 +2,7 @@ import { SkerryError, type CallOptions } from '@skerry/client';
 import { timeOfVersion } from '@skerry/delivery-records';
 import type { PlanRule } from '../../plan-types.ts';
 import { coverText, findFreeze, minRolloutMsOf, readRules, rulesOn } from '../../rules.ts';
+import { requireFixedStages } from '../decisions/fixed-stages.ts';
 import { Stop } from '../ending/endings.ts';
 import type { StartRecord } from '../records/formats.ts';
 import type { RolloutRecords } from '../records/records.ts';
@@ -25,6 +26,12 @@ export class RuleWatch {
     const freeze = findFreeze(rules, store.attribution().timeMs);
     if (freeze !== null) throw new Stop({ code: 'frozen', reason: coverText(freeze) });
     return rules;
+  }
+
+  /** Like {@link requireUnfrozen}, and refuses a rollout that lacks the fixed stages: it is older than the rule, or began with a bypass. */
+  async requireNextStage(): Promise<void> {
+    const remedy = 'Abort this rollout and apply the change again, or resume it with --bypass REASON';
+    requireFixedStages(await this.requireUnfrozen(), this.#start, remedy);
   }
 
   /**

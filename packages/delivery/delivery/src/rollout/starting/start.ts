@@ -6,13 +6,14 @@ import { changeSetOf, requireValidFiles, type Decisions } from '../../change-set
 import { isCiphertextOnly } from '../../encrypted/change.ts';
 import { markEncrypted } from '../../encrypted/mark-plan.ts';
 import { DeliveryError } from '../../errors.ts';
-import type { KeyChange, Plan, SchemaChange, StoredValue } from '../../plan-types.ts';
+import type { KeyChange, Plan, PlanRule, SchemaChange, StoredValue } from '../../plan-types.ts';
 import { applyRecordKey, encodeRecord, fitRecord, hashOf, type Attribution } from '../../record.ts';
-import { bypassFor, coverText, findProtection, requireUnfrozen } from '../../rules.ts';
+import { bindingRules, bypassFor, coverText, findProtection, requireUnfrozen } from '../../rules.ts';
 import { bypassOptionOf, limitsOf, type Store } from '../../store.ts';
 import { admit, commitHashOf, type Admission, type AdmissionOptions } from './admission.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from '../records/formats.ts';
 import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from '../decisions/gaps.ts';
+import { requireFixedStages, requireStagesReach } from '../decisions/fixed-stages.ts';
 import { situationOf } from '../decisions/members.ts';
 import { listText, RolloutRefusal } from '../records/reasons.ts';
 import { candidateWrite, undoEntry } from '../ending/schemas.ts';
@@ -79,7 +80,8 @@ export async function startAdmitted(
   const start = startOf(candidate, { ...settings, id, region: plan.region, ...(mayBeEmpty && { mayBeEmpty }) });
   const problem = sizeProblem(candidate, start);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
-  await checkStages(store, start, { ...options, changes, commit, isRun: reach.isRun });
+  const rules = bindingRules(plan, options);
+  await checkStages(store, start, { ...options, changes, commit, isRun: reach.isRun, rules });
   const record = applyRecordKey(prefix);
   // This `else` branch never runs, but the node still refuses it if the prefix is nested with another managed prefix.
   // The rollout then fails now, instead of at its promotion.
@@ -101,12 +103,14 @@ export function startProblem(store: RolloutStore, plan: Plan, options: StartOpti
   return settingsProblem(options.settings) ?? sizeProblem(candidate, draftOf(candidate, plan, options));
 }
 
-/** Refuses a plan that is frozen, or that is protected and too large for a rollout. It needs no request. */
+/** Refuses a plan that is frozen, or that is protected and has other stages than the fixed ones, or is too large. It needs no request. */
 export function requireRulesAllowRollout(db: Pick<Store, 'limits'>, plan: Plan, options: StartOptions): void {
   requireValidFiles(plan, options);
   requireUnfrozen(plan, options);
   const protection = findProtection(plan, options);
   if (protection === null) return;
+  const remedy = 'Change --stages or --bake, or the manifest. In an emergency, pass --bypass REASON';
+  requireFixedStages(bindingRules(plan, options), options.settings, remedy);
   const candidate = candidateOf(db, plan, options);
   const excess = limitProblem(candidate, draftOf(candidate, plan, options));
   if (excess !== null)
@@ -186,7 +190,11 @@ function limitProblem({ changes }: Candidate, start: StartRecord): string | null
 async function checkStages(
   store: RolloutStore,
   start: StartRecord,
-  { onGaps, ...verdicts }: Pick<StartOptions, 'onGaps' | 'retry'> & VerdictInput,
+  {
+    onGaps,
+    rules,
+    ...verdicts
+  }: Pick<StartOptions, 'onGaps' | 'retry'> & VerdictInput & { readonly rules: readonly PlanRule[] },
 ): Promise<void> {
   const reachable = await store.probe();
   const records = await store.read();
@@ -211,6 +219,7 @@ async function checkStages(
         : `. Only instances that register under ${store.prefix} can be selected, and these do not: ${names}`;
     throw new RolloutRefusal(first.code, first.reason + cause);
   }
+  requireStagesReach(rules, gaps);
   const fault = untestedFault(start.untested, gaps);
   if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
 }

@@ -27,11 +27,11 @@ export async function judge(operation: Operation, targets: readonly Target[], so
   );
   const starts = targets
     .filter((one) => one.kind === 'start')
-    .map(({ prefix, value }) => ({ value, covered: coveredIn(table, candidateKeys(prefix, value)) }));
+    .map((start) => ({ start, covered: coveredIn(table, candidateKeys(start.prefix, start.value)) }));
   const freeze = freezeRefusal([...written, ...starts.flatMap(({ covered }) => covered)]);
   if (freeze !== null) return freeze;
-  for (const { value, covered } of starts) {
-    const conflict = startRefusal(value, protectionsIn(covered), 'change its --stages or --bake, or the manifest');
+  for (const { start, covered } of starts) {
+    const conflict = await startRefusal(start, protectionsIn(covered), reader);
     if (conflict !== null) return conflict;
   }
   const promotions = targets

@@ -5,7 +5,6 @@ import {
   rolloutKeys,
   stagingConflict,
   type Protection,
-  type RolloutKeys,
 } from '@skerry/delivery-records';
 import type { RecordReader, Stored } from './record-reader.ts';
 import { protectedBy, type Covered, type ErrorAnswer, type Objection } from './refusals.ts';
@@ -15,23 +14,37 @@ import { protectedBy, type Covered, type ErrorAnswer, type Objection } from './r
  * stage only after the previous one has passed, so the records show how far a rollout has come. The node does not detect forged records.
  */
 
-/** A rollout that a transaction promotes. */
-export interface StagedPromotion {
+/** The write of a rollout's start or promotion. */
+export interface RolloutEvent {
   readonly prefix: string;
   readonly id: string;
-  readonly start: Stored;
-  /** The promotion record. */
   readonly value: Uint8Array;
 }
 
-/** Refuses a start that conflicts with any protection of its keys. `remedy` completes the error's text. */
-export function startRefusal(
-  start: Uint8Array | null,
+type StagedPromotion = RolloutEvent & { readonly start: Stored };
+
+/** Refuses a start that conflicts with any protection of its keys. */
+export async function startRefusal(
+  { prefix, id, value }: RolloutEvent,
   protections: readonly Covered<Protection>[],
+  reader: RecordReader,
+): Promise<ErrorAnswer | null> {
+  const fixing = protections.filter(({ rule }) => fixesStages(rule));
+  const [first] = fixing;
+  if (first === undefined) return null;
+  const conflict = conflictRefusal(value, fixing, 'change its --stages or --bake, or the manifest');
+  if (conflict !== null || (await reader.get(rolloutKeys(prefix).stage(id, 1))) === null) return conflict;
+  // Another candidate would otherwise inherit the stages that have passed.
+  return protectedBy(first, { reason: 'stages', why: 'so a rollout cannot change once it has begun; start a new one' });
+}
+
+/** `remedy` completes the error's text. */
+function conflictRefusal(
+  start: Uint8Array | null,
+  fixing: readonly Covered<Protection>[],
   remedy: string,
 ): ErrorAnswer | null {
-  const fixing = protections.filter(({ rule }) => fixesStages(rule));
-  const staging = fixing.length === 0 ? null : readStaging(start);
+  const staging = readStaging(start);
   for (const covered of fixing) {
     const conflict = staging === null ? 'valid stages and a bake time' : stagingConflict(covered.rule, staging);
     if (conflict !== null)
@@ -56,11 +69,11 @@ export async function skippedStageRefusal(
   const count = stageCountOf(longest.rule);
   // The rollout may be older than the rule, or may have been started with a bypass.
   const refusal =
-    startRefusal(start.value, fixing, 'abort this rollout, and apply the change again') ??
+    conflictRefusal(start.value, fixing, 'abort this rollout, and apply the change again') ??
     ((await hasPassed(promotion, count, reader)) ? null : protectedBy(longest, unpassed(count))) ??
     (untested === undefined ? null : protectedBy(untested, notBaked));
   // A controller that has lost a race expects a failed condition, and the cleanup may have deleted the stages.
-  return refusal === null || (await hasEnded(keys, id, reader)) ? null : refusal;
+  return refusal === null || (await hasAny([keys.abort(id), keys.promotion(id)], reader)) ? null : refusal;
 }
 
 /** A minimum bake time without stages would mean nothing if a promotion could skip the first stage. */
@@ -77,16 +90,11 @@ async function hasPassed(
   const isLast = count >= (readStaging(start.value)?.stages.length ?? 0);
   // No record marks the end of the last stage, unless the rollout is held. A controller that is not forced has waited for it.
   const isJudged = isLast && readPromotionRemarks(value)?.forced === false;
-  const [first, ...proofs] = await Promise.all(
-    [keys.stage(id, 1), keys.stage(id, isJudged ? count : count + 1), keys.held(id)].map((key) => reader.get(key)),
-  );
-  // The stages that began before a start was rewritten have tested another candidate.
-  return first != null && first.version > start.version && proofs.some((proof) => proof !== null);
+  return hasAny([keys.stage(id, isJudged ? count : count + 1), keys.held(id)], reader);
 }
 
-async function hasEnded(keys: RolloutKeys, id: string, reader: RecordReader): Promise<boolean> {
-  const endings = await Promise.all([reader.get(keys.abort(id)), reader.get(keys.promotion(id))]);
-  return endings.some((ending) => ending !== null);
+async function hasAny(keys: readonly string[], reader: RecordReader): Promise<boolean> {
+  return (await Promise.all(keys.map((key) => reader.get(key)))).some((stored) => stored !== null);
 }
 
 function unpassed(count: number): Objection {

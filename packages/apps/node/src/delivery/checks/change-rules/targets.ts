@@ -17,7 +17,7 @@ type Operation = ClientRequest['operation'];
 export type Target = { readonly interval: KeyInterval } & (
   | { readonly kind: 'keys' }
   /** The write of a rollout's start. */
-  | { readonly kind: 'start'; readonly prefix: string; readonly value: Uint8Array }
+  | { readonly kind: 'start'; readonly prefix: string; readonly id: string; readonly value: Uint8Array }
   /** The write of a rollout's promotion. Its instances then keep the candidate, whether or not the keys are written. */
   | { readonly kind: 'promotion'; readonly prefix: string; readonly id: string; readonly value: Uint8Array }
   /** The removal of a rollout's abort, promotion or failure, by a delete or through a lease. */
@@ -110,7 +110,8 @@ function targetsOfStep(step: TxnOperation, deleted: ReadonlySet<string>): readon
   if (id === undefined) return none;
   const { prefix } = record;
   const interval = prefixInterval(prefix);
-  if (event === 'start') return step.kind === 'set' ? [{ kind: 'start', interval, prefix, value: step.value }] : none;
+  if (event === 'start')
+    return step.kind === 'set' ? [{ kind: 'start', interval, prefix, id, value: step.value }] : none;
   const targets: Target[] = [];
   if (event === 'promotion' && step.kind === 'set')
     targets.push({ kind: 'promotion', interval, prefix, id, value: step.value });
