@@ -1,5 +1,5 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
-import type { WaitReason } from '@skerry/delivery-records';
+import type { WaitCause, WaitReason } from '@skerry/delivery-records';
 import type { EncryptionFormat } from '@skerry/protocol';
 import type { Decrypt } from './values/secrets.ts';
 
@@ -79,6 +79,8 @@ export interface InstanceStatus {
   readonly note: string | null;
   /** Why a switch that is due has not begun. This and the following fields appear only with a budget. */
   readonly waiting?: WaitReason;
+  /** The more precise reason, if there is one. */
+  readonly waitCause?: WaitCause;
   /** The instance holds a restart slot. */
   readonly hasSlot?: true;
   /** The instance is switching, or its version has neither started nor timed out yet. */
@@ -220,8 +222,8 @@ export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
    */
   readonly activate: (version: PrefixVersion, signal: AbortSignal) => void | Promise<void>;
   /**
-   * With a budget, returns false if a switch to this checked version does not restart the application, and so needs no slot. By
-   * default, every switch restarts it.
+   * With a budget, returns false if a switch to this checked version does not restart the application, and so needs no slot. One
+   * instance must then survive the switch for `minHealthyMs`, and the others follow together. By default, every switch restarts the application.
    */
   readonly restarts?: ((version: PrefixVersion) => boolean) | undefined;
   /**

@@ -76,10 +76,10 @@ export function isControllerName(name: string): boolean {
   return /^(?:controller|events|selection|stage)(?:\/|$)/.test(name);
 }
 
-/** True for the reports that must end with their instance: its status, its wait and claim for a restart slot, and its failure mark. */
+/** True for the reports that must end with their instance: its status, its waits and claims, and its marks about a version. */
 export function isLeasedReport(key: string): boolean {
   const record = parseRecordKey(key);
-  return record?.kind === 'report' && /^(?:instance\/|queue:|claim:|mark:)/.test(record.name);
+  return record?.kind === 'report' && /^(?:instance\/|queue:|claim:|mark:|reload:|survived:)/.test(record.name);
 }
 
 /** True for the key of an instance's report, under any prefix. */

@@ -4,6 +4,7 @@ import type {
   CandidateChange,
   CurrentRollout,
   FailureMark,
+  HarmMark,
   InstanceFailure,
   InstanceReport,
   PromotionRemarks,
@@ -131,6 +132,7 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   maxUnavailable: optional(amount),
   restartMs: optional(amount),
   waiting: optional(text),
+  waitCause: optional(text),
   forCandidate: oneOf(undefined, true),
   hasSlot: oneOf(undefined, true),
   starting: oneOf(undefined, true),
@@ -149,6 +151,15 @@ export const readFailureMark: RecordReader<FailureMark> = readerOf<FailureMark>(
   name: text,
   reason: text,
   failures: amount,
+});
+export const readHarmMark: RecordReader<HarmMark> = readerOf<HarmMark>({
+  name: text,
+  reason: text,
+  failures: amount,
+  region: text,
+  keyVersion: textOrNull,
+  afterMs: amount,
+  hasExited: flag,
 });
 export const readStopNotice: RecordReader<StopNotice> = readerOf<StopNotice>({
   name: text,

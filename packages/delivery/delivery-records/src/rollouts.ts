@@ -69,6 +69,12 @@ export interface RolloutKeys {
   claim(id: string): string;
   /** A {@link FailureMark} of the version with this digest. */
   mark(digest: string, id: string): string;
+  /** A {@link HarmMark}. It is listed after the version's failure marks, and an instance of 0.6 takes it for one. */
+  harm(digest: string, id: string): string;
+  /** The {@link SlotClaim} of an instance that tests a reload before the others. It does not count toward the budget. */
+  reloadClaim(id: string): string;
+  /** Exists for a short time after an instance has survived the reload of the version with this digest. */
+  survival(digest: string, id: string): string;
 }
 
 export function rolloutKeys(prefix: string): RolloutKeys {
@@ -100,6 +106,9 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     queue: (region, lane, place) => recordKey('report', prefix, `queue:${region}:${lane}:${place}`),
     claim: (id) => recordKey('report', prefix, `claim:${id}`),
     mark: (digest, id) => recordKey('report', prefix, `mark:${digest}:${id}`),
+    harm: (digest, id) => recordKey('report', prefix, `mark:${digest}:harm:${id}`),
+    reloadClaim: (id) => recordKey('report', prefix, `reload:${id}`),
+    survival: (digest, id) => recordKey('report', prefix, `survived:${digest}:${id}`),
   };
 }
 
@@ -260,6 +269,8 @@ export interface InstanceReport {
    * the version that runs.
    */
   readonly waiting?: string;
+  /** A {@link WaitCause}, or a cause of a later release. */
+  readonly waitCause?: string;
   /** The instance has the stored version, and waits or switches only to run the candidate of an open rollout. */
   readonly forCandidate?: true;
   /** The instance holds a restart slot. */
@@ -278,6 +289,13 @@ export interface InstanceReport {
  * - `quorum`: the instance has no connection or no quorum, so it cannot claim a slot.
  */
 export type WaitReason = 'slot' | 'start' | 'failure' | 'quorum';
+
+/**
+ * Refines a {@link WaitReason}, whose members are fixed because released programs switch over them.
+ * - `harm`, with `failure`: the stored version has made a whole budget of healthy instances unhealthy.
+ * - `reload`, with `slot`: one instance must survive the reload before the others follow.
+ */
+export type WaitCause = 'harm' | 'reload';
 
 /** The claim of an instance that holds a restart slot, or is the first in its region's queue for one (I32). */
 export interface SlotClaim {
@@ -302,6 +320,21 @@ export interface FailureMark {
   readonly reason: string;
   /** How many starts of the version have failed in a row, on all instances. It determines the backoff. */
   readonly failures: number;
+}
+
+/**
+ * A stored version has started on an instance that was healthy before, and the instance has become unhealthy since. While a whole budget
+ * of these marks exists, no healthy instance switches to that version (I32). Only instances of 0.6 read `failures`.
+ */
+export interface HarmMark extends FailureMark {
+  /** The region that holds the lease. The mark is ignored while that region is down. */
+  readonly region: string;
+  /** The key version at the time of the switch. An instance that runs a later one is returning, and ignores the mark. */
+  readonly keyVersion: string | null;
+  /** How long after its switch the application failed. */
+  readonly afterMs: number;
+  /** The command has exited, which ends the instance too. The mark then stays until it expires, or the instance's next process takes it over. */
+  readonly hasExited: boolean;
 }
 
 /**

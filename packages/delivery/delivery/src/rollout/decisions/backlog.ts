@@ -12,9 +12,20 @@ import { listText } from '../records/reasons.ts';
  * - `returning`: it waits for a slot to leave a candidate.
  * - `start`: it waits for the end of its previous start.
  * - `failure`: the stored version has failed to start, here or on another instance.
+ * - `harm`: the stored version has made a whole budget of healthy instances unhealthy.
+ * - `reload`: it waits until one instance has survived the reload.
  * - `quorum`: it cannot claim a slot.
  */
-export type BacklogReason = 'restarting' | 'slot' | 'returning' | 'start' | 'failure' | 'quorum' | (string & {});
+export type BacklogReason =
+  | 'restarting'
+  | 'slot'
+  | 'returning'
+  | 'start'
+  | 'failure'
+  | 'harm'
+  | 'reload'
+  | 'quorum'
+  | (string & {});
 
 export interface BacklogGroup {
   readonly reason: BacklogReason;
@@ -71,7 +82,8 @@ function groupsOf(reports: readonly InstanceReport[]): BacklogGroup[] {
     .sort((a, b) => compareText(a.reason, b.reason));
 }
 
-function reasonOf({ waiting, rollout, declines }: InstanceReport): BacklogReason {
+function reasonOf({ waiting, waitCause, rollout, declines }: InstanceReport): BacklogReason {
+  if (waitCause !== undefined) return waitCause;
   return waiting === 'slot' && rollout === declines ? 'returning' : (waiting ?? 'restarting');
 }
 
@@ -81,6 +93,8 @@ const labels: ReadonlyMap<BacklogReason, string> = new Map([
   ['returning', 'waiting for a slot to leave a candidate'],
   ['start', 'waiting for the previous start to end'],
   ['failure', 'waiting because the stored version failed to start'],
+  ['harm', 'waiting because the stored version made other instances unhealthy'],
+  ['reload', 'waiting until one instance has survived the reload'],
   ['quorum', 'waiting for a quorum'],
 ]);
 
