@@ -2,6 +2,7 @@ export * from './change-rules.ts';
 export * from './delivery-keys.ts';
 export * from './encrypted-names.ts';
 export * from './fixed-stages.ts';
+export * from './instance-trouble.ts';
 export { KeyPatterns, patternProblem, prefixesOf } from './key-patterns.ts';
 export * from './rollout-archive.ts';
 export * from './rollout-effect.ts';

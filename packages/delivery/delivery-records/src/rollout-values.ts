@@ -1,21 +1,24 @@
 import { utf8Decode } from '@skerry/base';
-import type {
-  ArchivedChanges,
-  CandidateChange,
-  CurrentRollout,
-  FailureMark,
-  HarmMark,
-  InstanceFailure,
-  InstanceReport,
-  PromotionRemarks,
-  RollCall,
-  RolloutAbort,
-  RolloutAttendance,
-  RolloutPromotion,
-  RolloutStart,
-  RolloutSelection,
-  SlotClaim,
-  StopNotice,
+import {
+  departedCountMax,
+  type ArchivedChanges,
+  type CandidateChange,
+  type CurrentRollout,
+  type DepartedInstances,
+  type Departures,
+  type FailureMark,
+  type HarmMark,
+  type InstanceFailure,
+  type InstanceReport,
+  type PromotionRemarks,
+  type RollCall,
+  type RolloutAbort,
+  type RolloutAttendance,
+  type RolloutPromotion,
+  type RolloutStart,
+  type RolloutSelection,
+  type SlotClaim,
+  type StopNotice,
 } from './rollouts.ts';
 import type { Staging } from './fixed-stages.ts';
 
@@ -166,6 +169,15 @@ export const readStopNotice: RecordReader<StopNotice> = readerOf<StopNotice>({
   process: id,
   region: text,
   rollout: (value) => value === null || id(value),
+});
+const departed = objectOf<DepartedInstances>({
+  count: (value) => Number.isInteger(value) && Number(value) > 0 && Number(value) <= departedCountMax,
+  oldestMs: Number.isSafeInteger,
+  latest: listOf(objectOf<DepartedInstances['latest'][number]>({ name: text, timeMs: Number.isSafeInteger })),
+});
+export const readDepartures: RecordReader<Departures> = readerOf<Departures>({
+  vanished: optional(departed),
+  crashLooping: optional(departed),
 });
 export const readInstanceFailure: RecordReader<InstanceFailure> = readerOf<InstanceFailure>({
   name: text,

@@ -69,6 +69,8 @@ export interface RolloutKeys {
   claim(id: string): string;
   /** A {@link FailureMark} of the version with this digest. */
   mark(digest: string, id: string): string;
+  /** The {@link Departures} of a region, which only its nodes write. The name has one segment, so that every cleanup keeps it. */
+  departures(region: string): string;
   /** A {@link HarmMark}. It is listed after the version's failure marks, and an instance of 0.6 takes it for one. */
   harm(digest: string, id: string): string;
   /** The {@link SlotClaim} of an instance that tests a reload before the others. It does not count toward the budget. */
@@ -106,6 +108,7 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     queue: (region, lane, place) => recordKey('report', prefix, `queue:${region}:${lane}:${place}`),
     claim: (id) => recordKey('report', prefix, `claim:${id}`),
     mark: (digest, id) => recordKey('report', prefix, `mark:${digest}:${id}`),
+    departures: (region) => recordKey('report', prefix, `departures:${region}`),
     harm: (digest, id) => recordKey('report', prefix, `mark:${digest}:harm:${id}`),
     reloadClaim: (id) => recordKey('report', prefix, `reload:${id}`),
     survival: (digest, id) => recordKey('report', prefix, `survived:${digest}:${id}`),
@@ -351,6 +354,25 @@ export interface StopNotice {
    * after {@link noticeLeaseMs}, so that pods that restart all day leave nothing behind.
    */
   readonly rollout: string | null;
+}
+
+/** The instances of one region that ended without a stop notice. A field is absent if it would count none. */
+export interface Departures {
+  /** The instances that no new instance has replaced. */
+  readonly vanished?: DepartedInstances;
+  /** The instances that return each time, but keep ending. */
+  readonly crashLooping?: DepartedInstances;
+}
+
+/** The limit of {@link DepartedInstances.count} in one region. */
+export const departedCountMax = 100_000;
+
+/** The times are those at which the reports disappeared, in milliseconds since the Unix epoch. */
+export interface DepartedInstances {
+  readonly count: number;
+  readonly oldestMs: number;
+  /** Only the latest instances are named, the oldest of them first. */
+  readonly latest: readonly { readonly name: string; readonly timeMs: number }[];
 }
 
 export interface InstanceFailure {
