@@ -6,6 +6,7 @@ import type { ClientLimits } from './clients/limits.ts';
 import { RuleFreshness } from './delivery/checks/change-rules/freshness.ts';
 import { RuleStage } from './delivery/checks/change-rules/rule-stage.ts';
 import { SchemaStage } from './delivery/checks/schemas/schema-stage.ts';
+import { DepartureTracker, type DepartureRole } from './delivery/presence/departure-tracker.ts';
 import { RecordPurges } from './delivery/purge/record-purges.ts';
 import { ReportSweep } from './delivery/purge/report-sweep.ts';
 import { untilCaughtUp } from './lifecycle/catch-up.ts';
@@ -60,6 +61,7 @@ export class SkerryNode {
   readonly #ruleFreshness: RuleFreshness;
   readonly #purges: RecordPurges;
   readonly #reportSweep: ReportSweep;
+  readonly #departures: DepartureTracker;
   #replica: ReplicaLike | null = null;
   #loop: TurnLoop | null = null;
   #directory: readonly DirectoryEntry[] = [];
@@ -87,6 +89,7 @@ export class SkerryNode {
     }));
     const records = { ...common, requests, timing, log };
     this.#reportSweep = new ReportSweep({ ...records, replica: () => this.#replica });
+    this.#departures = new DepartureTracker({ ...records, role: () => this.#departureRole() });
     this.#purges = new RecordPurges({
       ...records,
       hasRecords: () => access.clusterVersion() >= 4,
@@ -188,6 +191,11 @@ export class SkerryNode {
     this.readiness.serve();
   }
 
+  /** Starts to record vanished instances. Like the metrics, that is monitoring on which no guarantee depends, so only servers call it. */
+  trackDepartures(): void {
+    this.#departures.start();
+  }
+
   /** Ends the work that the node does by itself. */
   stopBackground(): void {
     this.readiness.stop();
@@ -195,6 +203,14 @@ export class SkerryNode {
     this.#ruleFreshness.stop();
     this.#purges.stop();
     this.#reportSweep.stop();
+    this.#departures.stop();
+  }
+
+  /** A leader of 0.6 would leave the records of vanished instances outdated, so they need cluster version 0.7. */
+  #departureRole(): DepartureRole {
+    if (this.access.clusterVersion() < 7 || this.isRegionRemoved) return 'none';
+    const role = this.#replica?.status().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
+    return role === 'leader' ? 'writer' : role === 'elsewhere' || this.#exclusion() !== null ? 'none' : 'standby';
   }
 
   /** Why the node takes no part in its region, or null if it does. */

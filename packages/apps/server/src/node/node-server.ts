@@ -373,6 +373,7 @@ export class NodeServer {
 
   async #serve(): Promise<void> {
     await this.#core.serve();
+    this.#core.trackDepartures();
     const exposed = this.#exposureWarning();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
   }
