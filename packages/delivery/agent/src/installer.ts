@@ -21,6 +21,8 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly cluster: string | null;
   /** The encryption formats that the agent decrypts. */
   readonly decrypts: readonly string[];
+  /** Null or absent without a command. */
+  readonly command?: { readonly envFrom: readonly string[] } | null;
   readonly output: CommandOutput;
   readonly check: string | undefined;
   /** The time limit of each run of `check`. */
@@ -331,8 +333,9 @@ export class Installer {
 
   /** Warns once of each file, for as long as the versions have it. */
   #warnOfSecrets(content: Content): void {
-    const { decrypts, log } = this.#options;
-    const warnings = secretWarnings(content, { decrypts, before: new Set(this.#directory.record?.paths) });
+    const { decrypts, log, command } = this.#options;
+    const before = new Set(this.#directory.record?.paths);
+    const warnings = secretWarnings(content, { decrypts, before, envFrom: command?.envFrom ?? [] });
     for (const [path, text] of warnings)
       if (!this.#warnedSecrets.has(path)) log('problem', `warning: ${text}`, { kind: 'ciphertext' });
     this.#warnedSecrets = new Set(warnings.keys());
