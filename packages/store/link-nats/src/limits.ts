@@ -21,11 +21,11 @@ export interface NatsLinkLimits {
   readonly readWindowBytesMax: number;
   /** The size limit of this region's stream. Above it, the oldest messages are discarded. */
   readonly streamBytesMax: number;
-  /** The maximum age of the messages in this region's stream. */
+  /** The maximum age of the messages in a new stream. */
   readonly streamAgeMsMax: number;
   /** How long the stream detects duplicates. With null the server chooses: two minutes, or its own limit if that is lower. */
   readonly duplicateWindowMs: number | null;
-  /** The replication factor of this region's stream in its NATS cluster: 1, or 3 or 5 with that many servers. */
+  /** The replication factor of a new stream in its NATS cluster: 1, or 3 or 5 with that many servers. */
   readonly streamReplicas: number;
 }
 

@@ -52,7 +52,7 @@ export function isLackOfRoom(error: unknown): boolean {
   return code !== null && lacksRoom.includes(code);
 }
 
-/** Returns the desired configuration of this region's stream. */
+/** Returns the configuration with which this region's stream is created. */
 function streamConfig({ names, region, limits }: LinkContext) {
   return {
     name: names.stream(region),
@@ -69,7 +69,7 @@ function streamConfig({ names, region, limits }: LinkContext) {
 }
 
 /**
- * Creates this region's stream, or updates it to the configured limits. If JetStream has too little storage, it halves
+ * Creates this region's stream, or updates it to the configured size. If JetStream has too little storage, it halves
  * the size until the stream fits. Other JetStream errors are rethrown.
  */
 export async function ensureStream(api: JetStreamApi, context: LinkContext): Promise<void> {
@@ -80,6 +80,8 @@ export async function ensureStream(api: JetStreamApi, context: LinkContext): Pro
   for (let bytes = wanted.max_bytes; ; bytes = Math.max(bytesMin, Math.floor(bytes / 2))) {
     try {
       const config = await addOrUpdate(api, { ...wanted, max_bytes: bytes }, current);
+      // Storage may have become free after the larger sizes were refused.
+      if (bytes < wanted.max_bytes && bytes > (current?.max_bytes ?? 0)) return await ensureStream(api, context);
       if (bytes < wanted.max_bytes)
         context.logger.warn(
           { bytes, natsStreamBytesMax: wanted.max_bytes },
@@ -111,11 +113,13 @@ async function addOrUpdate(
   current: StreamConfig | null,
 ): Promise<StreamConfig> {
   if (current === null) return (await api.call(({ streams }) => streams.add(wanted))).config;
-  const { name, storage: _storage, retention: _retention, ...changeable } = wanted;
-  const differs = Object.entries(changeable).some(
-    ([field, value]) => value !== 0 && JSON.stringify(current[field as keyof StreamConfig]) !== JSON.stringify(value),
+  // Replication needs these, or a setting gives them. The operator may change all others, such as the number of replicas.
+  const { name, subjects, discard, max_bytes } = wanted;
+  const owned = { subjects, discard, max_bytes };
+  const differs = Object.entries(owned).some(
+    ([field, value]) => JSON.stringify(current[field as keyof StreamConfig]) !== JSON.stringify(value),
   );
-  return differs ? (await api.call(({ streams }) => streams.update(name, changeable))).config : current;
+  return differs ? (await api.call(({ streams }) => streams.update(name, owned))).config : current;
 }
 
 /**
