@@ -56,6 +56,12 @@ it.each<[object, string]>([
   [{ untilMs: 2 ** 53 - 1 }, 'untilMs'],
   [{ fromMs: 20 }, 'end after'],
   [{ kind: 'protection', minRolloutMs: -1 }, 'minRolloutMs'],
+  [{ kind: 'protection', minBakeMs: '1m' }, 'minBakeMs'],
+  [{ kind: 'protection', stages: '1,25%' }, 'list of strings'],
+  [{ kind: 'protection', stages: null }, 'list of strings'],
+  [{ kind: 'protection', stages: [1] }, 'list of strings'],
+  [{ kind: 'protection', stages: ['0'] }, 'positive count'],
+  [{ kind: 'protection', stages: ['50%', '25%'] }, 'larger than the one before'],
 ])('a rule with %j is invalid', (fields, problem) => {
   const rule = { kind: 'freeze', name: 'a', keys: ['a'], untilMs: 20, ...fields } as ChangeRuleInput;
   expect(changeRuleProblem(rule)).toContain(problem);

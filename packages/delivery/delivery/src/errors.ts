@@ -10,7 +10,7 @@
  * - `OLDER_COMMIT`, `NO_COMMIT`: a newer commit was applied, or git cannot tell. The apply needs the option `allowOlder`.
  * - `DIVERGED`, `OTHER_MANIFEST`: the apply would replace values from another history or manifest, and needs the option `allowOlder`.
  * - `STORED_STATE`: a stored key or record prevents the apply of its target.
- * - `PROTECTED`, `FROZEN`: a protection allows only a rollout, or a freeze is in force. The apply needs the option `bypass`.
+ * - `PROTECTED`, `FROZEN`: a protection requires a rollout or other stages, or a freeze is in force. The apply needs the option `bypass`.
  * - `ROLLOUT`: a rollout is open, or its state does not allow the command.
  */
 export type DeliveryErrorCode =

@@ -10,13 +10,13 @@ interface Sources {
   readonly mistakes: Mistakes;
 }
 
-/** Merges the top level, the entry and the flags, field by field, and checks the result. Without stages, the result is empty. */
+/** Merges the top level, the entry and the flags, field by field, and checks the result. Without stages, only the flags remain, for a rollout that a protection requires. */
 export function rolloutOf(entry: SharedSection, { manifest, flags, mistakes }: Sources): RolloutChoices {
   const sections = entry.rollout === false ? [] : [manifest.rollout, entry.rollout].filter(isSection);
   const given = withoutUndefined(flags);
   const choices = Object.assign({}, ...sections.map(choicesOf), given) as RolloutChoices;
   const { stages = [], bakeMs = bakeMsDefault, deadlineMs = bakeMs + deadlineMarginMs } = choices;
-  if (stages.length === 0) return {};
+  if (stages.length === 0) return given.stages === undefined ? given : {};
   const fixed = { tolerate: { count: 0 }, hasGate: false, hold: false };
   const checks = [
     { settings: { stages, bakeMs: 1, deadlineMs: 2 }, options: ['stages'], byFlag: given.stages },

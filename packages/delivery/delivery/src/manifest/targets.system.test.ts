@@ -92,7 +92,8 @@ describe('options', () => {
     ]);
     const flagged = await read(text, services, { prune: false, rollout: { bakeMs: 5, hold: undefined } });
     expect(flagged.targets.slice(2)).toMatchObject([{ prune: false, rollout: { stages, bakeMs: 5, hold: true } }, {}]);
-    expect(targetOf(flagged, 'edge/').rollout).toEqual({});
+    // A protection can give this target a rollout, which must then obey the flags.
+    expect(targetOf(flagged, 'edge/').rollout).toEqual({ bakeMs: 5 });
     expect(targetOf(await read(text, services, { rollout: { stages: [] } }), 'prod/shop/').rollout).toEqual({});
   });
 

@@ -3,6 +3,8 @@ import { changeSetOf } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
 import { checkWay, restoredKeys, type TakeoverOptions } from '../rollout/starting/abandoned.ts';
 import { predictAdmission } from '../rollout/starting/admission.ts';
+import { readKnownReach } from '../rollout/fleet/affected-instances.ts';
+import { freezeWarnings, healthWarnings, rolloutMsOf } from '../rollout/starting/forecast.ts';
 import { requireNoRollout } from '../rollout/records/guard.ts';
 import { findOwnRollout } from '../rollout/starting/resume.ts';
 import { addedSafeguards, combineSettings } from '../rollout/decisions/safeguards.ts';
@@ -31,12 +33,15 @@ interface PredictionOptions extends RolloutOptions, Pick<TakeoverOptions, 'head'
   readonly concurrency: number;
 }
 
+/** `rolloutMs` is the estimated duration of the target's rollout. It is absent unless an apply would change keys. */
+type Prediction = TargetPlan & { readonly rolloutMs?: number };
+
 export async function withPredictions(
   db: RolloutClient,
   targets: readonly TargetPlan[],
   options: PredictionOptions,
 ): Promise<TargetPlan[]> {
-  const results = [...targets];
+  const results: Prediction[] = [...targets];
   await forEachLimited(
     [...targets.entries()],
     { limit: options.concurrency, signal: options.signal },
@@ -55,11 +60,24 @@ export async function withPredictions(
     },
   );
   const skipped = results.filter(({ skip }) => skip !== undefined);
-  return results.map((planned) => withSkipWarning(planned, skipped));
+  const predictions = results.map((planned) => withSkipWarning(planned, skipped));
+  return withFreezeWarnings(predictions, (options.wallClock ?? Date.now)());
+}
+
+/** The entries of a manifest run one after the other, so a target begins when the longest rollout of the previous entry has ended. */
+function withFreezeWarnings(predictions: readonly Prediction[], nowMs: number): TargetPlan[] {
+  let [entry, beginMs, latestEndMs] = [-1, nowMs, nowMs];
+  return predictions.map(({ rolloutMs, ...planned }) => {
+    if (rolloutMs === undefined || planned.skip !== undefined) return planned;
+    if (planned.target.entry !== entry) [entry, beginMs] = [planned.target.entry, latestEndMs];
+    const endMs = beginMs + rolloutMs;
+    latestEndMs = Math.max(latestEndMs, endMs);
+    return { ...planned, warnings: [...planned.warnings, ...freezeWarnings(planned.plan, { nowMs, endMs })] };
+  });
 }
 
 /** A target with changes also waits for the earlier targets of its service. */
-function withSkipWarning(planned: TargetPlan, skipped: readonly TargetPlan[]): TargetPlan {
+function withSkipWarning(planned: Prediction, skipped: readonly TargetPlan[]): Prediction {
   const { target, plan, warnings } = planned;
   const earlier = skipped.find((one) => one.target.entry < target.entry && haveSameVariables(one.target, target));
   const hasChanges = plan.schemas !== undefined || plan.entries.some(({ action }) => action !== 'orphan');
@@ -71,10 +89,11 @@ function withSkipWarning(planned: TargetPlan, skipped: readonly TargetPlan[]): T
     : planned;
 }
 
-async function predictTarget(db: RolloutClient, planned: TargetPlan, options: PredictionOptions): Promise<TargetPlan> {
+async function predictTarget(db: RolloutClient, planned: TargetPlan, options: PredictionOptions): Promise<Prediction> {
   const store = new RolloutStore(db, planned.plan.prefix, options);
   const hasOpenRollout = (await refusalOf(() => requireNoRollout(db, store.prefix, options))) !== null;
   const warnings = [...planned.warnings];
+  const estimate: { rolloutMs?: number } = {};
   const refusal = await refusalOf(async () => {
     const decisions = { drift: 'overwrite', wallClock: options.wallClock ?? Date.now } as const;
     const changes = prepareTarget(db, planned, decisions).flatMap((part) => part.changes);
@@ -85,11 +104,17 @@ async function predictTarget(db: RolloutClient, planned: TargetPlan, options: Pr
       await checkWay(db, store.prefix, { ...options, restores: restoredKeys(planned.plan, planned.target) });
       warnings.push('a rollout is open but has failed, or was abandoned or reverted, so apply would abort it');
     }
-    if (settings !== null) await predictAdmission(store, { plan: planned.plan, changes, settings }, options);
+    if (changes.length === 0) return;
+    const { plan } = planned;
+    const { affected } = await (settings === null
+      ? readKnownReach(store, { plan, changes, settings: {} })
+      : predictAdmission(store, { plan, changes, settings }, options));
+    warnings.push(...healthWarnings(affected, settings));
+    estimate.rolloutMs = settings === null ? 0 : rolloutMsOf(plan, settings, affected.length);
   });
   const skip = refusal && skipOf(refusal);
   if (refusal !== null && skip === null) warnings.push(`apply would refuse this plan: ${refusal.message}`);
-  return { ...planned, warnings, hasOpenRollout, ...(skip && { skip }) };
+  return { ...planned, ...estimate, warnings, hasOpenRollout, ...(skip && { skip }) };
 }
 
 /** An apply reports drift and open rollouts itself, so this leaves them out. */

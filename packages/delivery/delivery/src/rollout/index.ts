@@ -1,5 +1,6 @@
 export { checkWay, restoredKeys, type Head, type TakeoverOptions } from './starting/abandoned.ts';
 export type { AdmissionOptions } from './starting/admission.ts';
+export { forecastWarnings } from './starting/forecast.ts';
 export {
   backlogOf,
   backlogText,

@@ -1,9 +1,23 @@
+import { utf8Encode } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import { followPrefix } from '@skerry/config';
-import { promoteRollout, readChanges, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
-import { changeRuleOf, type ChangeRule } from '@skerry/delivery-records';
+import { bindConfig, followPrefix } from '@skerry/config';
+import {
+  abortRollout,
+  forecastWarnings,
+  parseStage,
+  plan,
+  promoteRollout,
+  readChanges,
+  rolloutStatus,
+  runRollout,
+  startRollout,
+  type RepositoryApplyOptions,
+  type RolloutChoices,
+  type Stage,
+} from '@skerry/delivery';
+import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
 import { proxyOf, startWallMs } from '@skerry/testing/internal';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { txnOverride } from '../fleet/fleet.ts';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
@@ -191,4 +205,163 @@ it('a held rollout stays open during a freeze, and a bypass carries a rollout th
   expect(lines.filter(({ bypass }) => bypass !== null)).toMatchObject([
     { kind: 'rollout-started', bypass: 'incident' },
   ]);
+});
+
+describe('a protection that fixes the stages', () => {
+  const fixed = { kind: 'protection', name: 'prod', keys, stages: ['1', '50%'], minBakeMs: 1_000 } as const;
+  const stagesOf = (text: string): Stage[] => text.split(',').flatMap((part) => parseStage(part) ?? []);
+  const conforming = { stages: stagesOf('1,50%,100%'), bakeMs: 1_000 };
+  const refusedFor = (reason: string): object => ({ code: 'PROTECTED', definite: true, details: { reason } });
+
+  /** `switchMs` has the time of each activation after the instances' first. */
+  async function startFleet(): Promise<{ readonly site: Site; readonly switchMs: number[] }> {
+    const site = await Site.start();
+    await site.pipeline.apply('1');
+    const switchMs: number[] = [];
+    const activate = (): void => void switchMs.push(site.cluster.nowMs);
+    for (const instance of ['a', 'b', 'c', 'd']) followPrefix(site.db, { prefix, instance, activate });
+    await site.cluster.run(1_500);
+    await site.setRules(changeRuleOf(fixed));
+    switchMs.length = 0;
+    return { site, switchMs };
+  }
+
+  /** Stops the controller as soon as this stage has begun, and leaves the rollout open. */
+  function interruptedAt(stage: number): RepositoryApplyOptions {
+    const stop = new AbortController();
+    return {
+      signal: stop.signal,
+      onEvent: (event) => void (event.kind === 'progress' && event.progress.stage === stage && stop.abort()),
+    };
+  }
+
+  it('gives a target without stages the longest stages and bake time of all its protections', async () => {
+    const { site, switchMs } = await startFleet();
+    await site.cluster.finish(site.db.setChangeRule({ ...fixed, name: 'a-slower', stages: ['1'], minBakeMs: 2_000 }));
+    const result = await site.pipeline.apply('2', { stages: undefined, bakeMs: undefined, deadlineMs: undefined });
+    expect(result).toMatchObject({ state: 'promoted', rollout: { stages: ['1', '50%'] } });
+    await site.cluster.run(500);
+    const [firstMs = 0] = switchMs;
+    expect(switchMs.slice(0, 4).map((ms) => Math.floor((ms - firstMs) / 2_000))).toEqual([0, 1, 2, 2]);
+  });
+
+  it('refuses other stages and a shorter bake time: in the plan, in the apply, and on the node', async () => {
+    const { site, switchMs } = await startFleet();
+    const conflicts: [RolloutChoices, string][] = [
+      [{ stages: stagesOf('100%'), bakeMs: 1 }, 'begin with 1,50% (not 100%) and a bake time of at least 1s (not 1ms)'],
+      ...['1', '1,100%', '1,50', '1,4,50%', `region:${site.db.home},1,50%`].map((text): [RolloutChoices, string] => [
+        { ...conforming, stages: stagesOf(text) },
+        `(not ${text})`,
+      ]),
+      [{ ...conforming, bakeMs: 999 }, '(not 999ms)'],
+    ];
+    for (const [choices, text] of conflicts) {
+      const message = expect.stringContaining(text);
+      site.hidesRules = false;
+      expect(await site.pipeline.warnings('2', choices)).toEqual([[message]]);
+      await expect(site.pipeline.apply('2', choices)).rejects.toMatchObject({ code: 'PROTECTED', details: [message] });
+      // A command of 0.6 does not see the stages of a rule either.
+      site.hidesRules = true;
+      expect(await site.pipeline.apply('2', choices)).toMatchObject({ reason: 'protected', message });
+    }
+    expect(switchMs).toEqual([]);
+
+    site.hidesRules = false;
+    await site.cluster.finish(site.db.setChangeRule({ ...fixed, name: 'other', stages: ['2'] }));
+    expect(await site.pipeline.warnings('2', conforming)).toEqual([[expect.stringContaining('begin with both')]]);
+    const bypassed = await site.pipeline.apply('2', { stages: stagesOf('100%') }, { bypass: 'incident' });
+    expect(bypassed).toMatchObject({ state: 'promoted' });
+  });
+
+  it('allows a forced promotion only after the fixed stages have passed, or with a bypass', async () => {
+    const { site } = await startFleet();
+    const { pipeline, cluster, db } = site;
+    const force = (bypass?: string) => cluster.finish(promoteRollout(db, prefix, { force: true, bypass }));
+    const unpassed = [
+      [conforming, 1],
+      [conforming, 2],
+      [{ ...conforming, stages: stagesOf('1,50%') }, 2],
+    ] as const;
+    for (const [at, [choices, stage]] of unpassed.entries()) {
+      await pipeline.apply(`skips ${at}`, choices, interruptedAt(stage));
+      await cluster.run(2_000);
+      await expect(force()).rejects.toMatchObject(refusedFor('skipped-stage'));
+      expect(await force('incident')).toMatchObject({ state: 'promoted' });
+    }
+    await pipeline.apply('third stage', conforming, interruptedAt(3));
+    expect(await force()).toMatchObject({ state: 'promoted' });
+    await pipeline.apply('held', { ...conforming, stages: stagesOf('1,50%'), hold: true });
+    expect(await force()).toMatchObject({ state: 'promoted' });
+
+    await site.setRules(changeRuleOf({ ...fixed, stages: [] }));
+    await pipeline.apply('only a bake time', conforming, interruptedAt(1));
+    await expect(force()).rejects.toMatchObject({ detail: expect.stringContaining('its first stage') });
+  });
+
+  it('lets neither a rollout with other stages continue, nor another candidate inherit the stages', async () => {
+    const { site } = await startFleet();
+    const { pipeline, cluster, db } = site;
+    await pipeline.apply('2', { stages: stagesOf('1,100%') }, { ...interruptedAt(1), bypass: 'incident' });
+    await expect(cluster.finish(runRollout(db, prefix))).rejects.toMatchObject({ code: 'PROTECTED' });
+    expect((await cluster.finish(rolloutStatus(db, prefix))).summaries[0]).toMatchObject({ stage: 1 });
+    site.hidesRules = true;
+    await expect(cluster.finish(runRollout(db, prefix))).rejects.toMatchObject(refusedFor('stages'));
+    await cluster.finish(abortRollout(db, prefix));
+
+    const held = await pipeline.apply('3', { ...conforming, hold: true });
+    const key = rolloutKeys(prefix).start(held?.rollout?.id ?? '');
+    const edited = (await cluster.finish(db.get(key))).value?.replace('"value":"3"', '"value":"4"') ?? '';
+    await expect(cluster.finish(db.set(key, edited))).rejects.toMatchObject(refusedFor('stages'));
+  });
+
+  it('refuses a new key that only the instances of another prefix would run, even with untested: warn', async () => {
+    const site = await Site.start();
+    const { cluster, db } = site;
+    await site.setRules(changeRuleOf(fixed));
+    followPrefix(db, { prefix: `${prefix}worker/`, instance: 'worker', activate: () => {} });
+    await cluster.run(1_500);
+    const files = new Map([['worker/a', utf8Encode('1')]]);
+    const planned = await cluster.finish(plan(db, files, { prefix }));
+    const settings = { ...conforming, deadlineMs: 3_000, tolerate: { count: 0 }, hasGate: false, hold: false };
+    const start = (given = planned) =>
+      cluster.finish(startRollout(db, given, { settings: { ...settings, untested: 'warn', minInstances: 0 } }));
+    await expect(start()).rejects.toMatchObject({ reason: 'nobody-selected' });
+
+    // This instance passes the stages, but runs only the other key.
+    const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
+    await cluster.finish(bindConfig(db, { prefix: `${prefix}web/`, schema, rollout: { prefix, instance: 'web' } }));
+    await cluster.run(1_500);
+    const both = await cluster.finish(plan(db, new Map([...files, ['web/a.json', utf8Encode('{}')]]), { prefix }));
+    await expect(start(both)).rejects.toMatchObject({
+      code: 'PROTECTED',
+      message: expect.stringContaining('worker/a'),
+    });
+    await start({ ...both, rules: [] });
+    await expect(cluster.finish(runRollout(db, prefix))).rejects.toMatchObject(refusedFor('skipped-stage'));
+  });
+});
+
+it('a plan warns when no instance is healthy, and when a rollout or a target after it would run into a freeze', async () => {
+  const site = await Site.running();
+  const { pipeline, cluster, db } = site;
+  pipeline.laterPrefixes = ['other/'];
+  const slow = { bakeMs: 60_000, deadlineMs: 120_000 };
+  const ofDirectory = async (): Promise<string[]> => {
+    const planned = await plan(db, new Map([['a', utf8Encode('2')]]), { prefix });
+    return forecastWarnings(db, planned, { settings: null, wallClock: () => site.wallMs });
+  };
+  await site.setRules({ ...site.freeze(50_000, 60_000), keys: ['**'] });
+  const frozen = [expect.stringContaining('would run into the freeze "launch"')];
+  expect([await pipeline.warnings('2'), await pipeline.warnings('2', slow)]).toEqual([
+    [[], []],
+    [frozen, frozen],
+  ]);
+  expect(await pipeline.warnings('1', slow)).toEqual([[], []]);
+
+  await site.setRules();
+  site.isHealthy = false;
+  await cluster.run(20_000);
+  const unhealthy = [expect.stringMatching(/^no instance .* is healthy \(web-1\).*--include-unhealthy/)];
+  expect([await pipeline.warnings('2'), await cluster.finish(ofDirectory())]).toEqual([[unhealthy, []], unhealthy]);
+  expect(await pipeline.warnings('1')).toEqual([[], []]);
 });

@@ -3,6 +3,7 @@ import type { Client } from '@skerry/client';
 import {
   applyRepository,
   planRepository,
+  type Repository,
   type RepositoryApplyOptions,
   type RepositoryPlan,
   type RolloutChoices,
@@ -34,6 +35,27 @@ export class Pipeline {
     rollout: RolloutChoices = {},
     given: RepositoryApplyOptions = {},
   ): Promise<TargetResult | undefined> {
+    const options = { wallClock: this.#wallClock, confirmMs: 1_000, ...given };
+    const repository = this.#repositoryOf(text, rollout);
+    this.lastPlan = await planRepository(this.db, repository, { ...options, checkout: null, predict: false });
+    this.lastResults = await applyRepository(this.db, this.lastPlan, options);
+    return this.lastResults[0];
+  }
+
+  apply(...input: Parameters<Pipeline['start']>): Promise<TargetResult | undefined> {
+    return this.#cluster.finish(this.start(...input));
+  }
+
+  /** The warnings of `skerry plan`, for each target. */
+  async warnings(text: string, rollout: RolloutChoices = {}): Promise<(readonly string[])[]> {
+    const options = { wallClock: this.#wallClock, checkout: null };
+    const { targets } = await this.#cluster.finish(planRepository(this.db, this.#repositoryOf(text, rollout), options));
+    return targets.map(({ warnings }) => warnings);
+  }
+
+  readonly #wallClock = (): number => startWallMs + Math.round(this.#cluster.nowMs);
+
+  #repositoryOf(text: string, rollout: RolloutChoices): Repository {
     const target: Target = {
       prefix,
       entry: 0,
@@ -58,20 +80,12 @@ export class Pipeline {
       variables: { service },
       rollout: {},
     }));
-    const repository = {
+    return {
       file: '',
       targets: [target, ...later],
       unusedPatterns: [],
       hasTarget: () => true,
       isAbandoned: () => false,
     };
-    const options = { wallClock: () => startWallMs + Math.round(this.#cluster.nowMs), confirmMs: 1_000, ...given };
-    this.lastPlan = await planRepository(this.db, repository, { ...options, checkout: null, predict: false });
-    this.lastResults = await applyRepository(this.db, this.lastPlan, options);
-    return this.lastResults[0];
-  }
-
-  apply(...input: Parameters<Pipeline['start']>): Promise<TargetResult | undefined> {
-    return this.#cluster.finish(this.start(...input));
   }
 }

@@ -1,4 +1,11 @@
-import { checkWay, DeliveryError, prepare, requireRulesAllowRollout, restoredKeys } from '@skerry/delivery';
+import {
+  checkWay,
+  DeliveryError,
+  forecastWarnings,
+  prepare,
+  requireRulesAllowRollout,
+  restoredKeys,
+} from '@skerry/delivery';
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { hasChanges, planText } from '../plan/plan-output.ts';
@@ -56,22 +63,21 @@ Examples:
 
 /**
  * Warns if `apply` would refuse the plan. The plan itself shows drift, but not that the change is too large, deletes
- * too much, is frozen or conflicts with a rollout.
+ * too much, is frozen or conflicts with a rollout. Otherwise it warns of what could make a rollout fail.
  */
 async function warnIfRefused(
   session: Session,
   { plan, head, isExcluded }: DirectoryPlan,
   flags: PlanFlags,
 ): Promise<void> {
+  const call = callOptions(flags, session.terminal);
   try {
-    await checkWay(session.db, plan.prefix, {
-      ...callOptions(flags, session.terminal),
-      head,
-      restores: restoredKeys(plan, { isExcluded }),
-    });
+    await checkWay(session.db, plan.prefix, { ...call, head, restores: restoredKeys(plan, { isExcluded }) });
     const settings = settingsFor(plan, { atomic: true, drift: 'keep' });
     if (settings === null) prepare(session.db, plan, { drift: 'keep' });
     else requireRulesAllowRollout(session.db, plan, { drift: 'keep', settings });
+    for (const warning of await forecastWarnings(session.db, plan, { ...call, settings }))
+      session.terminal.err(`Warning: ${visible(warning)}\n`);
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;
     session.terminal.err(`Warning: apply would refuse this plan: ${visible(error.message)}\n`);

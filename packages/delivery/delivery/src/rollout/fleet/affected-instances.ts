@@ -1,4 +1,4 @@
-import { namesakeKeys } from '@skerry/delivery-records';
+import { namesakeKeys, type InstanceReport } from '@skerry/delivery-records';
 import type { KeyChange, Plan } from '../../plan-types.ts';
 import type { Changes } from '../decisions/effects.ts';
 import { encodeValue } from '../records/formats.ts';
@@ -15,6 +15,8 @@ export interface Reach extends Headcount {
   readonly records: RolloutRecords;
   /** True if the change alters a value that a registered instance runs, healthy or not, and under any prefix. */
   readonly isAffected: boolean;
+  /** The instances of this prefix that would run the change. */
+  readonly affected: readonly InstanceReport[];
   /**
    * False if no instance would run the change of this key, or, for a key that does not change, if none reads it. While instances are
    * missing, it is true of every key.
@@ -62,7 +64,8 @@ export async function readKnownReach(
     const index = changes.findIndex((change) => change.key === key);
     return index === -1 ? reports.some(({ reads }) => namesakeKeys(reads, key).length > 0) : run.has(index);
   };
-  return { records, isAffected: run.size > 0, isRun, unreachable: [], ...headcount };
+  const affected = records.instances.filter((report) => effects.predicted(report).length > 0);
+  return { records, isAffected: run.size > 0, affected, isRun, unreachable: [], ...headcount };
 }
 
 function startOf({ changes }: Change): Changes {

@@ -59,12 +59,13 @@ export async function predictAdmission(
   store: RolloutStore,
   staged: StagedChange,
   options: AdmissionOptions & { readonly isAboutToWait?: boolean; readonly unreachable?: readonly string[] },
-): Promise<void> {
+): Promise<Reach> {
   const reach = await readReach(store, staged, options.unreachable);
   const { records, isRun } = reach;
   requireNoVerdict(records, { changes: staged.changes, commit: commitHashOf(options), isRun, retry: options.retry });
   if (options.isAboutToWait !== true || !isRestarting(records, reach, store.attribution().timeMs))
     requireInstances(reach, staged);
+  return reach;
 }
 
 /** Waits up to the deadline for instances that are restarting, and refuses if some are still missing. */
