@@ -62,6 +62,36 @@ export const ruleBugs: readonly PlantedBug[] = [
     caughtBy: plan('guards-3033'),
   },
   {
+    name: 'start-ignores-fixed-stages',
+    what: 'A node accepts the start of a rollout with other stages than a protection fixes, and refuses only its promotion.',
+    edits: [
+      {
+        file: `${directory}/judge.ts`,
+        find: 'if (conflict !== null) return conflict;',
+        replace: "if (conflict?.code === 'FROZEN') return conflict;",
+      },
+    ],
+    caughtBy: test(
+      'packages/verification/simulator/src/rollouts/protection.test.ts',
+      'refuses other stages and a shorter bake time: in the plan, in the apply, and on the node',
+    ),
+  },
+  {
+    name: 'begun-stage-counts-as-passed',
+    what: 'A forced promotion passes as soon as the last fixed stage has begun.',
+    edits: [
+      {
+        file: `${directory}/staging.ts`,
+        find: 'isJudged ? count : count + 1',
+        replace: 'isJudged ? count : count + 0',
+      },
+    ],
+    caughtBy: test(
+      'packages/verification/simulator/src/rollouts/protection.test.ts',
+      'allows a forced promotion only after the fixed stages have passed, or with a bypass',
+    ),
+  },
+  {
     name: 'schema-skips-else-branch',
     what: 'A node does not validate the values that a transaction writes if its conditions fail.',
     edits: [

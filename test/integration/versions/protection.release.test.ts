@@ -41,5 +41,24 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
       expect(await outputOf(service.run('0.5', 'rollout status shop/'))).toContain('launch');
       await expectLoads(instances, ['1', '2', '3', '4', '3']);
     });
+
+    test('fixed stages bind a command of 0.6, which cannot drop them, and a node of 0.6 does not get them', async () => {
+      const protect = 'protect set shop --keys shop/**';
+      const fixed = `${protect} --stages 1 --min-bake 1s`;
+      const old = await Service.in(await startNode('0.6'));
+      expect((await old.run('0.7', fixed).ended).stderr).toContain('UPGRADE_FIRST');
+
+      const region = await startNode('0.7');
+      const service = await Service.in(region);
+      const instances = [await service.binding('0.6')];
+      await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
+      await outputOf(service.run('0.7', fixed));
+      expect((await service.run('0.6', protect).ended).stderr).toContain('would drop');
+      expect(await service.apply('0.6', '2', '100%').ended).toMatchObject({
+        stderr: expect.stringContaining('stages that begin with 1 (not 100%)'),
+      });
+      expect(await jsonOf(service.apply('0.6', '3', '1'))).toMatchObject({ rollout: { state: 'promoted' } });
+      await expectLoads(instances, ['1', '3']);
+    });
   },
 );

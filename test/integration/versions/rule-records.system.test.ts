@@ -12,7 +12,14 @@ interface Recorded {
   readonly backupLines: readonly object[];
 }
 
-test('the rules of 0.6 are listed, enforced and backed up as they were recorded', async () => {
+/** A protection with stages and a minimum bake time, as 0.7 stores it. */
+interface RecordedStages {
+  readonly key: string;
+  readonly record: string;
+  readonly rule: ChangeRule;
+}
+
+test('the rules of 0.6 and 0.7 are listed, enforced and backed up as they were recorded', async () => {
   const { records, rules, roles, backupLines } = readJson<Recorded>('format-9-rules', 'recorded.json');
   const region = await HttpRegion.start(['a'], { partitions: 1 });
   const db = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
@@ -34,4 +41,13 @@ test('the rules of 0.6 are listed, enforced and backed up as they were recorded'
   };
   expect(await linesOf('access=true')).toEqual(backupLines);
   expect(await linesOf('prefix=prod/')).toEqual([{ skerry: 'changeRule', rule: rules[0] }]);
+
+  const fixed = readJson<RecordedStages>('format-9-fixed-stages', 'recorded.json');
+  await db.set(fixed.key, fixed.record);
+  expect(await db.changeRules()).toContainEqual(fixed.rule);
+  expect(await linesOf('prefix=fixed/')).toEqual([{ skerry: 'changeRule', rule: fixed.rule }]);
+  const body: unknown = JSON.parse(fixed.record);
+  expect((await region.call('PUT /v1/rules/protection/web', { body })).status).toBe(200);
+  const listed = { rules: expect.arrayContaining([{ ...fixed.rule, name: 'web' }]) };
+  expect((await region.call('GET /v1/rules')).body).toEqual(listed);
 });

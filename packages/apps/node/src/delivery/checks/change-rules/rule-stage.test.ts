@@ -23,7 +23,7 @@ const found: Answer = { kind: 'key', valid: true, timeout: false, value: null, v
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
 
 /** One connection to a node with peers. `region` scripts the replica, and the test plays the watch that fills `table`. */
-function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 } = {}) {
+function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 } = {}) {
   const nowMs = () => Date.now();
   const schedule = (delayMs: number, run: () => void) => void setTimeout(run, delayMs);
   const region = {
@@ -85,7 +85,7 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 } = {}) {
   const start = () => freshness.start({ isRestart });
   if (!isRestart) start();
   const sequences = () => passed.map(({ id }) => id?.sequence);
-  return { table, region, passed, sequences, answers, send, start };
+  return { table, region, passed, sequences, answers, send, start, source };
 }
 
 it('a write of an uncovered key reaches the replica immediately, at any time', async () => {
@@ -123,6 +123,25 @@ it('a rule needs cluster version 0.6, and there are at most 1,000', async () => 
   for (const { send } of [old, full]) send(write);
   await pass();
   expect([...old.answers, ...full.answers]).toMatchObject([{ code: 'UPGRADE_FIRST' }, { code: 'LIMIT_EXCEEDED' }]);
+});
+
+it('fixed stages need cluster version 0.7, and a client of 0.6 cannot replace them', async () => {
+  const fixed = recordOf({ kind: 'protection', name: 'prod', keys: ['prod/**'], stages: ['1'] });
+  const writeOf = ({ key, value }: typeof fixed) => ({ kind: 'set', key, value, consistent: true }) as const;
+  const [unfinalized, finalized] = [setUp(), setUp({ clusterVersion: 7 })];
+  unfinalized.send(writeOf(fixed));
+  finalized.table.apply([fixed]);
+  finalized.send(writeOf(protection));
+  await pass();
+  finalized.source.knowsFixedStages = false;
+  finalized.send(writeOf(protection));
+  finalized.send(writeOf(recordOf({ kind: 'protection', name: 'other', keys: ['a'] })));
+  await pass();
+  expect([unfinalized.answers, finalized.answers, finalized.sequences().toSorted()]).toMatchObject([
+    [{ code: 'UPGRADE_FIRST' }],
+    [{ code: 'BAD_REQUEST', detail: expect.stringContaining('would drop') }],
+    [1, 3],
+  ]);
 });
 
 it('a range delete is refused if its range could contain a covered key', async () => {
