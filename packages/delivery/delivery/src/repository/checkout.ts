@@ -1,8 +1,9 @@
 import { DeliveryError } from '../errors.ts';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Commit } from '../record.ts';
+import { git } from '../worktree/run-git.ts';
 import { checkoutAround } from '../worktree/work-tree.ts';
-import { git, headOf, isAncestor, isShallow, mergeBases, outputOf, parentsIn, selfAndParents } from './git.ts';
+import { askGit, headOf, isAncestor, isShallow, mergeBases, outputOf, parentsIn, selfAndParents } from './git.ts';
 import { searchAllFiles, searchHistory, type SearchResult, type SoughtValue } from './history-search.ts';
 import type { Repository } from './repository-types.ts';
 
@@ -55,22 +56,20 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
   const head = await git(root, ['rev-parse', '--verify', '--quiet', 'HEAD']);
   if (head.status === 1) return null;
   const hash = outputOf(head).trim();
-  const [raw, subject, status] = await Promise.all([
+  const [raw, listed, changed] = await Promise.all([
     git(root, ['cat-file', 'commit', hash]),
-    git(root, ['log', '-1', '--no-show-signature', '--encoding=UTF-8', '--format=%s', hash]),
-    git(root, ['status', '--porcelain', '-z', '--no-renames', '--untracked-files=all']),
+    git(root, ['rev-list', '-1', '--encoding=UTF-8', '--format=%s', hash, '--']),
+    changedPaths([root, ...rootsOfSources(repository, directory)]),
   ]);
   const [header = ''] = outputOf(raw).split('\n\n', 1);
-  const changed = outputOf(status)
-    .split('\0')
-    .flatMap((line) => (line === '' ? [] : nodePath().join(root, line.slice('XY '.length))));
+  const [, subject = ''] = outputOf(listed).split('\n');
   if (repository.gitProblem !== undefined)
     throw new DeliveryError('NO_COMMIT', `git cannot compare the files with the commit (${repository.gitProblem})`);
   const ignored = ignoredSources(repository);
   const isUnedited = !isModified(repository, directory, changed);
   const commit: Commit = {
     hash,
-    subject: Array.from(outputOf(subject).trim()).slice(0, subjectLengthMax).join(''),
+    subject: Array.from(subject.trim()).slice(0, subjectLengthMax).join(''),
     timeMs: 1_000 * Number(/^committer .* (\d+) [+-]\d+$/m.exec(header)?.[1] ?? 0),
     parents: parentsIn(header).slice(0, parentsMax),
     modified: ignored.length > 0 || !isUnedited,
@@ -79,6 +78,27 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
     .relative(root, nodePath().join(directory, nodePath().basename(repository.file)))
     .replaceAll(nodePath().sep, '/');
   return { commit, ignored, isUnedited, ...questionsAbout({ root, directory, manifest, commit }) };
+}
+
+/** The submodules that supply files need their own `git status`, because a submodule can be set to ignore the edits in those below it. */
+function rootsOfSources({ targets }: Repository, directory: string): string[] {
+  const paths = targets.flatMap(({ files, sources }) => [...files.keys()].flatMap((path) => sources.get(path) ?? []));
+  const directories = new Set(paths.map((path) => nodePath().resolve(directory, path, '..')));
+  // Git needs the real path of a root, and a file may have been removed since it was read.
+  const existing = [...directories].filter((one) => nodeFs().existsSync(one));
+  return existing.flatMap((one) => checkoutAround(nodeFs().realpathSync(one)) ?? []);
+}
+
+/** The absolute paths that differ from the commits of these repositories. */
+async function changedPaths(roots: readonly string[]): Promise<string[]> {
+  // With `core.ignoreCase`, git takes a new file for a tracked one whose name differs in case, but their keys differ.
+  const status = '-c core.ignoreCase=false status --porcelain -z --no-renames --ignore-submodules=none'.split(' ');
+  const changed: string[] = [];
+  for (const root of new Set(roots)) {
+    for (const line of outputOf(await git(root, status)).split('\0'))
+      if (line !== '') changed.push(nodePath().join(root, line.slice('XY '.length)));
+  }
+  return changed;
 }
 
 /** Each target can ask about another commit, so git runs for one question at a time, and once for each. */
@@ -101,7 +121,7 @@ function questionsAbout({
   const head = headOf(root, commit.hash, commit.parents);
   const isRenamed = async (path: string, { hash }: Commit): Promise<boolean> => {
     const words = ['--literal-pathspecs', 'diff-tree', '-r', '-M', '--name-status', hash, commit.hash];
-    return (await git(root, [...words, '--', path, manifest])).out.startsWith('R');
+    return (await askGit(root, [...words, '--', path, manifest]))?.startsWith('R') === true;
   };
   return {
     orderOf: (applied) => once(`order ${applied.hash}`, () => relate(root, commit, applied)),

@@ -1,38 +1,19 @@
 import { DeliveryError } from '../errors.ts';
-import { nodeChildProcess, nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
+import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Commit } from '../record.ts';
 import type { Head } from '../rollout/starting/abandoned.ts';
+import { git, type GitResult } from '../worktree/run-git.ts';
 import { checkoutAround } from '../worktree/work-tree.ts';
-
-export interface GitResult {
-  /** Null if git could not be run. */
-  readonly status: number | null;
-  readonly out: string;
-  readonly problem: string;
-}
-
-export function git(root: string, words: readonly string[], input?: Uint8Array): Promise<GitResult> {
-  // A partial clone would fetch a commit that it lacks, and `git status` would write to the index.
-  const env = { ...nodeEnvironment(), GIT_NO_LAZY_FETCH: '1', GIT_OPTIONAL_LOCKS: '0' };
-  return new Promise((resolve) => {
-    const child = nodeChildProcess().execFile(
-      'git',
-      words,
-      { cwd: root, env, maxBuffer: 2 ** 28 },
-      (error, out, err) => {
-        const status = error === null ? 0 : typeof error.code === 'number' ? error.code : null;
-        const failure = error?.code === 'ENOENT' ? 'git is not installed' : (error?.message ?? '');
-        resolve({ status, out, problem: err.trim().split('\n', 1)[0] || failure });
-      },
-    );
-    // If git exits without reading its input, its status reports the failure.
-    child.stdin?.on('error', () => {}).end(input);
-  });
-}
 
 export function outputOf({ status, out, problem }: GitResult): string {
   if (status === 0) return out;
   throw new DeliveryError('NO_COMMIT', `the commit of this checkout cannot be read (${problem})`);
+}
+
+/** For a question about a commit that the clone may lack, where a failure means no. A git that did not finish has not said no. */
+export async function askGit(root: string, words: readonly string[]): Promise<string | null> {
+  const result = await git(root, words);
+  return result.status === 0 || result.status === null ? outputOf(result) : null;
 }
 
 export function* selfAndParents(start: string): Generator<string> {
@@ -40,7 +21,7 @@ export function* selfAndParents(start: string): Generator<string> {
 }
 
 export async function isAncestor(root: string, ancestor: string, descendant: string): Promise<boolean> {
-  return (await git(root, ['merge-base', '--is-ancestor', ancestor, descendant])).status === 0;
+  return (await askGit(root, ['merge-base', '--is-ancestor', ancestor, descendant])) !== null;
 }
 
 /**
@@ -50,14 +31,14 @@ export async function isAncestor(root: string, ancestor: string, descendant: str
 export async function mergeBases(root: string, { hash, parents }: Commit): Promise<string[]> {
   for (const others of [[hash], parents]) {
     if (others.length === 0) continue;
-    const { status, out } = await git(root, ['merge-base', '--all', 'HEAD', ...others]);
-    if (status === 0) return out.trim().split('\n');
+    const out = await askGit(root, ['merge-base', '--all', 'HEAD', ...others]);
+    if (out !== null) return out.trim().split('\n');
   }
   return [];
 }
 
 export async function isShallow(root: string): Promise<boolean> {
-  return (await git(root, ['rev-parse', '--is-shallow-repository'])).out.trim() !== 'false';
+  return outputOf(await git(root, ['rev-parse', '--is-shallow-repository'])).trim() !== 'false';
 }
 
 /** Reads the header of a commit. The object itself names its parents even in a shallow clone, where `git log` shows none. */

@@ -1,6 +1,7 @@
 import { nodeCrypto, nodeFs, nodePath } from '../node-modules.ts';
+import { git } from '../worktree/run-git.ts';
 import { checkoutAround, relativePath } from '../worktree/work-tree.ts';
-import { git, isShallow, outputOf, selfAndParents } from './git.ts';
+import { askGit, isShallow, outputOf, selfAndParents } from './git.ts';
 
 /* Finds out whether the files of a checkout have ever held a stored value. */
 
@@ -104,10 +105,8 @@ async function basesIn(root: string, scope: SearchScope): Promise<readonly strin
   if (outer === null || outer === root) return [];
   const bases: string[] = [];
   for (const base of await basesIn(outer, scope)) {
-    const hash = (
-      await git(outer, ['rev-parse', '--verify', '--quiet', `${base}:${relativePath(outer, root)}`])
-    ).out.trim();
-    if (hash !== '' && (await git(root, ['cat-file', '-e', `${hash}^{commit}`])).status === 0) bases.push(hash);
+    const hash = (await askGit(outer, ['rev-parse', '--verify', `${base}:${relativePath(outer, root)}`]))?.trim();
+    if (hash !== undefined && (await askGit(root, ['cat-file', '-e', `${hash}^{commit}`])) !== null) bases.push(hash);
   }
   return bases;
 }
@@ -115,7 +114,7 @@ async function basesIn(root: string, scope: SearchScope): Promise<readonly strin
 async function readHistory(root: string, paths: readonly string[], bases: readonly string[]): Promise<History> {
   const atBases: Blobs = new Map();
   for (const base of bases) {
-    const out = await outputFor(root, ['ls-tree', '-z', base], paths);
+    const out = await inBatches(paths, (limit) => outputFor(root, ['ls-tree', '-z', base, ...limit]));
     for (const [, name = '', path = ''] of out.matchAll(/\d+ blob ([0-9a-f]+)\t([^\0]+)\0/g)) add(atBases, path, name);
   }
   const later = await readBlobs(root, paths, bases);
@@ -139,19 +138,27 @@ function placeOf(source: string): Place[] {
 /** The names of all objects that the paths have received after the bases, on any side of a merge. */
 async function readBlobs(root: string, paths: readonly string[], bases: readonly string[]): Promise<Blobs> {
   const blobs: Blobs = new Map();
-  const log =
-    'log --format= --raw -z --root -m --full-history --no-abbrev --no-renames --no-follow --no-show-signature';
-  const out = await outputFor(root, [...log.split(' '), 'HEAD', ...bases.map((base) => `^${base}`)], paths);
+  // Unlike `git log`, these two commands ignore the user's settings for logs and diffs.
+  const list = ['rev-list', '--full-history', 'HEAD', ...bases.map((base) => `^${base}`)];
+  const compare = 'diff-tree --stdin --no-commit-id --raw -z -r --root -m --no-abbrev --no-renames'.split(' ');
+  const out = await inBatches(paths, async (limit) =>
+    outputFor(root, [...compare, ...limit], await outputFor(root, [...list, ...limit])),
+  );
   for (const [, name = '', path = ''] of out.matchAll(/:\d+ \d+ [0-9a-f]+ ([0-9a-f]+) \w+\0([^\0]+)\0/g))
     add(blobs, path, name);
   return blobs;
 }
 
-async function outputFor(root: string, words: readonly string[], paths: readonly string[]): Promise<string> {
+/** Joins the outputs for all paths. `read` gets the arguments that limit a command to some of them. */
+async function inBatches(paths: readonly string[], read: (limit: string[]) => Promise<string>): Promise<string> {
   let out = '';
   for (let at = 0; at < paths.length; at += pathsPerCall)
-    out += outputOf(await git(root, ['--literal-pathspecs', ...words, '--', ...paths.slice(at, at + pathsPerCall)]));
+    out += await read(['--', ...paths.slice(at, at + pathsPerCall)]);
   return out;
+}
+
+async function outputFor(root: string, words: readonly string[], input?: string): Promise<string> {
+  return outputOf(await git(root, ['--literal-pathspecs', ...words], input));
 }
 
 function add(blobs: Blobs, path: string, name: string): void {

@@ -4,6 +4,7 @@ import { nodeCrypto } from '../node-modules.ts';
 import type { Refusal } from './gaps.ts';
 import type { Attributes, GitRepository, IndexEntry } from './git-repository.ts';
 import { GitError } from './run-git.ts';
+import { hasConflictMarkers } from './unfinished.ts';
 
 /* Compares the content of tracked files with the commit, to tell a local edit from the work of git. */
 
@@ -21,6 +22,10 @@ const placeholders: readonly (readonly [RegExp, string])[] = [
 ];
 const placeholderBytesMax = 1_024;
 const lineEndings = 'to other line endings (see core.autocrlf, core.eol and .gitattributes)';
+const conflictMarkers: Refusal = {
+  reason: 'unmerged',
+  text: 'differs from the commit, and has conflict markers; resolve the conflict, or commit the file if the markers belong in it',
+};
 
 export function placeholderOf(bytes: Uint8Array): Refusal | null {
   const start = Buffer.from(bytes.subarray(0, placeholderBytesMax)).toString('latin1');
@@ -28,7 +33,7 @@ export function placeholderOf(bytes: Uint8Array): Refusal | null {
   return text === undefined ? null : { reason: 'placeholder', text };
 }
 
-/** Examines files of one repository, by their paths in it. Untracked files and local edits have no finding. */
+/** Examines files of one repository, by their paths in it. Untracked files have no finding, and local edits only for conflict markers. */
 export function examineContents(
   repository: GitRepository,
   files: ReadonlyMap<string, Uint8Array>,
@@ -52,7 +57,15 @@ export function examineContents(
       unfiltered.push({ name, bytes, filter });
   }
   for (const [name, refusal] of skippedFilters(repository, unfiltered)) findings.set(name, refusal);
+  for (const name of uncommittedConflicts(repository, files)) findings.set(name, conflictMarkers);
   return findings;
+}
+
+/** After `git add` or `git reset`, only the markers show a conflict of `git stash pop`, `git merge --squash` or `git apply --3way`. */
+function uncommittedConflicts(repository: GitRepository, files: ReadonlyMap<string, Uint8Array>): string[] {
+  const marked = [...files].flatMap(([name, bytes]) => (hasConflictMarkers(bytes) ? name : []));
+  const staged = new Set(marked.length === 0 ? [] : repository.staged());
+  return marked.filter((name) => staged.has(name) || repository.index.get(name)?.isEdited === true);
 }
 
 /** Explains a file that differs from its blob, although git reports no edit. */

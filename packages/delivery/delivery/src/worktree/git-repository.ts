@@ -1,5 +1,6 @@
 import { nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
 import { gitFields, runGit } from './run-git.ts';
+import { unfinishedOperation } from './unfinished.ts';
 
 export interface IndexEntry {
   readonly kind: 'file' | 'link' | 'submodule';
@@ -17,19 +18,9 @@ export type Attributes = Partial<Record<'filter' | 'ident' | 'working-tree-encod
 
 const kinds: Readonly<Record<string, IndexEntry['kind']>> = { 120000: 'link', 160000: 'submodule' };
 
-/** The files in which git notes an operation that has stopped halfway. */
-const operationFiles = [
-  ['rebase-merge', 'rebase'],
-  ['rebase-apply/applying', 'am'],
-  ['rebase-apply', 'rebase'],
-  ['MERGE_HEAD', 'merge'],
-  ['CHERRY_PICK_HEAD', 'cherry-pick'],
-  ['REVERT_HEAD', 'revert'],
-] as const;
-
 /**
- * One repository or submodule, as git reports it. Paths are relative to its root. The constructor and each method run git at most once
- * or twice, for any number of paths, and throw `GitError` if it fails.
+ * One repository or submodule, as git reports it. Paths are relative to its root. The constructor and each method run git a fixed number
+ * of times, for any number of paths, and throw `GitError` if it fails.
  */
 export class GitRepository {
   readonly root: string;
@@ -56,11 +47,15 @@ export class GitRepository {
 
   /** The operation that has stopped halfway, such as `merge`, and the paths that it has changed so far. */
   unfinished(): { readonly operation: string; readonly paths: readonly string[] } | null {
-    const operation = operationFiles.find(([file]) => this.#has(file))?.[1];
-    // Git sets this variable for the hooks of the commit that finishes the operation.
-    if (operation === undefined || this.head === null || nodeEnvironment()['GIT_INDEX_FILE'] !== undefined) return null;
+    const operation = this.head === null ? null : unfinishedOperation(this.root, this.#gitDirectory);
+    return operation === null || this.#isCommitting() ? null : { operation, paths: this.staged() };
+  }
+
+  /** The paths whose entries in the index differ from the commit. */
+  staged(): string[] {
+    if (this.head === null) return [...this.index.keys()];
     const words = ['diff-index', '-z', '--cached', '--name-only', '--no-renames', '--ignore-submodules=none'];
-    return { operation, paths: gitFields(this.root, [...words, this.head, '--']) };
+    return gitFields(this.root, [...words, this.head, '--']);
   }
 
   /** Returns those of the untracked paths that git ignores. They need not exist. */
@@ -124,7 +119,15 @@ export class GitRepository {
     this.index.set(path, entry);
   }
 
-  #has(file: string): boolean {
-    return nodeFs().existsSync(nodePath().join(this.#gitDirectory, file));
+  /** True in a hook of a commit in this repository, which finishes the operation. Git gives such a hook the path of the index. */
+  #isCommitting(): boolean {
+    const index = nodeEnvironment()['GIT_INDEX_FILE'];
+    if (index === undefined) return false;
+    // Git starts a hook in the root of its repository, but the hook may change to a subdirectory.
+    const isInside = nodePath().join(nodePath().resolve(), '/').startsWith(nodePath().join(this.root, '/'));
+    const directory = nodePath().resolve(isInside ? this.root : '.', index, '..');
+    return (
+      nodeFs().existsSync(directory) && nodeFs().realpathSync(directory) === nodePath().resolve(this.#gitDirectory)
+    );
   }
 }

@@ -304,5 +304,5 @@ test('reading 50 targets runs git as often as reading 2, and leaves the index as
     counts.push(spawn.mock.calls.length);
     expect(readFileSync(join(clone.root, '.git/index')).equals(index)).toBe(true);
   }
-  expect(counts).toEqual([4, 4]);
+  expect(counts).toEqual([5, 5]);
 });
