@@ -1,6 +1,6 @@
 /* Runs the real `age`, `age-keygen` and `sops`, without the user's keys, configuration or credentials for key services. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from './directories.mjs';
@@ -55,6 +55,20 @@ export function sopsEncrypt(
 export function sopsDecrypt(name: string, ciphertext: Content, identity: Identity): Buffer {
   const env = { SOPS_AGE_KEY_FILE: identity.file };
   return withFile(name, ciphertext, (file) => run(['sops', 'decrypt', file], { env }));
+}
+
+/** Returns the file after `sops set` has given each of these top-level fields its value. */
+export function sopsSet(
+  name: string,
+  ciphertext: Content,
+  { values, identity }: { readonly values: Readonly<Record<string, string>>; readonly identity: Identity },
+): Buffer {
+  const env = { SOPS_AGE_KEY_FILE: identity.file };
+  return withFile(name, ciphertext, (file) => {
+    for (const [field, value] of Object.entries(values))
+      run(['sops', 'set', file, JSON.stringify([field]), JSON.stringify(value)], { env });
+    return readFileSync(file);
+  });
 }
 
 function withFile(name: string, content: Content, use: (file: string) => Buffer): Buffer {

@@ -2,6 +2,13 @@ import { createHmac, randomBytes } from 'node:crypto';
 import type { PrefixVersion } from '@skerry/config';
 import { decryptedName } from '@skerry/delivery-records';
 import { digestOf, type FileSet } from './file-set.ts';
+import {
+  hasAmbiguousEscapes,
+  isLiteralEscapes,
+  literalEscapesOf,
+  setLiteralEscapes,
+  type LiteralEscapes,
+} from './literal-escapes.ts';
 
 /** The stored values of a version and, if some are encrypted, the files that they become. */
 export type Content = Pick<PrefixVersion, 'values' | 'decrypted'>;
@@ -15,8 +22,18 @@ export interface RecordedSecrets {
   readonly salt: string;
   /** The digest of all stored values, before decryption. The spare copy has the same digest. */
   readonly valuesDigest: string;
-  /** `name` is the stored name, `ciphertext` is in base64, and `hash` is that of the plaintext. */
-  readonly files: readonly { readonly name: string; readonly ciphertext: string; readonly hash: string }[];
+  readonly files: readonly RecordedSecret[];
+}
+
+interface RecordedSecret {
+  /** The stored name. */
+  readonly name: string;
+  /** In base64. */
+  readonly ciphertext: string;
+  /** The hash of the plaintext. */
+  readonly hash: string;
+  /** Only for a plaintext with ambiguous escapes. Agents before 0.7 do not write it. */
+  readonly literalEscapes?: LiteralEscapes;
 }
 
 export function newSalt(): string {
@@ -39,7 +56,9 @@ export function recordSecrets(
     const path = decryptedName(name, formats);
     const plaintext = path === name ? undefined : decrypted.get(path);
     if (plaintext === undefined) return [];
-    return [{ name, ciphertext: Buffer.from(ciphertext).toString('base64'), hash: hashOf(plaintext, salt) }];
+    const literalEscapes = literalEscapesOf(plaintext);
+    const file = { name, ciphertext: Buffer.from(ciphertext).toString('base64'), hash: hashOf(plaintext, salt) };
+    return [{ ...file, ...(literalEscapes && { literalEscapes }) }];
   });
   return { salt, valuesDigest: digestOf(values), files };
 }
@@ -56,9 +75,13 @@ export function storedValuesOf(files: FileSet, secrets: RecordedSecrets | undefi
 /** Reads the decrypted files, and returns those that are intact, by their stored names. */
 export function intactPlaintext({ salt, files }: RecordedSecrets, read: (path: string) => Uint8Array | null): FileSet {
   return new Map(
-    files.flatMap(({ name, hash }) => {
+    files.flatMap(({ name, hash, literalEscapes }) => {
       const content = read(decryptedName(name));
-      return content !== null && hashOf(content, salt) === hash ? [[name, content] as const] : [];
+      if (content === null || hashOf(content, salt) !== hash) return [];
+      if (isLiteralEscapes(literalEscapes)) setLiteralEscapes(content, literalEscapes);
+      // Without its escapes, the file must be decrypted again.
+      else if (hasAmbiguousEscapes(name, content)) return [];
+      return [[name, content] as const];
     }),
   );
 }

@@ -3,6 +3,7 @@ import { sopsTypeOf } from '@skerry/delivery-records';
 import { CliError } from '@skerry/processes';
 import { runFilter, runHook, type HookOptions, type OutputPolicy } from './hooks.ts';
 import { keysThatSopsMisses } from './identity-file.ts';
+import { findLiteralEscapes, hasAmbiguousEscapes, setLiteralEscapes } from './literal-escapes.ts';
 
 export interface SopsOptions extends Pick<HookOptions, 'env'>, Pick<OutputPolicy, 'onOutput'> {
   /** The time limit of each run. */
@@ -35,11 +36,17 @@ export async function decryptSops(
   { ageIdentity, timeoutMs, onOutput, ...options }: SopsOptions & { readonly ageIdentity: string | null },
 ): Promise<Uint8Array> {
   const type = sopsTypeOf(name);
-  const command = `sops --decrypt --input-type ${type} --output-type ${type} /dev/stdin`;
   const env = ageIdentity === null ? options.env : await withIdentity(options.env, ageIdentity);
   const output = { isQuoted: false, onOutput };
+  const decryptAs = (outputType: string): Promise<Uint8Array> => {
+    const command = `sops --decrypt --input-type ${type} --output-type ${outputType} /dev/stdin`;
+    return runFilter(command, ciphertext, { name: 'sops', env, timeoutMs, signal, output });
+  };
   try {
-    return await runFilter(command, ciphertext, { name: 'sops', env, timeoutMs, signal, output });
+    const plaintext = await decryptAs(type);
+    if (hasAmbiguousEscapes(name, plaintext))
+      setLiteralEscapes(plaintext, findLiteralEscapes(plaintext, await decryptAs('json')));
+    return plaintext;
   } catch (error) {
     const { message } = error as Error;
     const code = /exited with (\d+)$/.exec(message)?.[1] ?? '';

@@ -77,7 +77,15 @@ export class RecordFile {
   /** Writes the record atomically, unless it is already on disk. The comparison skips `paths`, which `version` implies. */
   async save(record: StoredRecord): Promise<void> {
     const essence = (one: StoredRecord | null): string =>
-      JSON.stringify([one?.version, one?.prefix, one?.layers, one?.home, one?.memory, one?.secrets?.valuesDigest]);
+      JSON.stringify([
+        one?.version,
+        one?.prefix,
+        one?.layers,
+        one?.home,
+        one?.memory,
+        one?.secrets?.valuesDigest,
+        one?.secrets?.files.map(({ literalEscapes }) => literalEscapes),
+      ]);
     if (!this.#isUnfinished && essence(record) === essence(this.record) && this.damage() === null) return;
     this.#isUnfinished = true;
     const content = gzipSync(JSON.stringify(record));

@@ -6,15 +6,22 @@ export class EnvironmentError extends Error {
 }
 
 /**
+ * `sops` writes both a newline and the two characters `\n` as `\n`. For a file that it has decrypted, `isLiteral` can tell them apart:
+ * it gets the number of a line, from 1, and the index of a `\n` in that line's value, from 0.
+ */
+type DotenvFile = readonly [path: string, content: Uint8Array, isLiteral?: (line: number, index: number) => boolean];
+
+/**
  * Reads dotenv files as `skerry agent --env-from` does. A variable of a later file replaces that of an earlier one.
  *
  * @throws {@link EnvironmentError}
  */
-export function readEnvironment(files: readonly (readonly [path: string, content: Uint8Array])[]): Map<string, string> {
+export function readEnvironment(files: readonly DotenvFile[]): Map<string, string> {
   const environment = new Map<string, string>();
-  for (const [path, content] of files) {
+  for (const [path, content, isLiteral] of files) {
     try {
-      for (const { name, value } of dotenvVariables(decodeValue(content, 'dotenv'))) environment.set(name, value);
+      for (const { name, value } of dotenvVariables(decodeValue(content, 'dotenv'), isLiteral))
+        environment.set(name, value);
     } catch (error) {
       if (!(error instanceof ParseError)) throw error;
       const place = error.line === null ? path : `${path}, line ${error.line}`;

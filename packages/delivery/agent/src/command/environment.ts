@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { readEnvironment, recognize } from '@skerry/delivery';
 import { secretSettings } from '@skerry/processes';
 import { digestOf, isDirectoryPath, type FileSet } from '../file-set.ts';
+import { literalEscapesOf } from '../literal-escapes.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -62,7 +63,10 @@ export function commandInputOf(files: FileSet, envFrom: readonly string[]): Comm
     // A dotenv file of SOPS is valid as it is, so the command would get the ciphertext as its password.
     const format = recognize(path, content)?.format;
     if (format !== undefined) throw new Error(`the ${file} is still encrypted; ${decryptionRemedies[format]}`);
-    return [path, content] as const;
+    const literals = new Map(
+      Object.entries(literalEscapesOf(content) ?? {}).map(([line, all]) => [Number(line), new Set(all)]),
+    );
+    return [path, content, (line: number, index: number) => literals.get(line)?.has(index) === true] as const;
   });
   const others = new Map([...files].filter(([path]) => !envFrom.includes(path)));
   return { variables: readEnvironment(dotenvFiles), filesDigest: digestOf(others) };

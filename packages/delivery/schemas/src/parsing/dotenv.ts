@@ -16,6 +16,9 @@ export interface Variable {
   readonly offset: number;
 }
 
+/** Whether the `\n` with this index in the value of a line is a backslash and an `n`. Only the writer of the text can know that. */
+export type IsLiteral = (line: number, index: number) => boolean;
+
 /** Linux refuses to start a process if `NAME=VALUE` and its terminator exceed 128 KiB. */
 const variableBytesMax = 128 * 1_024 - 1;
 /** Linux allows 2 MiB by default, which must also hold the arguments and the inherited variables. */
@@ -48,11 +51,11 @@ const onlyStrings: Note = {
 };
 
 /** Returns the variables in the order of the text, or throws {@link ParseError}. */
-export function dotenvVariables(text: string): Variable[] {
+export function dotenvVariables(text: string, isLiteral?: IsLiteral): Variable[] {
   const variables = new Map<string, Variable>();
   let [line, offset, bytes] = [0, 0, 0];
   for (const raw of text.split('\n')) {
-    const variable = variableIn(raw, { line: ++line, offset }, variables);
+    const variable = variableIn(raw, { line: ++line, offset, isLiteral }, variables);
     offset += raw.length + 1;
     if (variable === null) continue;
     const earlier = variables.get(variable.name);
@@ -93,7 +96,7 @@ export function enclosingQuote(written: string): '"' | "'" | null {
 /** Returns null for a comment or an empty line. */
 function variableIn(
   raw: string,
-  { line, offset }: Pick<Variable, 'line' | 'offset'>,
+  { line, offset, isLiteral }: Pick<Variable, 'line' | 'offset'> & { readonly isLiteral: IsLiteral | undefined },
   earlier: ReadonlyMap<string, Variable>,
 ): Variable | null {
   let end = raw.length;
@@ -109,7 +112,9 @@ function variableIn(
   const written = content.slice(start.length);
   const quote = enclosingQuote(written);
   const inner = quote === null ? written : written.slice(1, -1);
-  const value = quote === "'" ? inner : inner.replaceAll('\\n', '\n');
+  let index = 0;
+  const unescaped = (escape: string): string => (isLiteral?.(line, index++) === true ? escape : '\n');
+  const value = quote === "'" ? inner : inner.replaceAll('\\n', unescaped);
   if (name.length + 1 + utf8Length(value) > variableBytesMax)
     throw tooLarge('has a variable of 128 KiB or more, which is too large for the environment of a process', line);
   return { name, value, written, line, offset };
