@@ -10,7 +10,7 @@ import { checkoutRoot } from '../../support/harness/cli.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Program } from '../../support/harness/program.ts';
 import { Region } from '../../support/harness/region.ts';
-import { createIdentity, hasSops, sopsEncrypt } from '../../support/encryption.ts';
+import { createIdentity, hasSops, sopsEncrypt, sopsSet } from '../../support/encryption.ts';
 import { freePorts } from '../../support/ports.ts';
 import { hasPython, isSettled, RestartingServer, type ServerRecord } from './restarting-server.ts';
 
@@ -29,6 +29,8 @@ const plainLines = [
   'PASSWORD=zq7 replaced by the later file',
 ];
 const secretText = 'PASSWORD=zq7 p#ss $word "é" it\'s\nKEY=zq7 one\\ntwo\n';
+/** It has both newlines and the two characters `\n`, which `sops` writes alike. */
+const credential = JSON.stringify({ key: 'zq7 one\ntwo' }, null, 2);
 const delivered = {
   FIRST: 'zq7 after a byte-order mark',
   SPACES: 'zq7  two  spaces',
@@ -135,14 +137,15 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
       'the new ciphertext',
       () => new Set(agent.stderr.match(/version \w+(?= \(.*: healthy$)/gm)).size > 1,
     );
-    const rotated = encrypted('PASSWORD=zq7 new\nKEY=zq7 new\n');
+    const rotated = sopsSet('db.env', encrypted('PASSWORD=zq7 new\n'), { values: { KEY: credential }, identity });
     await db.txn({
       then: [
         { set: 'shop/app.env', value: plainWith() },
         { set: 'shop/db.sops.env', value: rotated },
       ],
     });
-    expect((await started(agent, 2)).env).toMatchObject({ PASSWORD: 'zq7 new', KEY: 'zq7 new' });
+    expect((await started(agent, 2)).env).toMatchObject({ PASSWORD: 'zq7 new', KEY: credential });
+    expect(agent.stderr).toContain('warning: "db.env", line 1 after decryption: other tools start a comment');
     expect(identityOf(descendant.pid)).toBeNull();
     expect(server.records('begin')).toHaveLength(2);
     expect(agent.stderr).toContain('took a slot to restart');
@@ -176,6 +179,7 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
     expect((await offline.until('the start', () => server.records('begin')[count])).env).toMatchObject({
       MODE: 'new',
       PASSWORD: 'zq7 new',
+      KEY: credential,
     });
 
     const logs = [agent, next, returning, offline].map(({ output }) => output);
