@@ -12,3 +12,20 @@ export * from './rollouts.ts';
 export { RuleMatcher } from './rule-matcher.ts';
 export * from './schema-records.ts';
 export * from './stages.ts';
+export * from './pattern-warnings.ts';
+export * from './rule-log.ts';
+export * from './safeguard-text.ts';
+export {
+  coversSomeUnder,
+  exceptionsOf,
+  operatorSchemasPrefix,
+  safeguardChanges,
+  safeguardLabel,
+  safeguardsIn,
+  schemaPrefixOf,
+  schemaSafeguard,
+  type Safeguard,
+  type SafeguardChange,
+  type SchemaSafeguard,
+} from './safeguards.ts';
+export * from './weakenings.ts';

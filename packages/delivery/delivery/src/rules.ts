@@ -1,5 +1,5 @@
 import type { CallOptions } from '@skerry/client';
-import { isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import { isInForce, RuleMatcher, utcText, type ChangeRule } from '@skerry/delivery-records';
 import { DeliveryError } from './errors.ts';
 import type { Plan, PlanEntry, PlanRule } from './plan-types.ts';
 import { callOptionsOf, type Store } from './store.ts';
@@ -101,7 +101,4 @@ export function coverText({ rule, keys: [first, ...others] }: PlanRule): string 
     : `${subject} protected ${by}`;
 }
 
-/** For example `2027-01-04T00:00:00Z`. */
-export function utcText(timeMs: number): string {
-  return new Date(timeMs).toISOString().replace('.000Z', 'Z');
-}
+export { utcText };

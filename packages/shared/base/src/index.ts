@@ -50,6 +50,7 @@ export {
   tokenLengthMax,
   tokenSizeProblem,
 } from './token-size.ts';
+export { durationText } from './duration-text.ts';
 export { Fifo } from './fifo.ts';
 export { crc32, hashText, mixHash } from './hash.ts';
 export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';

@@ -1,7 +1,6 @@
-import { durationMsOf } from '@skerry/base';
+import { durationMsOf, durationText } from '@skerry/base';
 import { changeRuleOf, stageText, type Protection, type Stage } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
-import { durationText } from '../../output/duration.ts';
 import { parseStages } from '../rollout/flags.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../rules/rule-commands.ts';
 import type { CliContext } from '../../session/command.ts';

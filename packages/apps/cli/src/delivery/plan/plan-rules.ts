@@ -1,13 +1,13 @@
 import type { Plan } from '@skerry/delivery';
-import { compareChangeRules, type ChangeRule } from '@skerry/delivery-records';
+import { safeguardText, compareChangeRules, type ChangeRule } from '@skerry/delivery-records';
 import { visible } from '../../output/format.ts';
-import { ruleJson, ruleText } from '../rules/rule-text.ts';
+import { ruleJson } from '../rules/rule-text.ts';
 import type { Markup } from '../report/markup.ts';
 import { listChapter, type Chapter } from '../report/report.ts';
 
 /** One escaped line for each protection or freeze that covers a change of these plans. */
 export function ruleLines(plans: readonly Plan[]): string[] {
-  return rulesOf(plans).map((rule) => visible(ruleText(rule).replace(/^the /, '')));
+  return rulesOf(plans).map((rule) => visible(safeguardText(rule).replace(/^the /, '')));
 }
 
 /** Says which commands need a bypass. */

@@ -1,5 +1,5 @@
+import { durationText } from '@skerry/base';
 import { groupsText, type Headcount, type RolloutProgress } from '@skerry/delivery';
-import { durationText } from '../../output/duration.ts';
 import { countOf, visible } from '../../output/format.ts';
 import { listLine, namesText, tallyText } from './outcome-text.ts';
 

@@ -1,5 +1,6 @@
 import type { ChangeRuleResponse } from '@skerry/client';
 import { exitCode, type ExitCode } from '@skerry/processes';
+import type { Terminal } from '../../base/terminal.ts';
 import { isTypedError } from '../../base/typed-error.ts';
 import type { CallOptions } from '../../cluster/call-options.ts';
 import { formatJson, visible } from '../../output/format.ts';
@@ -14,6 +15,8 @@ interface RuleChange {
   /** Describes the change once it is stored. */
   readonly text: string;
   readonly json: object;
+  /** Says what the change ends or narrows, and which patterns match less than they seem to. */
+  readonly warnings: readonly string[];
 }
 
 /** Sets or deletes a rule, and prints which regions have confirmed that. A region enforces only the rules that it knows (I31). */
@@ -25,23 +28,33 @@ export async function changeRule(session: Session, flags: DeadlineFlags, change:
   const { confirmed, unconfirmed } = isStored
     ? await confirmationOf(session, flags, response)
     : { confirmed: [], unconfirmed: null };
-  if (output === 'json') terminal.out(formatJson({ ...change.json, ...response, confirmed, unconfirmed }));
+  // An undecided write may still take effect.
+  const warnings = isStored || response.outcome === 'undecided' ? change.warnings : [];
+  const json = { ...change.json, ...response, confirmed, unconfirmed, ...(warnings.length > 0 && { warnings }) };
+  if (output === 'json') terminal.out(formatJson(json));
   else if (isStored) terminal.out(`${visible(change.text)}\nconfirmed by ${confirmed.join(', ')}\n`);
-  if (isStored && unconfirmed?.length !== 0) {
-    const others = unconfirmed === null ? 'any other region' : unconfirmed.join(', ');
-    terminal.err(
-      `Warning: not confirmed by ${others}. A region keeps its earlier rules until the change reaches it; see skerry region ls\n`,
-    );
-  }
+  printWarnings(terminal, [...(isStored ? unconfirmedWarnings(unconfirmed) : []), ...warnings]);
   if (failed !== null) terminal.err(`${failed.text}\n`);
   return failed?.code ?? exitCode.valid;
 }
 
+export function printWarnings(terminal: Terminal, warnings: Iterable<string>): void {
+  for (const warning of warnings) terminal.err(`Warning: ${visible(warning)}\n`);
+}
+
+export function unconfirmedWarnings(unconfirmed: readonly string[] | null): string[] {
+  if (unconfirmed?.length === 0) return [];
+  const others = unconfirmed === null ? 'any other region' : unconfirmed.join(', ');
+  return [
+    `not confirmed by ${others}. A region keeps its earlier rules until the change reaches it; see skerry region ls`,
+  ];
+}
+
 /** `unconfirmed` is null if the node does not list the regions. It does not wait for a region that is down. */
-async function confirmationOf(
+export async function confirmationOf(
   { db, checkOrigin, terminal }: Session,
-  { timeout = confirmMsDefault, waitRegions }: DeadlineFlags,
-  { region, replicatedTo = [] }: ChangeRuleResponse,
+  { timeout = confirmMsDefault, waitRegions }: Partial<DeadlineFlags>,
+  { region, replicatedTo = [] }: Partial<ChangeRuleResponse>,
 ): Promise<{ readonly confirmed: readonly string[]; readonly unconfirmed: readonly string[] | null }> {
   const signal = terminal.interrupted;
   // The rule is stored, which a failed query must not hide.

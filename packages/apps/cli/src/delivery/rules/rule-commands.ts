@@ -1,8 +1,15 @@
-import { changeRuleProblem, type ChangeRule, type RuleScope } from '@skerry/delivery-records';
+import {
+  changeRuleProblem,
+  safeguardText,
+  safeguardWarnings,
+  wholePrefixAdvice,
+  type ChangeRule,
+  type RuleScope,
+} from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { formatJson, formatTable, visible, type Column } from '../../output/format.ts';
-import { ruleJson, ruleText } from './rule-text.ts';
+import { ruleJson } from './rule-text.ts';
 import type { CallFlags } from '../../session/call-flags.ts';
 import {
   callOptions,
@@ -16,8 +23,8 @@ import {
   type CliContext,
   type Session,
 } from '../../session/command.ts';
-import { changeRule } from './confirmation.ts';
-import { warnOfUnmatchedPatterns } from './unmatched-patterns.ts';
+import { changeRule, printWarnings } from './confirmation.ts';
+import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
 
 /* The subcommands that `skerry protect` and `skerry freeze` share. */
 
@@ -57,9 +64,7 @@ export function setCommand(kind: Kind): Command {
 /** A prefix in place of a pattern would cover nothing, and nobody would notice until the rule is needed. */
 function collectPattern(pattern: string, before: readonly string[] | undefined): string[] {
   if (pattern.endsWith('/'))
-    throw new InvalidArgumentError(
-      `It matches no key under that prefix. For all of them, use '${visible(pattern)}**'.`,
-    );
+    throw new InvalidArgumentError(`It matches no key under that prefix. ${visible(wholePrefixAdvice(pattern))}.`);
   return collect(pattern, before);
 }
 
@@ -73,17 +78,15 @@ export function onSet<Flags extends ScopeFlags>(
     const rule = ruleOf({ name, keys, except, message }, flags);
     const problem = changeRuleProblem(rule);
     if (problem !== null) throw new CliError(`invalid ${rule.kind}: ${problem}`);
-    for (const pattern of keys.filter((one) => /(?:^|\/)\*$/.test(one)))
-      context.terminal.err(
-        `Warning: ${visible(`'${pattern}' matches only one segment. To cover deeper keys too, use '${pattern}*'`)}\n`,
-      );
     return runSession(context, flags, async (session) => {
+      const before = (await rulesOf(session, rule.kind, flags)).find((one) => one.name === name) ?? null;
       const code = await changeRule(session, flags, {
         write: (options) => session.db.setChangeRule(rule, options).then(session.checkOrigin),
-        text: `set ${ruleText(rule)}`,
+        text: `set ${safeguardText(rule)}`,
         json: ruleJson(rule),
+        warnings: safeguardWarnings({ before, after: rule }, Date.now()),
       });
-      if (code === exitCode.valid) await warnOfUnmatchedPatterns(session, rule);
+      if (code === exitCode.valid) printWarnings(session.terminal, await unmatchedPatternWarnings(session, rule));
       return code;
     });
   });
@@ -105,6 +108,7 @@ export function removeCommand(context: CliContext, kind: Kind): Command {
       write: (options) => session.db.deleteChangeRule({ kind, name }, options).then(session.checkOrigin),
       text: `deleted the ${kind} ${name}`,
       json: ruleJson(rule),
+      warnings: safeguardWarnings({ before: rule, after: null }, Date.now()),
     });
   });
 }
