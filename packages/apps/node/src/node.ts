@@ -8,6 +8,7 @@ import { RuleStage } from './delivery/checks/change-rules/rule-stage.ts';
 import { SchemaStage } from './delivery/checks/schemas/schema-stage.ts';
 import { DepartureTracker, type DepartureRole } from './delivery/presence/departure-tracker.ts';
 import { RecordPurges } from './delivery/purge/record-purges.ts';
+import { RuleLogWriter } from './delivery/rule-log/rule-log-writer.ts';
 import { ReportSweep } from './delivery/purge/report-sweep.ts';
 import { untilCaughtUp } from './lifecycle/catch-up.ts';
 import {
@@ -60,6 +61,7 @@ export class SkerryNode {
   readonly #parts: NodeParts;
   readonly #ruleFreshness: RuleFreshness;
   readonly #purges: RecordPurges;
+  readonly #ruleLog: RuleLogWriter;
   readonly #reportSweep: ReportSweep;
   readonly #departures: DepartureTracker;
   #replica: ReplicaLike | null = null;
@@ -90,6 +92,7 @@ export class SkerryNode {
     const records = { ...common, requests, timing, log };
     this.#reportSweep = new ReportSweep({ ...records, replica: () => this.#replica });
     this.#departures = new DepartureTracker({ ...records, role: () => this.#departureRole() });
+    this.#ruleLog = new RuleLogWriter({ ...records, isEnabled: () => access.clusterVersion() >= 7 });
     this.#purges = new RecordPurges({
       ...records,
       hasRecords: () => access.clusterVersion() >= 4,
@@ -152,6 +155,7 @@ export class SkerryNode {
       answer: (answers, parked) => {
         gateway.setSeen(replica.seen());
         requests.park(parked);
+        this.#ruleLog.onAnswers(answers);
         requests.deliver(this.#purges.withhold(answers, parked));
         gateway.endTurn();
       },
@@ -182,7 +186,7 @@ export class SkerryNode {
 
   /** Loads the access rules, and only then starts to serve clients. */
   async serve(): Promise<void> {
-    await this.access.load(this.requests, this.#parts.storage);
+    await this.access.load(this.requests, this.#parts.storage, (change) => this.#ruleLog.onChange(change));
     // The rules are all that a backup of a node that stands aside needs.
     if ((this.#replica?.historyConflict ?? null) !== null) return;
     this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
@@ -202,6 +206,7 @@ export class SkerryNode {
     this.access.stop();
     this.#ruleFreshness.stop();
     this.#purges.stop();
+    this.#ruleLog.stop();
     this.#reportSweep.stop();
     this.#departures.stop();
   }
@@ -247,10 +252,12 @@ export class SkerryNode {
         if (this.#regionRemoval !== null && (isWrite(request.operation) || isRenewal(request.operation)))
           return this.#refuseSoon(handle, this.#regionRemoval);
         this.#purges.onRequest(handle, request);
+        this.#ruleLog.onRequest(handle, request);
         this.#loop.request(handle, request);
       },
       cancel: (handle) => {
         this.#purges.onCancel(handle);
+        this.#ruleLog.onCancel(handle);
         this.#loop?.cancel(handle);
       },
       watchReady: (handle) => this.#loop?.watchReady(handle),

@@ -7,6 +7,11 @@ import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { keysOf, keysWrittenBy } from '../callers/named-keys.ts';
 import { filterOutcome, filterTxn, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
+import {
+  filterRuleLog,
+  listsRuleLog,
+  withSafeguardConflicts,
+} from '../delivery/checks/record-access/safeguard-reads.ts';
 import { reportRefusal } from '../delivery/checks/record-access/reports.ts';
 import {
   allRights,
@@ -58,6 +63,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   }
   if ('bypass' in operation || 'toDelete' in operation) return decideRuleFields(request, rights);
   if (listsRules(operation)) return pass(request, filterRules);
+  if (listsRuleLog(operation)) return pass(request, filterRuleLog);
   const ruleWrite = ruleWriteOf(operation);
   if (ruleWrite !== null) {
     if (!rights.mayOperate) return { kind: 'refuse', why: rulesNeedOperate, action: 'operate' };
@@ -136,11 +142,12 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
         narrowToPrefixes(request, operation.key, allowedUnder(rights, 'watch', operation.key)),
         rights === allRights && excludesSystemKeys(operation.key) ? null : filterWatch,
       );
-    case 'conflicts':
-      return pass(
-        narrowToPrefixes(request, operation.prefix, allowedUnder(rights, 'read', operation.prefix)),
-        filterReadable,
-      );
+    case 'conflicts': {
+      const readable = allowedUnder(rights, 'read', operation.prefix);
+      const extended = withSafeguardConflicts(request, readable, rights);
+      if (extended !== null) return { kind: 'pass', ...extended };
+      return pass(narrowToPrefixes(request, operation.prefix, readable), filterReadable);
+    }
     case 'history':
       if (!operation.prefix) return requireKeys(request, rights, [['read', operation.key]]);
       return pass(

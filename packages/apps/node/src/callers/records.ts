@@ -1,5 +1,6 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { utf8Decode, utf8Length } from '@skerry/base';
+import { operatorSchemasPrefix } from '@skerry/delivery-records';
 import { z } from 'zod';
 import { bindingSchema, issuerSchema, type BindingRecord, type IssuerRecord } from './jwt/records.ts';
 import { nameSchema as name } from './name-schema.ts';
@@ -13,7 +14,7 @@ import { accessActions, systemPrefix, type AccessRule } from './rights.ts';
 
 export const accessPrefix: string = `${systemPrefix}access/`;
 /** Schemas are stored among the access rules, so that one watch keeps all rules of the admit stage current. */
-export const schemaPrefix: string = `${accessPrefix}schema/`;
+export const schemaPrefix: string = operatorSchemasPrefix;
 /** If this key exists, access control is enforced on all nodes, even while there are no tokens. */
 export const accessEnabledKey: string = `${accessPrefix}on`;
 

@@ -8,6 +8,18 @@ import type { CancelTimer, NodeRuntime } from '../runtime/runtime.ts';
 
 const retryDelayMs = 200;
 
+/** A change of a record as it arrives. `version` is absent if a new state merely lacks the record. */
+export interface FedChange extends RuleChange {
+  readonly previous: Uint8Array | null;
+  readonly version?: string;
+}
+
+export interface FeedParts {
+  readonly requests: OpenRequests;
+  readonly runtime: NodeRuntime;
+  readonly onChange?: ((change: FedChange) => void) | undefined;
+}
+
 /**
  * Keeps the records of one cache, access rules or schemas, current through an internal watch. The watch shows what this node has applied, so
  * the rules also work without a quorum. Until its initial state arrives, the records cached on the node's disk apply.
@@ -18,6 +30,7 @@ export class RulesFeed implements RequestOwner {
   readonly #requests: OpenRequests;
   readonly #runtime: NodeRuntime;
   readonly #apply: (changes: readonly RuleChange[]) => void;
+  readonly #onChange: FeedParts['onChange'];
   readonly #cache: RecordCache;
   readonly #records: Map<string, Uint8Array>;
   /** The keys that changed since the records were last saved. */
@@ -30,13 +43,14 @@ export class RulesFeed implements RequestOwner {
   #onLoaded: (() => void)[] = [];
 
   constructor(
-    { requests, runtime }: { readonly requests: OpenRequests; readonly runtime: NodeRuntime },
+    { requests, runtime, onChange }: FeedParts,
     cache: RecordCache,
     apply: (changes: readonly RuleChange[]) => void,
   ) {
     this.#requests = requests;
     this.#runtime = runtime;
     this.#apply = apply;
+    this.#onChange = onChange;
     this.#cache = cache;
     const cached = cache.read();
     this.hasCachedRules = cached !== null;
@@ -89,12 +103,14 @@ export class RulesFeed implements RequestOwner {
 
   /** Applies the changes to `#records`, and returns those that changed something. */
   #updateRecords(changes: readonly RuleChange[]): RuleChange[] {
-    return changes.filter(({ key, value }) => {
+    return changes.filter((change) => {
+      const { key, value } = change;
       const known = this.#records.get(key);
       if (value === null ? known === undefined : known !== undefined && equalBytes(known, value)) return false;
       if (value === null) this.#records.delete(key);
       else this.#records.set(key, value);
       this.#unsaved.add(key);
+      this.#onChange?.({ ...change, previous: known ?? null });
       return true;
     });
   }

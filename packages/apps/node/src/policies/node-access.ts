@@ -7,7 +7,7 @@ import type { OpenRequests } from '../requests/requests.ts';
 import { SchemaTable } from '../delivery/checks/schemas/schema-table.ts';
 import { Schemas } from '../delivery/checks/schemas/schemas.ts';
 import { Audit } from '../access/audit.ts';
-import { RulesFeed } from './feed.ts';
+import { RulesFeed, type FeedParts } from './feed.ts';
 import { Issuers } from '../callers/jwt/issuers.ts';
 import { JwtCallers } from '../callers/jwt/jwt-callers.ts';
 import { SigningKeyCache } from '../callers/jwt/signing-key-cache.ts';
@@ -107,9 +107,9 @@ export class NodeAccess implements RequestAccess {
    * Loads the rules from the store, and resolves when they are in force. Later changes are applied automatically. While
    * no replica of the rules is reachable, the rules cached on this node apply.
    */
-  async load(requests: OpenRequests, storage: CacheStorage): Promise<void> {
+  async load(requests: OpenRequests, storage: CacheStorage, onChange?: FeedParts['onChange']): Promise<void> {
     this.#keyCache ??= new SigningKeyCache(storage);
-    const parts = { requests, runtime: this.#runtime };
+    const parts = { requests, runtime: this.#runtime, onChange };
     this.#feeds ??= [
       new RulesFeed(parts, new RulesCache(storage), (changes) => this.#apply(changes)),
       new RulesFeed(parts, new PrefixSchemasCache(storage), (changes) => this.schemas.table.apply(changes)),
