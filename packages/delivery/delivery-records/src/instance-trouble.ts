@@ -18,7 +18,7 @@ export interface FailedStart {
 
 /** Each field is absent unless the prefix has that problem. Names and reasons are untrusted text. */
 export interface Trouble {
-  /** The instances on which the stored version has failed, by name. They returned to an earlier one, so they may be healthy. */
+  /** The instances on which the stored version did not start, by name. They returned to an earlier one, so they may be healthy. */
   readonly failedStarts?: readonly FailedStart[];
   /** See {@link Departures.vanished}. */
   readonly vanished?: DepartedInstances;
@@ -40,7 +40,8 @@ export class TroubleRecords {
 
   /** Ignores other records. A null value deletes the record. */
   take(name: string, value: Uint8Array | null): void {
-    if (name.startsWith('mark:')) {
+    // A harm mark concerns a version that has started, and its instance is unhealthy or has ended.
+    if (/^mark:[^:]*:(?!harm:)/.test(name)) {
       const mark = readFailureMark(value);
       if (mark === null) this.#marks.delete(name);
       else this.#marks.set(name, { name: mark.name, reason: mark.reason });

@@ -75,10 +75,17 @@ export const metricGroups: readonly MetricGroup[] = [
         'Registered agents and config bindings of all regions, by prefix and state: healthy, baking, unhealthy, or unknown if their reports come from an unreachable region.',
       instances_missing:
         'How many fewer instances are registered than the manifest states in `rollout.minInstances`, by prefix. A prefix without that option has no series.',
+      instances_start_failed:
+        'Instances on which the stored version did not start, by prefix. A prefix without any has no series.',
+      instances_crash_looping:
+        'Instances that have ended three times in a row without a stop notice, at most 10 minutes apart, by prefix. A prefix without any has no series.',
+      instances_vanished:
+        'Instances that ended or lost contact without a stop notice, and that no new instance has replaced, by prefix. A prefix without any has no series.',
+      instances_vanished_timestamp_seconds: 'When the first of those instances vanished, by prefix.',
       rollouts_open:
         'Open rollouts, by prefix and state: running, held, unattended, failed, or unknown if the controller is unreachable or too old to report it.',
       rollout_metrics_age_seconds:
-        'Age of the three metrics above. It is NaN, and they are absent, if the node cannot read the records, as without a quorum.',
+        'Age of the metrics above. It is NaN, and they are absent, if the node cannot read the records, as without a quorum.',
     },
   },
   {

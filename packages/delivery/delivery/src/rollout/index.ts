@@ -17,6 +17,8 @@ export { describeGaps, type Gaps, type UntestedInstance } from './decisions/gaps
 export { requireNoRollout } from './records/guard.ts';
 export { headcountText, missingCount, type Headcount } from './decisions/headcount.ts';
 export * from './status/overview.ts';
+export type { LatestChange } from './status/latest-change.ts';
+export { latestChangeText, troubleNotes, type TroubleNote } from './status/trouble-text.ts';
 export type { Aftermath, RolloutOutcome } from './status/outcome.ts';
 export type { Proof } from './fleet/promotion-evidence.ts';
 export {

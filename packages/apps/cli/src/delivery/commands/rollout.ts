@@ -19,6 +19,8 @@ import { gateOption, untestedOption } from '../rollout/flags.ts';
 import { namesText } from '../rollout/outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
 import { missingLine, statusJson, statusText, summariesText } from '../rollout/status-text.ts';
+import { looksUnused, mayBeMistyped, suggestPrefix } from '../rollout/similar-prefix.ts';
+import { troubleLines } from '../rollout/trouble-lines.ts';
 import { undo } from '../rollout/undo.ts';
 import { withBypass } from '../../session/call-flags.ts';
 import {
@@ -76,7 +78,8 @@ Examples:
         skipSchema: flags.skipSchema,
         bypass: flags.bypass,
       };
-      return body(session, { prefix, id, flags, options }).catch((error: unknown) => {
+      return body(session, { prefix, id, flags, options }).catch(async (error: unknown) => {
+        if (name !== 'ls' && mayBeMistyped(error)) await suggestPrefix(session, { prefix, options });
         if (session.output === 'json' && !isRead)
           session.terminal.out(formatJson({ prefix, reason: reasonOf(error, session) }));
         throw asCliError(error);
@@ -126,12 +129,14 @@ async function list(session: Session, call: Call): Promise<ExitCode> {
   const expecting = prefixes.filter(({ expected }) => expected > 0).map(({ prefix }) => prefix);
   const rows = [];
   for (const prefix of [...new Set([...(await rolloutPrefixes(db, options)), ...expecting])].sort()) {
-    const { summaries, open, headcount, backlog } = await rolloutStatus(db, prefix, options);
+    const { summaries, open, headcount, backlog, ...rest } = await rolloutStatus(db, prefix, options);
+    const { regions: _regions, ...trouble } = rest;
     const { unhealthyInstances: unhealthy = [], unknown = 0 } = overviews.get(prefix) ?? {};
     const [summary = null] = summaries;
-    rows.push({ prefix, summary, unattended: open?.unattended === true, headcount, unhealthy, unknown, backlog });
+    const unattended = open?.unattended === true;
+    rows.push({ ...trouble, summary, unattended, headcount, unhealthy, unknown, backlog });
   }
-  const missing = rows.map(({ prefix, headcount }) => missingLine(prefix, headcount)).join('');
+  const missing = rows.flatMap((row) => [missingLine(row.prefix, row.headcount), ...troubleLines(row)]).join('');
   if (session.output !== 'json') session.terminal.out(summariesText(rows) + missing);
   else session.terminal.out(formatJson({ rollouts: rows, freezes: await readFreezes(db, options) }));
   return exitCode.valid;
@@ -141,14 +146,17 @@ async function status(session: Session, { prefix, flags, options }: Call): Promi
   const { db } = session;
   const found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
   session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
+  if (looksUnused(found)) await suggestPrefix(session, { prefix, options });
   return exitCode.valid;
 }
 
 async function diff(session: Session, { prefix, id = '', flags, options }: Call): Promise<ExitCode> {
   const query = { ...options, id, showSecrets: flags.showSecrets === true };
   const changes = await rolloutChanges(session.db, prefix, query);
-  if (changes === null)
+  if (changes === null) {
+    await suggestPrefix(session, { prefix, options });
     throw new CliError(`not found: ${prefix} has no rollout ${id}, or no longer keeps its values`, exitCode.refused);
+  }
   const text = (): string => changesText(changes, { from: 'stored', to: 'candidate' }, flags);
   session.terminal.out(
     session.output === 'json' ? formatJson({ prefix, id, changes: changesJson(changes, flags) }) : text(),

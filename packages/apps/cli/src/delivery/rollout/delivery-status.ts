@@ -4,6 +4,7 @@ import { isInForce, type Freeze } from '@skerry/delivery-records';
 import { isTypedError } from '../../base/typed-error.ts';
 import { countOf, shorten, visible } from '../../output/format.ts';
 import { missingLine } from './status-text.ts';
+import { latestChangeLine, troubleLines } from './trouble-lines.ts';
 
 /* The lines of `skerry status` about services. They cover the prefixes that the token may read. */
 
@@ -61,7 +62,7 @@ export function prefixesText(prefixes: readonly PrefixOverview[]): string {
     limited(title, prefixes.map(lineOf), 'skerry rollout ls -o json');
   const unknown = prefixes.reduce((sum, row) => sum + row.unknown, 0);
   return [
-    section('Unhealthy instances', unhealthyLine),
+    section('Unhealthy instances', (row) => unhealthyLine(row) + troubleLines(row).join('') + latestChangeLine(row)),
     section('Missing instances', ({ prefix, instances, expected }) =>
       missingLine(prefix, { registered: instances, expected }),
     ),

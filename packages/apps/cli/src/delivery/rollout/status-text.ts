@@ -12,22 +12,26 @@ import type { OutputOptions } from '../plan/plan-wording.ts';
 import { formatTable, shorten, visible } from '../../output/format.ts';
 import { changesJson, changesText } from './changes-text.ts';
 import { failureText, gapLines, listLine, namesText, shellWord, tallyText } from './outcome-text.ts';
+import { latestChangeLine, timeText, troubleLines } from './trouble-lines.ts';
 
 const reasonLengthMax = 80;
 const fullReasonsMax = 5;
+/** The writes of a promotion are committed a little after the time that its record states. */
+const promotionMsMax = 1_000;
 
 export function statusText(status: RolloutStatus, options: OutputOptions): string {
   const { prefix, open, summaries } = status;
   const [latest] = summaries;
   const sections = [
-    (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') + (latest ? headText(status, latest) : ''),
+    (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') +
+      (latest ? headText(status, latest) + outdatedLine(status, latest) : ''),
     ...(open === null
       ? []
       : [
           stagesText(open) + adviceText(status),
           changesText(open.changes, { from: 'stored', to: 'candidate' }, options),
         ]),
-    instancesText(status) + missingLine(prefix, status.headcount),
+    instancesText(status) + missingLine(prefix, status.headcount) + troubleText(status),
     ...(summaries.length > 1
       ? [
           summariesText(
@@ -48,8 +52,18 @@ export function missingLine(prefix: string, headcount: Headcount): string {
   return missingCount(headcount) === 0 ? '' : `Missing instances: ${visible(prefix)} ${headcountText(headcount)}\n`;
 }
 
-function timeText(timeMs: number): string {
-  return new Date(timeMs).toJSON() ?? 'an unknown time';
+function troubleText(status: RolloutStatus): string {
+  const lines = troubleLines(status, { withAdvice: true }).join('') + latestChangeLine(status);
+  const isNeeded =
+    status.latestChange !== undefined || status.backlog.groups.some(({ reason }) => reason === 'failure');
+  return isNeeded ? `${lines}List all changes with: skerry changes ${shellWord(status.prefix)}\n` : lines;
+}
+
+/** Keeps a reader from blaming the last rollout for the trouble that a later hotfix has caused. */
+function outdatedLine({ open, latestChange }: RolloutStatus, summary: RolloutSummary): string {
+  const endMs = (summary.promotion ?? summary.abort ?? summary).timeMs;
+  const isLater = open === null && latestChange !== undefined && latestChange.line.timeMs > endMs + promotionMsMax;
+  return isLater ? 'The keys have changed since this rollout; see "Latest change" below.\n' : '';
 }
 
 function byText({ author, timeMs }: { readonly author: string | null; readonly timeMs: number }): string {
@@ -125,11 +139,7 @@ function fullReasonLines(instances: InstanceGroup['instances']): string[] {
   return namesByReason.size > shown.length ? [...lines, 'Use -o json to see the other reasons in full'] : lines;
 }
 
-function startFailureAdvice(prefix: string): string {
-  return `The instances keep trying the stored version, one at a time, until you correct it or roll it back. Find the change with: skerry changes ${shellWord(prefix)}`;
-}
-
-function instancesText({ prefix, regions, backlog }: RolloutStatus): string {
+function instancesText({ regions, backlog }: RolloutStatus): string {
   const rows = regions.flatMap(({ region, reachable, groups }) =>
     groups.map((group) => {
       const remark = group.via === null ? (reachable === false ? 'unreachable' : null) : `via ${group.via}`;
@@ -144,7 +154,6 @@ function instancesText({ prefix, regions, backlog }: RolloutStatus): string {
   const notes = [
     ...(backlog.count === 0 ? [] : [visible(backlogText(backlog))]),
     ...fullReasonLines(rows.flatMap(({ instances }) => instances)),
-    ...(backlog.groups.some(({ reason }) => reason === 'failure') ? [startFailureAdvice(prefix)] : []),
     ...listLine('Without a health check', namesWith(false)),
     ...listLine('Running 0.4, so they cannot confirm their health on request', namesWith(null)),
   ];

@@ -8,9 +8,11 @@ import {
   recordsUnder,
   servingRegion,
   supersededProcesses,
+  TroubleRecords,
   type InstanceFailure,
   type InstanceReport,
   type RecordKind,
+  type Trouble,
 } from '@skerry/delivery-records';
 import { decodeRecord, lastApplyOf, type LastApply } from '../../record.ts';
 import { backlogOf, type Backlog } from '../decisions/backlog.ts';
@@ -180,7 +182,7 @@ export interface InstanceCounts {
 
 export type UnhealthyInstance = Pick<InstanceReport, 'name' | 'region' | 'reason'>;
 
-function isUnhealthy({ state, recovering }: InstanceReport): boolean {
+export function isUnhealthy({ state, recovering }: InstanceReport): boolean {
   return state === 'unhealthy' || recovering === true;
 }
 
@@ -192,10 +194,12 @@ export class Reports implements Collector {
   readonly #heartbeats = new Set<string>();
   /** The names of the records that show that the prefix has had an instance. */
   readonly #traces = new Set<string>();
+  readonly #trouble = new TroubleRecords();
   #activity: string | null = null;
 
   take(name: string, value: Uint8Array | null): void {
     this.#activity = null;
+    this.#trouble.take(name, value);
     if (name.startsWith('instance/')) {
       const report = readInstanceReport(value);
       if (report !== null && name === `instance/${report.process}`) this.#instances.set(name, report);
@@ -229,6 +233,17 @@ export class Reports implements Collector {
 
   failureIn(id: string): InstanceFailure | null {
     return [...this.#failures].find(([name]) => name.startsWith(`failure/${id}/`))?.[1] ?? null;
+  }
+
+  get instances(): InstanceReport[] {
+    return [...this.#instances.values()];
+  }
+
+  trouble(reachable: ReadonlySet<string>): Trouble {
+    return this.#trouble.read({
+      reportOf: (process) => this.#instances.get(`instance/${process}`),
+      isReachable: (region) => reachable.has(region),
+    });
   }
 
   backlog(reachable: ReadonlySet<string>): Backlog {

@@ -1,12 +1,14 @@
 import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import { timeOfVersion, type InstanceFailure } from '@skerry/delivery-records';
+import { hasTrouble, timeOfVersion, type InstanceFailure, type Trouble } from '@skerry/delivery-records';
 import type { LastApply } from '../../record.ts';
 import type { Backlog } from '../decisions/backlog.ts';
 import { headcountFrom } from '../decisions/headcount.ts';
+import { readLatestChange, type LatestChange } from './latest-change.ts';
 import { lastRolloutIn, readLastRollout, type LastRollout, type OpenState } from './overview-rollout.ts';
 import {
   AppliedState,
+  isUnhealthy,
   Mirror,
   Reports,
   scanKeys,
@@ -34,17 +36,19 @@ export interface Overview {
   readonly isSupported: boolean;
   /** While it is false, prefixes may be missing, and the state of their rollouts may be `unknown`. */
   readonly isComplete: boolean;
-  /** The prefixes that have an apply record, an instance or an open rollout, and that the token may read, in order. */
+  /** The prefixes that have an apply record, an instance, trouble or an open rollout, and that the token may read, in order. */
   readonly prefixes: readonly PrefixOverview[];
 }
 
-export interface PrefixOverview extends InstanceCounts {
+export interface PrefixOverview extends InstanceCounts, Trouble {
   readonly prefix: string;
   /** The number of instances that should be registered. */
   readonly expected: number;
   readonly backlog: Backlog;
   /** Present with the option `namesUnhealthy`. */
   readonly unhealthyInstances?: readonly UnhealthyInstance[];
+  /** It is read only while instances are unhealthy or in other trouble, and is absent until it arrives. */
+  readonly latestChange?: LatestChange;
   /** Null if there is no apply record, and `unreadable` if this release cannot decode it. */
   readonly applied: LastApply | 'unreadable' | null;
   /** The last rollout. It is `unknown` until it has been read. */
@@ -76,8 +80,18 @@ export interface OverviewOptions extends RolloutCallOptions {
   readonly wallClock?: () => number;
 }
 
-/** The intervals, in ticks. Those of open rollouts, scans and listings grow with their cost. */
-const every = { regions: 4, open: 4, perOpen: 0.5, scan: 20, perScannedPage: 5, listing: 10, perListedRecord: 0.02 };
+/** The intervals, in ticks. Those of open rollouts, latest changes, scans and listings grow with their cost. */
+const every = {
+  regions: 4,
+  change: 10,
+  perTroubled: 2,
+  open: 4,
+  perOpen: 0.5,
+  scan: 20,
+  perScannedPage: 5,
+  listing: 10,
+  perListedRecord: 0.02,
+};
 /** The most pages that one tick scans, and the most prefixes that it reads individually. */
 const perTick = { pages: 8, prefixes: 16 };
 
@@ -143,6 +157,8 @@ class Follower {
   readonly #known = new Map<string, Known>();
   /** The prefixes that wait to be read individually, the longest waiting first. */
   readonly #queue = new Set<string>();
+  /** The latest change of each prefix in trouble, and the tick at which it was read. That is null before the first read. */
+  #changes = new Map<string, { readonly change: LatestChange | null; readonly tick: number | null }>();
   /** The scan that is under way. */
   #scan: { readonly pages: AsyncGenerator<ScanPage, void, undefined>; pageCount: number } | null = null;
   #scanNumber = 0;
@@ -174,7 +190,7 @@ class Follower {
 
   /** Some prefixes wait to be read individually. */
   get isBusy(): boolean {
-    return this.#queue.size > 0;
+    return this.#queue.size > 0 || [...this.#changes.values()].some(({ tick }) => tick === null);
   }
 
   close(): void {
@@ -198,7 +214,35 @@ class Follower {
     this.#enqueueChanged();
     await Promise.all([...this.#queue].slice(0, perTick.prefixes).map((prefix) => this.#read(prefix)));
     if (this.#failure !== null) throw this.#failure;
-    return this.#overview();
+    const overview = this.#overview();
+    await this.#readChanges(overview.prefixes.filter((row) => row.unhealthy > 0 || hasTrouble(row)));
+    const withChange = (row: PrefixOverview): PrefixOverview => {
+      const latestChange = this.#changes.get(row.prefix)?.change;
+      return latestChange ? { ...row, latestChange } : row;
+    };
+    return { ...overview, prefixes: overview.prefixes.map(withChange) };
+  }
+
+  async #readChanges(troubled: readonly PrefixOverview[]): Promise<void> {
+    const { db, call } = this.#source;
+    const unread = { change: null, tick: null };
+    const changes = (this.#changes = new Map(
+      troubled.map(({ prefix }) => [prefix, this.#changes.get(prefix) ?? unread]),
+    ));
+    const readTickOf = ({ prefix }: PrefixOverview): number => changes.get(prefix)?.tick ?? Number.MIN_SAFE_INTEGER;
+    const interval = Math.max(every.change, troubled.length * every.perTroubled);
+    const due = troubled.filter((row) => this.#tick - readTickOf(row) >= interval);
+    const read = async (row: PrefixOverview): Promise<void> => {
+      const { prefix } = row;
+      const reports = this.#reportsOf(prefix).instances.filter((report) => hasTrouble(row) || isUnhealthy(report));
+      changes.set(prefix, { change: await readLatestChange(db, { prefix, reports, call }), tick: this.#tick });
+    };
+    await Promise.all(
+      due
+        .sort((a, b) => readTickOf(a) - readTickOf(b))
+        .slice(0, perTick.prefixes)
+        .map(read),
+    );
   }
 
   #isDue(read: 'regions' | 'open', interval: number): boolean {
@@ -287,8 +331,7 @@ class Follower {
     const { apply, report } = this.#mirrors;
     const prefixes = new Set([...apply.prefixes, ...report.prefixes].filter((prefix) => !this.#known.has(prefix)));
     return [...prefixes].filter((prefix) => {
-      const { applied, instances } = this.#rowOf(prefix, null);
-      return applied !== null || instances > 0 || this.#reportsOf(prefix).activity !== '';
+      return isListed(this.#rowOf(prefix, null)) || this.#reportsOf(prefix).activity !== '';
     });
   }
 
@@ -330,7 +373,7 @@ class Follower {
     const isComplete =
       this.#hasScanned && this.#unlisted().length === 0 && rows.every(({ rollout }) => rollout.state !== 'unknown');
     const prefixes = rows
-      .filter(({ applied, instances, rollout }) => applied !== null || instances > 0 || rollout.state === 'open')
+      .filter(isListed)
       .map((row) =>
         this.#namesUnhealthy
           ? { ...row, unhealthyInstances: this.#reportsOf(row.prefix).unhealthy(this.#reachable) }
@@ -347,7 +390,8 @@ class Follower {
     const stated = applied === 'unreadable' ? undefined : applied?.minInstances;
     const { expected } = headcountFrom(counts.instances, reports.hasHadInstances, stated);
     const backlog = reports.backlog(this.#reachable);
-    return { prefix, applied, ...counts, expected, backlog, rollout: this.#shown(prefix, last) };
+    const trouble = reports.trouble(this.#reachable);
+    return { prefix, applied, ...counts, ...trouble, expected, backlog, rollout: this.#shown(prefix, last) };
   }
 
   #shown(prefix: string, last: LastRollout | null): PrefixOverview['rollout'] {
@@ -366,6 +410,10 @@ class Follower {
   #reportsOf(prefix: string): Reports {
     return this.#mirrors.report.get(prefix) ?? noReports;
   }
+}
+
+function isListed(row: PrefixOverview): boolean {
+  return row.applied !== null || row.instances > 0 || row.rollout.state === 'open' || hasTrouble(row);
 }
 
 function isSameEnding(a: LastRollout | null, b: LastRollout): boolean {

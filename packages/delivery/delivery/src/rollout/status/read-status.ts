@@ -1,11 +1,13 @@
 import { SkerryError, type Page } from '@skerry/client';
-import { parseRecordKey, recordKey, recordsUnder } from '@skerry/delivery-records';
+import { hasTrouble, parseRecordKey, recordKey, recordsUnder } from '@skerry/delivery-records';
 import { applyRecordKey, decodeRecord } from '../../record.ts';
 import { callOptionsOf } from '../../store.ts';
 import { RolloutFeed } from '../records/feed.ts';
 import type { Outsider } from '../decisions/gaps.ts';
 import { findObstacle, obstacleReason } from '../decisions/obstacles.ts';
 import type { RolloutRecords } from '../records/records.ts';
+import { readLatestChange } from './latest-change.ts';
+import { isUnhealthy } from './overview-sources.ts';
 import { changesOf, statusOf, type ChangeStatus, type RolloutStatus, type StatusInput } from './status.ts';
 import { RolloutStore, type RolloutCallOptions, type RolloutClient, type RolloutOptions } from '../records/store.ts';
 import { readChanged, readOutsiders, readSurvey } from '../fleet/read-instances.ts';
@@ -65,7 +67,12 @@ export async function rolloutStatus(
   const [records, regions, { minInstances }] = await Promise.all([store.read(), store.regions(), readStated(store)]);
   const context = await readContext(store, records);
   const nowMs = store.attribution().timeMs;
-  return statusOf(records, { ...context, regions, minInstances, nowMs, showSecrets: options.showSecrets === true });
+  const showSecrets = options.showSecrets === true;
+  const status = statusOf(records, { ...context, regions, minInstances, nowMs, showSecrets });
+  const reports = hasTrouble(status) ? records.instances : records.instances.filter(isUnhealthy);
+  if (reports.length === 0 && !hasTrouble(status)) return status;
+  const latestChange = await readLatestChange(db, { prefix, reports, call: callOptionsOf(options) });
+  return latestChange === null ? status : { ...status, latestChange };
 }
 
 /** Reads the changes of an open or ended rollout. Resolves to null if they are no longer kept. */
@@ -124,10 +131,13 @@ export async function* followRolloutStatus(
   }
 }
 
-/** The prefixes that have rollouts or instances, and that the token may read. */
-export async function rolloutPrefixes(db: RolloutClient, options: RolloutCallOptions = {}): Promise<string[]> {
+/** The prefixes that have rollouts or instances, and that the token may read. `withApplied` adds those with an apply record. */
+export async function rolloutPrefixes(
+  db: RolloutClient,
+  options: RolloutCallOptions & { readonly withApplied?: boolean } = {},
+): Promise<string[]> {
   const prefixes = new Set<string>();
-  for (const kind of ['rollout', 'report'] as const) {
+  for (const kind of ['rollout', 'report', ...(options.withApplied === true ? (['apply'] as const) : [])] as const) {
     for (let after: string | null = ''; after !== null;) {
       const page: Page = await db.list(recordsUnder(kind, ''), { ...callOptionsOf(options), after, keysOnly: true });
       if (page.timeout) throw new SkerryError({ code: 'TIMEOUT', detail: 'while listing the rollouts' });

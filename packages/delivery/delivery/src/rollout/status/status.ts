@@ -1,5 +1,13 @@
 import { compareText } from '@skerry/base';
-import { isUnattended, type InstanceReport, type RolloutAbort, type RolloutPromotion } from '@skerry/delivery-records';
+import {
+  isUnattended,
+  recordKey,
+  TroubleRecords,
+  type InstanceReport,
+  type RolloutAbort,
+  type RolloutPromotion,
+  type Trouble,
+} from '@skerry/delivery-records';
 import type { RegionStatus } from '@skerry/protocol';
 import type { Attribution } from '../../record.ts';
 import { summariesMax } from '../ending/cleanup.ts';
@@ -29,6 +37,7 @@ import { isReachable, situationOf, type Reachable } from '../decisions/members.t
 import type { EndReason } from '../records/reasons.ts';
 import type { RolloutRecords } from '../records/records.ts';
 import { stageText, type RolloutSettings } from '../records/settings.ts';
+import type { LatestChange } from './latest-change.ts';
 
 /* The model that the CLI and the console show. Names, reasons and messages in it are untrusted text. */
 
@@ -123,7 +132,7 @@ export interface RegionInstances {
   readonly groups: readonly InstanceGroup[];
 }
 
-export interface RolloutStatus {
+export interface RolloutStatus extends Trouble {
   readonly prefix: string;
   /** The details of the open rollout, whose summary is the first. */
   readonly open: OpenRollout | null;
@@ -132,6 +141,8 @@ export interface RolloutStatus {
   readonly regions: readonly RegionInstances[];
   readonly headcount: Headcount;
   readonly backlog: Backlog;
+  /** `rolloutStatus` adds it if instances are unhealthy or in other trouble. */
+  readonly latestChange?: LatestChange;
 }
 
 export interface StatusInput {
@@ -156,7 +167,17 @@ export function statusOf(records: RolloutRecords, input: StatusInput): RolloutSt
     regions: regionsOf(records, input.regions),
     headcount: headcountOf(records, input.minInstances),
     backlog: backlogOf(records.instances, reachableOf(input.regions)),
+    ...troubleOf(records, reachableOf(input.regions)),
   };
+}
+
+function troubleOf({ prefix, stored, reports }: RolloutRecords, reachable: Reachable): Trouble {
+  const [under, trouble] = [recordKey('report', prefix), new TroubleRecords()];
+  for (const [key, { value }] of stored) if (key.startsWith(under)) trouble.take(key.slice(under.length), value);
+  return trouble.read({
+    reportOf: (process) => reports.get(process),
+    isReachable: (region) => reachable?.has(region) !== false,
+  });
 }
 
 /** Null if the summary has not arrived in this region, or was deleted. */

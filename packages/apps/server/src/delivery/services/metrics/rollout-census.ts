@@ -1,4 +1,5 @@
 import {
+  hasTrouble,
   isUnattended,
   parseRecordKey,
   readAttendance,
@@ -12,7 +13,9 @@ import {
   rolloutKeys,
   servingRegion,
   supersededProcesses,
+  TroubleRecords,
   type InstanceReport,
+  type Trouble,
 } from '@skerry/delivery-records';
 import type { Answer, ClientRequest, ListEntry, RegionStatus } from '@skerry/replica';
 
@@ -23,7 +26,7 @@ export const rolloutStates = ['running', 'held', 'unattended', 'failed', 'unknow
 export type InstanceState = (typeof instanceStates)[number];
 export type RolloutState = (typeof rolloutStates)[number];
 
-export interface PrefixCensus {
+export interface PrefixCensus extends Trouble {
   readonly prefix: string;
   readonly instances: Readonly<Record<InstanceState, number>>;
   /** How many instances are lacking from the number that the manifest states. Absent if it states none. */
@@ -50,6 +53,7 @@ interface Reports {
   /** The IDs of the rollouts that have a heartbeat, and of those that have a stored failure. */
   readonly attended: Set<string>;
   readonly failed: Set<string>;
+  readonly trouble: TroubleRecords;
 }
 
 const timeoutMs = 5_000;
@@ -57,7 +61,7 @@ const timeoutMs = 5_000;
 const pageEntriesMax = 250;
 const concurrentPrefixesMax = 16;
 
-/** Returns the prefixes that have or expect instances, or have an open rollout. Rejects if a record cannot be read. */
+/** Returns the prefixes that have or expect instances, or have trouble or an open rollout. Rejects if a record cannot be read. */
 export async function takeCensus(sources: CensusSources): Promise<PrefixCensus[]> {
   // After one consistent listing, local reads are current too. Without a quorum, reports neither change nor expire, and this fails.
   await list(sources, { prefix: recordsUnder('report', ''), limit: 1, consistent: true });
@@ -75,11 +79,25 @@ export async function takeCensus(sources: CensusSources): Promise<PrefixCensus[]
   const registered = [...reports].filter(([, { instances }]) => instances.length > 0).map(([prefix]) => prefix);
   await updateStated(sources);
   const expecting = [...sources.stated].filter(([, { count }]) => count > 0).map(([prefix]) => prefix);
-  return [...new Set([...registered, ...expecting, ...rollouts.keys()])].sort().map((prefix) => {
+  const troubles = new Map(
+    [...reports]
+      .map(([prefix, own]) => [prefix, troubleOf(own, reachable)] as const)
+      .filter(([, one]) => hasTrouble(one)),
+  );
+  return [...new Set([...registered, ...expecting, ...troubles.keys(), ...rollouts.keys()])].sort().map((prefix) => {
     const instances = countInstances(reports.get(prefix)?.instances ?? [], reachable);
     const expected = sources.stated.get(prefix)?.count ?? 0;
     const missing = Math.max(0, expected - instanceStates.reduce((sum, state) => sum + instances[state], 0));
-    return { prefix, instances, ...(expected > 0 && { missing }), rollout: rollouts.get(prefix) ?? null };
+    const rollout = rollouts.get(prefix) ?? null;
+    return { prefix, instances, ...(expected > 0 && { missing }), ...troubles.get(prefix), rollout };
+  });
+}
+
+function troubleOf({ instances, trouble }: Reports, reachable: ReadonlySet<string>): Trouble {
+  let byProcess: ReadonlyMap<string, InstanceReport> | undefined;
+  return trouble.read({
+    reportOf: (process) => (byProcess ??= new Map(instances.map((report) => [report.process, report]))).get(process),
+    isReachable: (region) => reachable.has(region),
   });
 }
 
@@ -118,8 +136,14 @@ async function readReports(sources: CensusSources): Promise<Map<string, Reports>
     for (const { key, value } of page.entries) {
       const record = parseRecordKey(key);
       if (record === null) continue;
-      const reports = byPrefix.get(record.prefix) ?? { instances: [], attended: new Set(), failed: new Set() };
+      const reports = byPrefix.get(record.prefix) ?? {
+        instances: [],
+        attended: new Set(),
+        failed: new Set(),
+        trouble: new TroubleRecords(),
+      };
       byPrefix.set(record.prefix, reports);
+      reports.trouble.take(record.name, value);
       const [kind, id = ''] = record.name.split('/');
       const report = kind === 'instance' ? readInstanceReport(value) : null;
       if (report?.process === id) reports.instances.push(report);

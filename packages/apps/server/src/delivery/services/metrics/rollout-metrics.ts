@@ -1,4 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
+import { hasTrouble } from '@skerry/delivery-records';
 import type { Rights } from '@skerry/node';
 import { helpOf } from '../../../runtime/metric-help.ts';
 import { instanceStates, rolloutStates, type PrefixCensus } from './rollout-census.ts';
@@ -50,13 +51,24 @@ export class RolloutMetrics {
     for (const state of rolloutStates) rollouts.set({ prefix: '', state }, 0);
     const missing = gauge('instances_missing', 'prefix');
     missing.set({ prefix: '' }, 0);
+    const failedStarts = gauge('instances_start_failed', 'prefix');
+    const crashLooping = gauge('instances_crash_looping', 'prefix');
+    const vanished = gauge('instances_vanished', 'prefix');
+    const oldestMs = new Map<string, number>();
     const named = namedPrefixes(census.prefixes, rights);
     for (const counts of census.prefixes) {
       const prefix = named.has(counts) ? counts.prefix : '';
       for (const state of instanceStates) instances.inc({ prefix, state }, counts.instances[state]);
       if (counts.missing !== undefined) missing.inc({ prefix }, counts.missing);
       if (counts.rollout !== null) rollouts.inc({ prefix, state: counts.rollout });
+      if (counts.failedStarts !== undefined) failedStarts.inc({ prefix }, counts.failedStarts.length);
+      if (counts.crashLooping !== undefined) crashLooping.inc({ prefix }, counts.crashLooping.count);
+      if (counts.vanished === undefined) continue;
+      vanished.inc({ prefix }, counts.vanished.count);
+      oldestMs.set(prefix, Math.min(oldestMs.get(prefix) ?? Infinity, counts.vanished.oldestMs));
     }
+    const vanishedAt = gauge('instances_vanished_timestamp_seconds', 'prefix');
+    for (const [prefix, timeMs] of oldestMs) vanishedAt.set({ prefix }, timeMs / 1_000);
     return registry.metrics();
   }
 
@@ -83,8 +95,8 @@ export class RolloutMetrics {
  * which it may read something. If there are too many, the prefixes that can fire an alert come first.
  */
 function namedPrefixes(prefixes: readonly PrefixCensus[], rights: Rights): Set<PrefixCensus> {
-  const rank = ({ instances, missing = 0, rollout }: PrefixCensus): number =>
-    instances.unhealthy + missing > 0 || rollout !== null ? 0 : 1;
+  const rank = (counts: PrefixCensus): number =>
+    counts.instances.unhealthy + (counts.missing ?? 0) > 0 || hasTrouble(counts) || counts.rollout !== null ? 0 : 1;
   const visible = prefixes.filter(({ prefix }) => rights.allowedPrefixes('read', prefix).length > 0);
   return new Set(visible.sort((a, b) => rank(a) - rank(b)).slice(0, namedPrefixesMax));
 }
