@@ -1,4 +1,4 @@
-export { Audit } from './access/audit.ts';
+export { Audit, type AuditAction } from './access/audit.ts';
 export { needsOperate } from './access/decide.ts';
 export { needsFinalization } from './access/guard.ts';
 export { CallerView, cleanupCallerOf } from './callers/caller-view.ts';
@@ -31,7 +31,7 @@ export {
 } from './callers/records.ts';
 export { Rights, allRights, type AccessAction } from './callers/rights.ts';
 export { anyone, callerKey, type Caller } from './callers/table.ts';
-export { prefixWarnings, bindingWarnings, keyWarnings, lockoutWarnings } from './callers/warnings.ts';
+export { prefixWarnings, bindingWarnings, bypassWarnings, keyWarnings, lockoutWarnings } from './callers/warnings.ts';
 export type { ClientSocket } from './clients/client-socket.ts';
 export { rejectWithGoodbye, ClientGateway, type ConnectingClient } from './clients/gateway.ts';
 export { defaultClientLimits, type ClientLimits } from './clients/limits.ts';

@@ -6,23 +6,49 @@ import {
   programAccesses,
   type KeyInterval,
   type ProgramOperation,
+  type TxnOperation,
 } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import { keysNamedBy, keysWrittenBy } from '../callers/named-keys.ts';
 import { isAdministration } from './decide.ts';
+import { abortsIn, mayAbort } from '../delivery/checks/record-access/aborts.ts';
 import { recordReads } from '../delivery/checks/record-access/record-reads.ts';
 import {
   branchesOf,
   changesIn,
   changesSchemas,
-  confirmedChanges,
+  confirmedSteps,
   placeOf,
-  type RecordChange,
+  type RecordPlace,
 } from '../delivery/checks/record-access/schema-changes.ts';
 import { describeRuleWrite, ruleWriteOf, type RuleWrite } from '../delivery/checks/record-access/rule-changes.ts';
 import type { Log } from '../runtime/log.ts';
 
 type Operation = ClientRequest['operation'];
+
+const pastTenses = {
+  abort: 'aborted',
+  begin: 'began',
+  delete: 'deleted',
+  explain: 'explained',
+  make: 'made',
+  restore: 'restored',
+  set: 'set',
+  store: 'stored',
+} as const;
+
+/**
+ * The `what` of an entry: the name of an operation, or a verb and its object. A verb is in the past tense only if the request has
+ * succeeded, as in `deleted a freeze`. Otherwise the entry says `tried to delete a freeze`.
+ */
+export type AuditAction = string | readonly [verb: keyof typeof pastTenses, object: string];
+
+/** Only `current` is in force. The other two records belong to a rollout. */
+const schemaRecordNames: Readonly<Record<RecordPlace['role'], string>> = {
+  current: 'the schemas of a prefix',
+  candidate: 'the candidate schemas of a rollout',
+  replaced: 'the schemas for an undo',
+};
 
 /** A transaction with more audited keys takes several lines. */
 const keysPerLine = 16;
@@ -77,7 +103,8 @@ export class Audit {
       return;
     }
     if ('bypass' in operation) this.#recordBypass(who, operation, { reason: operation.bypass, refused });
-    if (refused !== null && changesSchemas(operation)) this.#recordSchemas(who, allChanges(operation), { refused });
+    if (refused !== null && (changesSchemas(operation) || mayAbort(operation)))
+      this.#recordDelivery(who, branchesOf(operation).flat(), { refused });
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
     if ('skipSchema' in operation)
@@ -105,10 +132,16 @@ export class Audit {
   /** Records a write of `keys` that is exempt from schemas, or the attempt at one. */
   recordSkippedSchemas(
     who: string,
-    { kind }: Operation,
+    operation: Operation,
     details: { readonly keys: readonly string[]; readonly refused: string | null },
   ): void {
-    this.#recordKeys(who, `${kind} without schemas`, details);
+    this.#recordKeys(who, `${nameOf(operation)} without schemas`, details);
+  }
+
+  /** Records the beginning and the end of a controller's lease that only the action `bypass` has allowed. */
+  recordControllerLease(who: string, operation: Operation): void {
+    if (operation.kind === 'leaseGrant' || operation.kind === 'leaseRevoke')
+      this.write(who, `${operation.kind} for a rollout`, { keys: [operation.key], lease: operation.lease });
   }
 
   #recordBypass(
@@ -117,8 +150,8 @@ export class Audit {
     { reason, refused }: { readonly reason: string; readonly refused: string | null },
   ): void {
     const keys = keysWrittenBy(operation);
-    if (refused === null && keys.length > 0) this.bypassCount++;
-    this.#recordKeys(who, `${operation.kind} with a bypass`, {
+    if (refused === null && keys.length > 0 && !isPermissionCheck(operation)) this.bypassCount++;
+    this.#recordKeys(who, `${nameOf(operation)} with a bypass`, {
       keys,
       bypass: reason.slice(0, bypassBytesMax),
       refused,
@@ -176,7 +209,7 @@ export class Audit {
   }
 
   /**
-   * Records the result of an administrative request, or of one that can change schemas or rules. `answer` is null if the
+   * Records the result of an administrative request, or of one that can change schemas or rules, or abort a rollout. `answer` is null if the
    * caller disconnected before the response.
    */
   recordResult(who: string, operation: Operation, answer: NodeAnswer | null): void {
@@ -184,16 +217,25 @@ export class Audit {
     if (isAdministration(operation)) return this.write(who, kind, { ...details, ...failureOf(answer) });
     const ruleWrite = ruleWriteOf(operation);
     if (ruleWrite !== null) return this.#recordRule(who, ruleWrite, failureOf(answer) ?? outcomeOf(answer));
-    const confirmed = answer && confirmedChanges(operation, answer);
-    if (confirmed !== null) return this.#recordSchemas(who, confirmed, {});
-    this.#recordSchemas(who, allChanges(operation), failureOf(answer) ?? { unknown: 'the write timed out' });
+    const confirmed = answer && confirmedSteps(operation, answer);
+    if (confirmed !== null) return this.#recordDelivery(who, confirmed, {});
+    if (!isPermissionCheck(operation))
+      this.#recordDelivery(who, branchesOf(operation).flat(), failureOf(answer) ?? { unknown: timedOut });
   }
 
-  #recordSchemas(who: string, changes: readonly RecordChange[], outcome: object): void {
-    for (const { key, value } of changes) {
+  /** Records the aborts and the changes of schemas among these steps. */
+  #recordDelivery(who: string, steps: readonly TxnOperation[], outcome: object): void {
+    for (const abort of abortsIn(steps)) this.write(who, ['abort', 'a rollout'], { ...abort, ...outcome });
+    const changes = changesIn(steps).flatMap(({ key, value }) => {
       const place = placeOf(key);
-      const what = `${value === null ? 'deleted' : 'set'} the schemas of a prefix`;
-      if (place !== null) this.write(who, what, { prefix: place.prefix, record: place.role, ...outcome });
+      return place === null ? [] : { ...place, isDelete: value === null };
+    });
+    const changed = new Set(changes.flatMap(({ prefix, role }) => (role === 'current' ? prefix : [])));
+    for (const { prefix, role, isDelete } of changes) {
+      // A promotion and a removal drop a rollout's copies, and the entry for the schemas in force describes them.
+      if (isDelete && role !== 'current' && changed.has(prefix)) continue;
+      const verb = isDelete ? 'delete' : role === 'current' ? 'set' : 'store';
+      this.write(who, [verb, schemaRecordNames[role]], { prefix, record: role, ...outcome });
     }
   }
 
@@ -201,8 +243,14 @@ export class Audit {
    * Writes one audit entry. The detail `refused` is the reason for a rejection, and `unknown` the reason why the
    * outcome is unknown.
    */
-  write(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
-    const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
+  write(
+    who: string,
+    action: AuditAction,
+    { refused = null, ...details }: Readonly<Record<string, unknown>> = {},
+  ): void {
+    const isName = typeof action === 'string';
+    const outcome = refused !== null ? `${isName ? '' : ','} refused` : 'unknown' in details ? ', outcome unknown' : '';
+    const what = isName ? action : `${outcome === '' ? pastTenses[action[0]] : `tried to ${action[0]}`} ${action[1]}`;
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
   }
 
@@ -217,9 +265,16 @@ export class Audit {
   }
 }
 
-function allChanges(operation: Operation): RecordChange[] {
-  return branchesOf(operation).flatMap(changesIn);
+/** `apply` tests its rights with the `else` branch of a transaction without conditions, which never runs. */
+function isPermissionCheck(operation: Operation): boolean {
+  return operation.kind === 'txn' && operation.compares.length + operation.then.length === 0;
 }
+
+function nameOf(operation: Operation): string {
+  return isPermissionCheck(operation) ? 'permission check' : operation.kind;
+}
+
+const timedOut = 'the write timed out';
 
 /** The details of an audit entry for a request that has no result. */
 function failureOf(answer: NodeAnswer | null): object | null {
@@ -233,7 +288,7 @@ function failureOf(answer: NodeAnswer | null): object | null {
 function outcomeOf(answer: NodeAnswer | null): object {
   const outcome = answer?.kind === 'key' ? answer.outcome : undefined;
   if (outcome === 'applied') return {};
-  return { [outcome === 'notApplied' ? 'refused' : 'unknown']: 'the write timed out' };
+  return { [outcome === 'notApplied' ? 'refused' : 'unknown']: timedOut };
 }
 
 function auditLogger(log: Log): Log {

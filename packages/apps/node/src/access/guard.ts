@@ -1,10 +1,19 @@
+import { parseRecordKey } from '@skerry/delivery-records';
 import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from '../delivery/checks/record-access/delivery-records.ts';
+import {
+  emergencyWriteOf,
+  replacedSchemasQuery,
+  restoresSchemas,
+  type EmergencyWrite,
+  type SchemaUndo,
+} from '../delivery/checks/record-access/emergency-writes.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
 import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
+import type { Rights } from '../callers/rights.ts';
 import { leaseOwner, type Caller } from '../callers/table.ts';
 import { ruleWriteOf, storesFixedStages } from '../delivery/checks/record-access/rule-changes.ts';
 
@@ -53,6 +62,12 @@ const versionUnsettled: Answer = {
   detail: 'this new cluster has not settled its version yet, which needs a leader and contact with all of its regions',
 };
 
+const schemasUnread: Answer = {
+  kind: 'error',
+  code: 'NO_LEADER',
+  detail: 'the replaced schemas could not be read in time, so nothing was undone; retry when the region has a quorum',
+};
+
 /**
  * Authenticates, rate-limits, authorizes and audits a request. Every request except the node's own passes through here.
  */
@@ -74,8 +89,12 @@ export function checkAccess(
   const recordsGrantKey = request.operation.kind === 'leaseGrant' && access.isOn === true;
   const attributed =
     request.id === undefined ? withViewer(request, leaseOwner(caller), rights) : withAuthor(request, caller);
-  const decision = decide(recordsGrantKey ? withGrantRecord(attributed) : attributed, rights);
-  const audited = { request, caller, audit };
+  const prepared = recordsGrantKey ? withGrantRecord(attributed) : attributed;
+  const ordinary = decide(prepared, rights);
+  const emergency = ordinary.kind === 'refuse' ? emergencyWriteOf(request.operation, rights) : null;
+  const isEmergency = emergency !== null && !isBefore(7, access);
+  const decision = isEmergency ? decideEmergency(prepared, emergency, rights) : ordinary;
+  const audited = { request, caller, audit, isEmergency };
   const usesRecords = namesRecord(request.operation);
   // Only the native protocol may use delivery records, the system keys of `skerry apply` and rollouts.
   if (usesRecords && !isNative)
@@ -83,6 +102,8 @@ export function checkAccess(
   // No role can allow "schema" before version 0.5, so a refusal for that right would suggest the wrong remedy.
   if (usesRecords && isBefore(5, access) && changesSchemas(request.operation))
     return refuseVersion('the schemas of a manifest', 5, access);
+  // A node of 0.6 would refuse the same write, and the administrator has yet to learn which roles gain rights.
+  if (emergency?.lacksReason === false && !isEmergency) return refuseEarlyEmergency(audited, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
   // A node of 0.5 would enforce nothing.
   if (ruleWriteOf(request.operation) !== null && isBefore(6, access))
@@ -93,8 +114,41 @@ export function checkAccess(
   if (usesRecords && isBefore(6, access) && storesDotenvSchema(request.operation))
     return refuseVersion('schemas of the format dotenv', 6, access);
   const queries = leaseQueries(request, rights);
-  const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);
+  const verdict =
+    emergency?.undo != null
+      ? checkSchemaUndo(decision, emergency.undo, audited)
+      : queries === null
+        ? auditDecision(decision, audited)
+        : checkLeases(decision, queries, audited);
   return usesRecords ? withRecordCheck(recordCheck(request), verdict) : verdict;
+}
+
+/** Decides a request again, with the action `bypass` in place of `write`. */
+function decideEmergency(request: ClientRequest, { keys, lacksReason }: EmergencyWrite, rights: Rights): Decision {
+  const decision = decide(request, rights.withWritable(keys));
+  if (decision.kind === 'refuse' || !lacksReason) return decision;
+  const [key = ''] = keys;
+  const prefix = parseRecordKey(key)?.prefix;
+  const what = prefix === undefined ? JSON.stringify(key) : `all keys under ${JSON.stringify(prefix)}`;
+  const why = `no access rule allows this caller to write ${what} without a bypass. In an emergency, use a command with --bypass REASON, or the option bypass of the client library or the HTTP API`;
+  return { kind: 'refuse', why, action: 'bypass' };
+}
+
+function refuseEarlyEmergency({ request, caller, audit }: AuditedRequest, access: RequestAccess): AccessResult {
+  const what = 'changes by a role that allows "bypass" in place of "write" or "schema"';
+  audit?.recordDecision(caller.name, request, needsFinalization(what, 7));
+  return refuseVersion(what, 7, access);
+}
+
+/** An undo uses no lease, so it needs no other query. */
+function checkSchemaUndo(decision: Decision, undo: SchemaUndo, audited: AuditedRequest): PendingAccessCheck {
+  const conclude = ([stored]: readonly Answer[]): AccessResult => {
+    if (stored?.kind !== 'key' || stored.timeout) return { answer: stored?.kind === 'error' ? stored : schemasUnread };
+    if (restoresSchemas(undo, stored)) return auditDecision(decision, audited);
+    const why = `these are not the schemas that the rollout replaced, so changing the schemas of ${JSON.stringify(undo.prefix)} requires a role that allows "schema" on that prefix`;
+    return auditDecision({ kind: 'refuse', why, action: 'schema' }, audited);
+  };
+  return { queries: [replacedSchemasQuery(undo, audited.request.timeoutMs)], conclude };
 }
 
 function isBefore(release: Release, { clusterVersion }: RequestAccess): boolean {
@@ -155,11 +209,11 @@ function checkLeases(
   queries: readonly ClientRequest[],
   audited: AuditedRequest,
 ): PendingAccessCheck {
-  const { caller } = audited;
+  const { caller, isEmergency = false } = audited;
   const conclude = (answers: readonly Answer[]): AccessResult => {
     const rights = caller.rights();
     if (rights === null) return refuseToken(audited);
-    const final = decideLeases(decision.request, answers, { name: leaseOwner(caller), rights });
+    const final = decideLeases(decision.request, answers, { name: leaseOwner(caller), rights, isEmergency });
     const filtered =
       final.kind === 'pass' ? { ...final, responseFilter: final.responseFilter ?? decision.responseFilter } : final;
     return auditDecision(filtered, audited);
@@ -181,12 +235,15 @@ interface AuditedRequest {
   readonly request: ClientRequest;
   readonly caller: Caller;
   readonly audit: Audit | null;
+  /** True if the action `bypass` stands in for `write`. */
+  readonly isEmergency?: boolean;
 }
 
-function auditDecision(decision: Decision, { request, caller, audit }: AuditedRequest): AccessResult {
+function auditDecision(decision: Decision, { request, caller, audit, isEmergency }: AuditedRequest): AccessResult {
   const error = decision.kind === 'answer' && decision.answer.kind === 'error' ? decision.answer : null;
   const malformed = error?.code === 'BAD_REQUEST' ? error.detail : null;
   audit?.recordDecision(caller.name, request, decision.kind === 'refuse' ? decision.why : malformed);
+  if (isEmergency === true && decision.kind === 'pass') audit?.recordControllerLease(caller.name, request.operation);
   if (decision.kind !== 'refuse') return decision;
   const { why, action } = decision;
   return {

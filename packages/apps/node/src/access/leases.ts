@@ -13,6 +13,7 @@ import {
 } from '@skerry/replica';
 import type { Decision } from './decide.ts';
 import { rightsOver } from '../delivery/checks/record-access/delivery-records.ts';
+import { allowsLease } from '../delivery/checks/record-access/emergency-writes.ts';
 import type { Rights } from '../callers/rights.ts';
 
 type Operation = ClientRequest['operation'];
@@ -21,6 +22,8 @@ interface LeaseCaller {
   /** The owner of the leases that the caller grants. */
   readonly name: string | null;
   readonly rights: Rights;
+  /** True if the action `bypass` has allowed the request in place of `write`. */
+  readonly isEmergency?: boolean;
 }
 
 /**
@@ -82,10 +85,11 @@ const noQuorum: Answer = {
  * The leases that the caller may not use. After a split, several partitions report on one lease, and only one of them
  * has its record.
  */
-function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: LeaseCaller): readonly string[] {
+function foreignLeases(reports: readonly LeaseKeys[], { name, rights, isEmergency }: LeaseCaller): readonly string[] {
   const recorded = new Set(reports.filter(({ grantKey }) => grantKey !== null).map(({ lease }) => lease));
   const isForeign = (report: LeaseKeys): boolean =>
     (report.grantKey !== null || !recorded.has(report.lease)) &&
+    !(isEmergency === true && allowsLease(report.grantKey ?? '', rights)) &&
     isForeignLease(report, { name, prefixes: rightsOver(report.grantKey ?? '', rights).allowedPrefixes('write', '') });
   return reports.filter(isForeign).map(({ lease }) => lease);
 }

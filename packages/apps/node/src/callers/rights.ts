@@ -6,7 +6,7 @@ import { isEmptyInterval, isSystemKey, prefixEnd, systemPrefix, type KeyInterval
  * The actions that a rule can allow. `operate` is administration (members, regions, leadership, access rules), and its
  * prefix must be ''. `report` allows writing the delivery reports about a prefix, and nothing else. `schema` allows changing the
  * schema records about a prefix; `operate` includes it, and `write` does not. The same holds for `bypass`, which allows
- * a write to skip protections and freezes.
+ * a write to skip protections and freezes. From cluster version 0.7, such a write needs no `write`.
  */
 export const accessActions = ['read', 'write', 'watch', 'report', 'schema', 'bypass', 'operate'] as const;
 export type AccessAction = (typeof accessActions)[number];
@@ -24,6 +24,12 @@ export interface AccessRule {
 
 export { isSystemKey, systemPrefix };
 
+interface RightsOptions {
+  readonly includesRecords?: boolean;
+  /** Single keys that the caller may write, whatever the rules say. */
+  readonly writableKeys?: ReadonlySet<string> | null;
+}
+
 /** The union of a caller's rules. Rules only allow; there are no deny rules. */
 export class Rights {
   readonly #prefixes: Readonly<Record<KeyAction, readonly string[]>>;
@@ -31,9 +37,11 @@ export class Rights {
   readonly #schemaPrefixes: readonly string[];
   readonly rules: readonly AccessRule[];
   readonly #includesRecords: boolean;
+  readonly #writableKeys: ReadonlySet<string> | null;
   #withRecords: Rights | null = null;
 
-  constructor(rules: readonly AccessRule[], { includesRecords = false }: { readonly includesRecords?: boolean } = {}) {
+  constructor(rules: readonly AccessRule[], { includesRecords = false, writableKeys = null }: RightsOptions = {}) {
+    this.#writableKeys = writableKeys;
     this.rules = rules;
     this.#includesRecords = includesRecords;
     const prefixesFor = (action: AccessAction): readonly string[] =>
@@ -67,7 +75,13 @@ export class Rights {
         prefix: recordsUnder(kind, prefix),
         allow: kind === 'report' && allow.includes('report') ? [...allow, 'write'] : allow,
       }));
-    return (this.#withRecords = new Rights([...rules, ...rules.flatMap(recordRulesOf)], { includesRecords: true }));
+    const options = { includesRecords: true, writableKeys: this.#writableKeys };
+    return (this.#withRecords = new Rights([...rules, ...rules.flatMap(recordRulesOf)], options));
+  }
+
+  /** The rights of one request that may also write exactly these keys. */
+  withWritable(keys: readonly string[]): Rights {
+    return new Rights(this.rules, { includesRecords: this.#includesRecords, writableKeys: new Set(keys) });
   }
 
   /** True if `key` is a system key that no rule can allow. */
@@ -77,6 +91,7 @@ export class Rights {
 
   may(action: KeyAction, key: string): boolean {
     if (this.hides(key)) return false;
+    if (this.#writableKeys !== null && action === 'write' && this.#writableKeys.has(key)) return true;
     if (this.#includesRecords && action === 'write' && key.startsWith(schemaRecords))
       return isCovered(key.slice(schemaRecords.length), this.#schemaPrefixes);
     return isCovered(key, this.#prefixes[action]);

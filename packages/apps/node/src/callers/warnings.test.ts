@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { bindingWarnings, settingWarnings } from './warnings.ts';
+import type { AccessRule } from './rights.ts';
+import { bindingWarnings, bypassWarnings, settingWarnings } from './warnings.ts';
 
 test('a bootstrap token causes a warning if it has several lines, and none if it has blanks', () => {
   const warningsOf = (bootstrapToken: string): string[] => settingWarnings({ bootstrapToken, auditPrefixes: [] });
@@ -24,4 +25,15 @@ test.each([
   expect(bindingWarnings({ issuer: 'ci', claims, roles: ['shop'] })).toEqual(
     topics.map((topic) => expect.stringContaining(topic)),
   );
+});
+
+test('a role is named before the finalization only for the rights that it gains', () => {
+  const gainsOf = (...rules: AccessRule[]): string => bypassWarnings([{ name: 'r', rules }]).join();
+  const bypass = { prefix: 'prod/shop/', allow: ['bypass'] } as const;
+  expect(gainsOf({ prefix: 'prod/', allow: ['read', 'write'] })).toBe('');
+  expect(gainsOf({ prefix: '', allow: ['write', 'operate'] })).toBe('');
+  expect(gainsOf(bypass, { prefix: 'prod/', allow: ['write', 'schema'] })).toBe('');
+  expect(gainsOf(bypass, { prefix: 'prod/', allow: ['write'] })).toMatch(/it can restore or delete the schemas of/);
+  expect(gainsOf(bypass, { prefix: 'prod/shop/a', allow: ['write'] })).toMatch(/change the keys under "prod\/shop\/"/);
+  expect(gainsOf({ prefix: '', allow: ['operate'] })).toMatch(/"operate".*change all keys/);
 });

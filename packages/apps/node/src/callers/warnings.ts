@@ -2,6 +2,7 @@ import type { Warning } from '../runtime/warning.ts';
 import type { Issuers } from './jwt/issuers.ts';
 import type { BindingRecord } from './jwt/records.ts';
 import type { RoleRecord, TokenRecord } from './records.ts';
+import { Rights, type AccessAction } from './rights.ts';
 
 /* Warnings about input that is valid, and so must keep working, but is almost certainly a mistake. */
 
@@ -91,6 +92,28 @@ export function lockoutWarnings(before: AccessRecords, after: AccessRecords, now
   return [
     'this removed the last administrator token: no valid token allows "operate" any more; to administer the cluster, start a node with SKERRY_BOOTSTRAP_TOKEN and create one',
   ];
+}
+
+/** One warning for each role that gains rights with cluster version 0.7, where `bypass` stands in for `write` and `schema`. */
+export function bypassWarnings(roles: readonly ({ readonly name: string } & RoleRecord)[]): string[] {
+  return roles.flatMap(({ name, rules }) => {
+    const rights = new Rights(rules);
+    const without = (action: AccessAction): string =>
+      rights
+        .allowedPrefixes('bypass', '')
+        .filter((prefix) => !rules.some((rule) => rule.allow.includes(action) && prefix.startsWith(rule.prefix)))
+        .map((prefix) => (prefix === '' ? 'all keys' : `the keys under ${JSON.stringify(prefix)}`))
+        .join(' and ');
+    const [unwritable, withoutSchema] = [without('write'), rights.mayOperate ? '' : without('schema')];
+    const gains = [
+      ...(unwritable === '' ? [] : [`change ${unwritable} with a bypass, and abort their rollouts`]),
+      ...(withoutSchema === '' ? [] : [`restore or delete the schemas of ${withoutSchema}, in an undo or a removal`]),
+    ];
+    const action = rights.mayOperate ? '"operate", which includes "bypass"' : '"bypass"';
+    return gains.length === 0
+      ? []
+      : `with cluster version 0.7, the role ${name} gains rights because it allows ${action}: it can ${gains.join(', and ')}. If that is not intended, change it with skerry access role set`;
+  });
 }
 
 function hasAdministrator({ roles, tokens }: AccessRecords, nowMs: number): boolean {

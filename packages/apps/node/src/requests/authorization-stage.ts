@@ -87,6 +87,9 @@ export class AuthorizationStage {
     const proceed = (): void =>
       awaitingAuthorization.whenFirst(open.handle, () => {
         const authorized = conclude(answers);
+        // The check has audited its refusal, so the result needs no second entry.
+        if ('answer' in authorized && authorized.answer.kind === 'error' && authorized.answer.code === 'FORBIDDEN')
+          open.isAudited = false;
         if ('answer' in authorized || !this.#meetsRules(open, nowMs())) return () => send(authorized);
         void this.#checkRules(open, authorized, sinceMs).then(release);
         return null;
@@ -120,6 +123,7 @@ export class AuthorizationStage {
     if (verdict == null) return authorized;
     if (verdict.kind === 'error') {
       access.audit?.recordDecision(caller.name, open.request, verdict.detail);
+      open.isAudited = false;
       return { answer: verdict };
     }
     const operation = { ...request.operation, compares: verdict.compares };

@@ -5,6 +5,7 @@ import { isAdministration } from '../access/decide.ts';
 import { unauthenticated, type AccessResult } from '../access/guard.ts';
 import { overLimitOf } from '../callers/rate-limit.ts';
 import { noRights } from '../callers/rights.ts';
+import { mayAbort } from '../delivery/checks/record-access/aborts.ts';
 import { ruleWriteOf } from '../delivery/checks/record-access/rule-changes.ts';
 import type { Caller } from '../callers/table.ts';
 import { answerBytes } from '../admission/answer-bytes.ts';
@@ -204,7 +205,8 @@ export class OpenRequests implements RequestTable {
     open.responseFilter = verdict.responseFilter;
     if (verdict.responseFilter !== null) open.admittedRights = caller?.rights() ?? null;
     const { operation } = verdict.request;
-    open.isAudited ||= caller !== null && (isAdministration(operation) || ruleWriteOf(operation) !== null);
+    open.isAudited ||=
+      caller !== null && (isAdministration(operation) || ruleWriteOf(operation) !== null || mayAbort(operation));
     this.#target.request(open.handle, this.#watches.track(open, verdict.request));
   }
 

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { accessEnabledKey, type NodeAccess } from '@skerry/node';
+import { accessEnabledKey, type AuditAction, type NodeAccess } from '@skerry/node';
 import { markAudited } from './audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from './callers.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
@@ -48,7 +48,7 @@ export class AccessAdmin {
     return writeSystemRecord(this.#dispatcher, reply, { key, record: null });
   }
 
-  audit({ raw }: FastifyRequest, what: string, details: Readonly<Record<string, unknown>>): void {
+  audit({ raw }: FastifyRequest, what: AuditAction, details: Readonly<Record<string, unknown>>): void {
     markAudited(raw);
     this.access.audit.write(senderOf(raw), what, details);
   }

@@ -72,7 +72,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
       ...lockoutWarnings(table, { roles: new Map(table.roles).set(name, record), tokens: table.tokens }, Date.now()),
     ];
     await admin.store(reply, roleKey(name), record);
-    admin.audit(request, 'set a role', { role: name, ...record });
+    admin.audit(request, ['set', 'a role'], { role: name, ...record });
     return { name, ...record, ...admin.warn(warnings) };
   });
   app.delete(`${rolesPath}*`, async (request, reply) => {
@@ -92,7 +92,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
         `role ${name} is used by ${bindings.map((binding) => binding.name).join(', ')}: change or delete these bindings first`,
       );
     await admin.delete(reply, roleKey(name));
-    admin.audit(request, 'deleted a role', { role: name });
+    admin.audit(request, ['delete', 'a role'], { role: name });
     return { name };
   });
 }
@@ -108,7 +108,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const { id, text, hash } = newToken();
     const record: TokenRecord = { ...body, hash, madeMs: nowMs };
     await admin.store(reply, tokenKey(id), record);
-    admin.audit(request, 'made a token', { token: id, ...body });
+    admin.audit(request, ['make', 'a token'], { token: id, ...body });
     return reply.code(201).send({ id, ...body, token: text });
   });
   app.put(`${tokensPath}*`, async (request, reply) => {
@@ -116,7 +116,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const id = nameIn(request.url, tokensPath);
     const record = readJson(request.headers['content-type'], request.body, savedTokenSchema);
     await admin.store(reply, tokenKey(id), record);
-    admin.audit(request, 'restored a token', { token: id, name: record.name, roles: record.roles });
+    admin.audit(request, ['restore', 'a token'], { token: id, name: record.name, roles: record.roles });
     return { id, name: record.name };
   });
   app.delete(`${tokensPath}*`, async (request, reply) => {
@@ -125,7 +125,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const tokens = new Map([...table.tokens].filter(([other]) => other !== id));
     const warnings = lockoutWarnings(table, { roles: table.roles, tokens }, Date.now());
     await admin.delete(reply, tokenKey(id));
-    admin.audit(request, 'deleted a token', { token: id, name: record.name });
+    admin.audit(request, ['delete', 'a token'], { token: id, name: record.name });
     return { id, name: record.name, ...admin.warn(warnings) };
   });
 }

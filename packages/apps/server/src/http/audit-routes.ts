@@ -1,31 +1,31 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { Audit } from '@skerry/node';
+import type { Audit, AuditAction } from '@skerry/node';
 import { HttpError } from './problem.ts';
 import { senderOf } from './callers.ts';
 
 /** The `what` of audit lines, by route. Other routes that change something are named by method and path. */
-const actions: Readonly<Record<string, string>> = {
-  'PUT /v1/access/roles/*': 'set a role',
-  'DELETE /v1/access/roles/*': 'deleted a role',
-  'POST /v1/access/tokens': 'made a token',
-  'PUT /v1/access/tokens/*': 'restored a token',
-  'DELETE /v1/access/tokens/*': 'deleted a token',
-  'PUT /v1/access/issuers/*': 'set an issuer',
-  'DELETE /v1/access/issuers/*': 'deleted an issuer',
-  'PUT /v1/access/bindings/*': 'set a binding',
-  'DELETE /v1/access/bindings/*': 'deleted a binding',
-  'POST /v1/access/explain': 'explained a token',
-  'PUT /v1/schemas/*': 'set a schema',
-  'DELETE /v1/schemas/*': 'deleted a schema',
+const actions: Readonly<Record<string, AuditAction>> = {
+  'PUT /v1/access/roles/*': ['set', 'a role'],
+  'DELETE /v1/access/roles/*': ['delete', 'a role'],
+  'POST /v1/access/tokens': ['make', 'a token'],
+  'PUT /v1/access/tokens/*': ['restore', 'a token'],
+  'DELETE /v1/access/tokens/*': ['delete', 'a token'],
+  'PUT /v1/access/issuers/*': ['set', 'an issuer'],
+  'DELETE /v1/access/issuers/*': ['delete', 'an issuer'],
+  'PUT /v1/access/bindings/*': ['set', 'a binding'],
+  'DELETE /v1/access/bindings/*': ['delete', 'a binding'],
+  'POST /v1/access/explain': ['explain', 'a token'],
+  'PUT /v1/schemas/*': ['set', 'a schema'],
+  'DELETE /v1/schemas/*': ['delete', 'a schema'],
   'POST /admin/members': 'changeMembers',
   'POST /admin/transfer': 'transferLeadership',
   'POST /admin/regions': 'changeRegions',
+  'POST /admin/revisions': 'setHistory',
   'POST /admin/upgrade': 'finalizeUpgrade',
   'GET /admin/backup': 'backup',
   'POST /admin/backup/cut': 'backup',
-  'POST /admin/backup/restore': 'began a restore',
-  'POST /nodes/*': 'backup',
+  'POST /admin/backup/restore': ['begin', 'a restore'],
 };
 
 const keyless = /^\/(openapi|v1\/(access|schemas|rules|receipts|tickets|regions|status))/;

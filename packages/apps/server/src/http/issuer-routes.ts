@@ -42,7 +42,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     const { jwks, ca, clientSecret, ...settings } = record;
     const keyIds = jwks?.keys.map(({ kid }) => kid ?? null);
     const [hasCa, hasClientSecret] = [ca !== undefined, clientSecret !== undefined];
-    admin.audit(request, 'set an issuer', { issuer: name, ...settings, keyIds, hasCa, hasClientSecret });
+    admin.audit(request, ['set', 'an issuer'], { issuer: name, ...settings, keyIds, hasCa, hasClientSecret });
     const keys = issuers.byName.get(name)?.keys;
     await keys?.untilFetched();
     const warnings = [
@@ -57,7 +57,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     if (!issuers.byName.has(name)) throw new HttpError('NOT_FOUND', `issuer ${name} does not exist`);
     // Remaining bindings do not block the deletion, because deleting an issuer can be urgent.
     await admin.delete(reply, issuerKey(name));
-    admin.audit(request, 'deleted an issuer', { issuer: name });
+    admin.audit(request, ['delete', 'an issuer'], { issuer: name });
     const orphaned = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
     const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${orphaned.join(', ')}`;
     return { name, ...admin.warn(orphaned.length === 0 ? [] : [warning]) };
@@ -69,7 +69,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
       throw new HttpError('BAD_REQUEST', `issuer ${record.issuer} does not exist: create it first`);
     admin.requireRoles(record.roles);
     await admin.store(reply, bindingKey(name), record);
-    admin.audit(request, 'set a binding', { binding: name, ...record });
+    admin.audit(request, ['set', 'a binding'], { binding: name, ...record });
     return { name, ...record, ...admin.warn(bindingWarnings(record)) };
   });
   app.delete(`${bindingsPath}*`, async (request, reply) => {
@@ -77,7 +77,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     const name = nameIn(request.url, bindingsPath);
     if (!issuers.bindings.has(name)) throw new HttpError('NOT_FOUND', `binding ${name} does not exist`);
     await admin.delete(reply, bindingKey(name));
-    admin.audit(request, 'deleted a binding', { binding: name });
+    admin.audit(request, ['delete', 'a binding'], { binding: name });
     return { name };
   });
 

@@ -39,12 +39,15 @@ export function ruleWriteProblem(write: RuleWrite): string | null {
   return typeof rule === 'string' ? rule : null;
 }
 
-/** The `what` and the details of the write's audit entry. */
-export function describeRuleWrite(write: RuleWrite): { readonly what: string; readonly details: object } {
+/** The action and the details of the write's audit entry. */
+export function describeRuleWrite(write: RuleWrite): {
+  readonly what: readonly ['set' | 'delete', string];
+  readonly details: object;
+} {
   const { kind = 'rule', name } = parseChangeRuleKey(write.key) ?? {};
-  if (write.kind === 'delete') return { what: `deleted a ${kind}`, details: { rule: name } };
+  if (write.kind === 'delete') return { what: ['delete', `a ${kind}`], details: { rule: name } };
   const rule = decodeChangeRule(write.key, write.value);
-  return { what: `set a ${kind}`, details: { rule: name, ...(typeof rule !== 'string' && { settings: rule }) } };
+  return { what: ['set', `a ${kind}`], details: { rule: name, ...(typeof rule !== 'string' && { settings: rule }) } };
 }
 
 /** Reduces a listing of the rules to the patterns that concern keys which the caller may read or write. */

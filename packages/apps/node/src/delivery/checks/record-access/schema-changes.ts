@@ -55,8 +55,14 @@ export function changesIn(steps: readonly TxnOperation[]): RecordChange[] {
 
 /** The changes that the response confirms. Null if it is an error or a timeout. */
 export function confirmedChanges(operation: Operation, answer: NodeAnswer): RecordChange[] | null {
+  const steps = confirmedSteps(operation, answer);
+  return steps && changesIn(steps);
+}
+
+/** The steps of the branch that ran. Null if the response is an error or a timeout. */
+export function confirmedSteps(operation: Operation, answer: NodeAnswer): readonly TxnOperation[] | null {
   if ((answer.kind !== 'txn' && answer.kind !== 'key') || answer.timeout) return null;
-  return changesIn(branchesOf(operation)[answer.kind === 'txn' && !answer.succeeded ? 1 : 0] ?? []);
+  return branchesOf(operation)[answer.kind === 'txn' && !answer.succeeded ? 1 : 0] ?? [];
 }
 
 /** Null unless the key is one of the three of {@link schemaKeys}. */
