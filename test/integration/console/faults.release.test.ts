@@ -85,7 +85,7 @@ describe.skipIf(chromiumPath === null)(
           expect.stringMatching(/^set\s+cut\s+acknowledged\s+missing, although acknowledged$/),
           expect.stringMatching(/majority'\s+cut\s+not acknowledged: timed out\s+missing$/),
         ]);
-      await page.getByText('1 open incident: Region region-3 is down').waitFor();
+      await page.getByText('1 open incident: Region region-3 is down or unreachable').waitFor();
       await inspect(page, 'outage');
       await takeScreenshot(page, 'outage');
 
@@ -121,7 +121,7 @@ describe.skipIf(chromiumPath === null)(
 
       await page.getByRole('link', { name: 'region-1-1', exact: true }).focus();
       await page.keyboard.press('Enter');
-      await shows('Check its log and restart it.');
+      await shows('start it if it does not run.');
       await page.goto(`${address}#/nodes/region-1%2Fregion-1-2`);
       await shows('Leader elections');
       await inspect(page, 'node');

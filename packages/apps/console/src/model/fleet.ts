@@ -45,6 +45,16 @@ const concernKinds: readonly ConcernKind[] = [
   { tone: 'wrong', names: ['unhealthy instance'], countIn: ({ unhealthy }) => unhealthy },
   {
     tone: 'wrong',
+    names: [
+      'instance on which the stored version did not start',
+      'instances on which the stored version did not start',
+    ],
+    countIn: ({ failedStarts }) => failedStarts?.length ?? 0,
+  },
+  { tone: 'wrong', names: ['crash-looping instance'], countIn: ({ crashLooping }) => crashLooping?.count ?? 0 },
+  { tone: 'wrong', names: ['vanished instance'], countIn: ({ vanished }) => vanished?.count ?? 0 },
+  {
+    tone: 'wrong',
     names: ['missing instance'],
     countIn: ({ instances, expected }) => Math.max(0, expected - instances),
   },

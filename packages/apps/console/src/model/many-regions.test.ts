@@ -24,7 +24,7 @@ test.each<readonly [string, Faults, readonly string[], Readonly<Record<string, s
   [
     'a relayed link and a dead region',
     { relays: { 'r1 r3': 'r2' }, dead: ['r7-1'] },
-    ['Region r7 is down', 'The link between r1 and r3 is down, and its traffic is relayed through r2'],
+    ['Region r7 is down or unreachable', 'The link between r1 and r3 is down, and its traffic is relayed through r2'],
     { r1: 'indirect', r3: 'indirect', r7: 'down' },
   ],
   [
@@ -42,7 +42,7 @@ test.each<readonly [string, Faults, readonly string[], Readonly<Record<string, s
   [
     'spokes whose hub is dead',
     { cutLinks: pairs(spokes, spokes), dead: ['r1-1'] },
-    ['Region r1 is down', 'r2, r3, r4, r5 and 19 others are all partitioned from each other'],
+    ['Region r1 is down or unreachable', 'r2, r3, r4, r5 and 19 others are all partitioned from each other'],
     { r1: 'down', ...all(spokes, 'partitioned') },
   ],
   [

@@ -25,11 +25,12 @@ test('the prefix table lists problems first, then open rollouts, then prefixes w
       unreadable: { applied: 'unreadable' },
       aborted: { rollout: aborted },
       sick: { unhealthy: 1, rollout: running },
+      vanished: { vanished: { count: 1, oldestMs: 1, latest: [] } },
       failed: { rollout: { ...running, failure } },
       unattended: { rollout: { ...running, unattended: true } },
     }),
   );
-  const problems = ['failed', 'unattended', 'sick', 'aborted', 'lost', 'unreadable'];
+  const problems = ['failed', 'unattended', 'sick', 'vanished', 'aborted', 'lost', 'unreadable'];
   expect(rows.map(({ prefix }) => prefix)).toEqual([...problems, 'held', 'behind', 'calm', 'applied since']);
   expect(rows.filter(({ hasProblem }) => hasProblem).map(({ prefix }) => prefix)).toEqual(problems);
 });

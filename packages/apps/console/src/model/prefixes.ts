@@ -1,4 +1,5 @@
 import type { Commit, PrefixOverview } from '@skerry/delivery';
+import { hasTrouble } from '@skerry/delivery-records';
 
 /* The order, totals and filter of the overview on the Rollouts page. */
 
@@ -31,6 +32,7 @@ type Test = (overview: PrefixOverview) => boolean;
 const problems: readonly Test[] = [
   ({ rollout }) => rollout.state === 'open' && (rollout.failure !== null || rollout.unattended),
   ({ unhealthy }) => unhealthy > 0,
+  hasTrouble,
   ({ instances, expected }) => instances < expected,
   ({ rollout }) => rollout.state === 'aborted' && rollout.isUnresolved,
   ({ unknown, applied }) => unknown > 0 || applied === 'unreadable',

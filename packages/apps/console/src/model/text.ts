@@ -1,7 +1,7 @@
 const whole = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 });
 const tenth = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 });
-const time = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
-const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+const time = new Intl.DateTimeFormat(undefined, { timeStyle: 'long' });
+const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'long' });
 
 export function numberText(value: number | bigint): string {
   return whole.format(value);
@@ -23,7 +23,7 @@ export function bytesText(bytes: number): string {
   return bytes < 1_048_576 ? `${tenth.format(bytes / 1_024)} KiB` : `${tenth.format(bytes / 1_048_576)} MiB`;
 }
 
-/** Includes the date unless it is today. */
+/** Includes the date unless it is today, and the time zone, because readers compare it with logs and commands that use UTC. */
 export function timeText(wallMs: number): string {
   const at = new Date(wallMs);
   // Clients write the times in rollout and apply records, and formatting an invalid date throws.

@@ -34,9 +34,17 @@ describe.each([
     ['an isolated node', { isolated: ['a-1'] }, ['Node a-1 is partitioned from its region']],
     ['a lost quorum', { dead: ['b-1', 'b-2'] }, ['Region b has lost its quorum: b-1 and b-2 are down']],
     ['a region split three ways', { isolated: regionB }, ['Region b cannot elect a leader']],
-    ['a dead region', { dead: regionB }, ['Region b is down']],
-    ['a dead region whose links were cut', { dead: regionB, cutLinks: ['a b', 'b c'] }, ['Region b is down']],
-    ['a dead region with its NATS', { dead: regionB, nats: ownNats, deadNats: ['nats://b'] }, ['Region b is down']],
+    ['a dead region', { dead: regionB }, ['Region b is down or unreachable']],
+    [
+      'a dead region whose links were cut',
+      { dead: regionB, cutLinks: ['a b', 'b c'] },
+      ['Region b is down or unreachable'],
+    ],
+    [
+      'a dead region with its NATS',
+      { dead: regionB, nats: ownNats, deadNats: ['nats://b'] },
+      ['Region b is down or unreachable'],
+    ],
     ['one cut link', { cutLinks: ['a b'] }, ['The link between a and b is down']],
     ['an isolated region', { cutLinks: ['a b', 'b c'] }, ['Region b is partitioned from a and c']],
     ['all links cut', { cutLinks: ['a b', 'a c', 'b c'] }, ['a, b and c are all partitioned from each other']],
@@ -47,7 +55,7 @@ describe.each([
     [
       'three faults at once',
       { dead: ['a-3', ...regionB], cutLinks: ['a c'] },
-      ['Region b is down', 'The link between a and c is down', 'Node a-3 is down'],
+      ['Region b is down or unreachable', 'The link between a and c is down', 'Node a-3 is down'],
     ],
     [
       'a dead NATS and a lost quorum',
@@ -65,16 +73,18 @@ describe('a region that does not respond', () => {
     expect(titles(faults)).toEqual(['The NATS server nats://x is down', 'This browser cannot reach b']);
   });
 
-  test('is reported as down or unreachable if the browser also cannot reach running nodes', () => {
-    expect(titles({ dead: regionB, hidden: ['c-1'] })[0]).toBe('Region b is down or unreachable');
+  test('is reported without advice to restart it if it runs, but is cut off from the browser and the other regions', () => {
+    const { title, nextStep } = only({ hidden: regionB, cutLinks: ['a b', 'b c'] });
+    expect(title).toBe('Region b is down or unreachable');
+    expect(nextStep).toMatch(/^Check whether the nodes of b run\. If they do, repair the network/);
   });
 
-  test('is reported without blaming the network, and with a note that the other two of three regions still form a majority', () => {
+  test('is reported with a note that the other two of three regions still form a majority', () => {
     const { effect, nextStep } = only({ dead: regionB });
     expect(effect).toContain('work in a and c. Global locks work');
     expect(effect).toContain('their number is unknown');
     expect(nextStep).toContain('`skerry region evict b`');
-    expect(effect + nextStep).not.toMatch(/network|link/);
+    expect(effect).not.toMatch(/network|link/);
   });
 
   test('is reported as blocking majority calls if there are only two regions, with advice to force its eviction', () => {

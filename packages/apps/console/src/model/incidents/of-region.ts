@@ -54,13 +54,12 @@ function regionDown(region: RegionView, overview: Overview): Finding {
   const { name, nodes } = region;
   const survivors = overview.regions.filter(isServing);
   const everyNode = overview.regions.flatMap((each) => each.nodes);
-  // A browser that cannot reach some running nodes cannot distinguish a dead region from a broken link.
-  const isCertain = nodes.length > 0 && !everyNode.some(({ presence }) => presence === 'hidden');
   const force = overview.voting !== null && regionsWithMajority(overview).length === 0 ? ' --force' : '';
   return {
     id: `region-down ${name}`,
     severity: 'critical',
-    title: `Region ${name} is ${isCertain ? 'down' : 'down or unreachable'}`,
+    // A region that is cut off from this browser and from the other regions looks exactly like a dead one.
+    title: `Region ${name} is down or unreachable`,
     effect: sentences(
       survivors.length > 0 && `Its clients fail over to ${namesOf(survivors)}, unless they set \`failover: false\`.`,
       'Its regional locks stay held.',
@@ -69,7 +68,7 @@ function regionDown(region: RegionView, overview: Overview): Finding {
       unreplicatedEffect(region),
     ),
     nextStep: sentences(
-      isCertain ? `Restart the nodes of ${name}.` : `Check the nodes of ${name}, and then the network to it.`,
+      `Check whether the nodes of ${name} run. If they do, repair the network to it; otherwise start them.`,
       `If the region is lost for good, run \`skerry region evict ${name}${force}\` in another region; \`--dry-run\` shows what that loses.`,
     ),
     startedAtMs: downSince(nodes, faultStarts(everyNode, 'regionDown', name)),
@@ -104,7 +103,7 @@ function quorumLost(region: RegionView, failed: readonly NodeView[], overview: O
     title: `Region ${region.name} has lost its quorum: ${namesOf(failed)} ${failed.length === 1 ? 'is' : 'are'} ${state}`,
     effect: sentences(withoutLeader(region), majorityEffect(overview), globalLockEffect(overview)),
     nextStep: sentences(
-      down.length > 0 && `Restart ${namesOf(down)}.`,
+      down.length > 0 && `Check the network to ${namesOf(down)}, and start each node that does not run.`,
       unready !== undefined && `${unready.name} reports: ${unready.status?.notReady}.`,
       'If disks are lost, follow “Disaster recovery” in the manual (docs/lost-disks.md).',
     ),
@@ -150,7 +149,7 @@ function nodeFindings(node: NodeView, region: RegionView): Finding[] {
         ...common,
         id: `down ${id}`,
         title: `Node ${name} is down`,
-        nextStep: 'Check its log and restart it.',
+        nextStep: 'Check its log and the network to it, and start it if it does not run.',
         startedAtMs,
       },
     ];

@@ -25,7 +25,7 @@ test('a region that dies and returns is one incident, although other regions det
     ...times(3, { cutLinks: ['a b', 'b c'] }),
     {},
   );
-  expect(titlesOf(states)).toEqual(['Region b is down']);
+  expect(titlesOf(states)).toEqual(['Region b is down or unreachable']);
   expect(states.at(-2)).toMatchObject({ open: [], isChecking: true });
   expect(states.at(-1)).toMatchObject({ open: [], isChecking: false });
 });

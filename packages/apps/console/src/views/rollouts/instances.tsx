@@ -1,8 +1,9 @@
-import { backlogText, type Backlog, type InstanceGroup, type RegionInstances } from '@skerry/delivery';
+import { backlogText, troubleNotes, type Backlog, type InstanceGroup, type RegionInstances } from '@skerry/delivery';
+import type { Trouble } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { instanceCount, type InstanceKind, instanceKinds, kindOf } from '../../model/rollouts.ts';
-import { countText, numberText } from '../../model/text.ts';
+import { countText, numberText, timeText } from '../../model/text.ts';
 import { Names } from '../../parts/names.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
@@ -22,9 +23,10 @@ interface InstancesProps extends Marked {
   readonly regions: readonly RegionInstances[];
   readonly expected: number;
   readonly backlog: Backlog;
+  readonly trouble: Trouble;
 }
 
-export function Instances({ regions, expected, backlog, ...marked }: InstancesProps): JSX.Element {
+export function Instances({ regions, expected, backlog, trouble, ...marked }: InstancesProps): JSX.Element {
   const all = regions.flatMap(({ groups }) => groups).flatMap(({ instances }) => instances);
   const total = all.length;
   const namesWith = (check: false | null): string[] =>
@@ -39,6 +41,11 @@ export function Instances({ regions, expected, backlog, ...marked }: InstancesPr
           {countText(expected, 'instance')}, so <code>skerry apply</code> starts no rollout of it.
         </p>
       )}
+      {troubleNotes(trouble, timeText).map(({ title, text, advice }) => (
+        <p key={title}>
+          <State tone="wrong">{title}</State> <Shown text={text} />. {advice}
+        </p>
+      ))}
       {backlog.count > 0 && (
         <p class="between" role="status">
           <Shown text={backlogText(backlog)} />.

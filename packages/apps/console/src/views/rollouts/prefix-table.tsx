@@ -1,5 +1,5 @@
-import type { OpenOverview } from '@skerry/delivery';
-import type { RuleMatcher } from '@skerry/delivery-records';
+import { latestChangeText, type OpenOverview } from '@skerry/delivery';
+import { hasTrouble, type RuleMatcher } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
 import { linkTo } from '../../io/route.ts';
 import type { PrefixRow } from '../../model/prefixes.ts';
@@ -79,14 +79,18 @@ function openBadge({ held, unattended, failure, stage, summary }: OpenOverview):
   return <State tone="soon">{held ? 'held' : `running${where}`}</State>;
 }
 
-function instancesCell({ instances, expected, baking, unhealthy, unknown, backlog }: PrefixRow): JSX.Element {
-  if (instances === 0 && expected === 0) return quiet('none registered');
+function instancesCell(row: PrefixRow): JSX.Element {
+  const { instances, expected, baking, unhealthy, unknown, backlog, failedStarts, crashLooping, vanished } = row;
+  if (instances === 0 && expected === 0 && !hasTrouble(row)) return quiet('none registered');
   const healthy = instances - baking - unhealthy - unknown;
   const others = [baking > 0 && `${numberText(baking)} baking`, healthy > 0 && `${numberText(healthy)} healthy`];
   return (
     <>
       {instances < expected && <State tone="wrong">{numberText(expected - instances)} missing</State>}{' '}
       {unhealthy > 0 && <State tone="wrong">{numberText(unhealthy)} unhealthy</State>}{' '}
+      {failedStarts && <State tone="wrong">{numberText(failedStarts.length)} failed to start</State>}{' '}
+      {crashLooping && <State tone="wrong">{numberText(crashLooping.count)} crash-looping</State>}{' '}
+      {vanished && <State tone="wrong">{numberText(vanished.count)} vanished</State>}{' '}
       {backlog.count > 0 && <State tone="soon">{numberText(backlog.count)} behind</State>}{' '}
       {unknown > 0 && <State tone="soon">{numberText(unknown)} unknown</State>} {others.filter(Boolean).join(', ')}
     </>
@@ -109,11 +113,19 @@ function commitCell({ applied, commit, isOnOtherCommit }: PrefixRow): JSX.Elemen
   );
 }
 
-function changeCell({ applied }: PrefixRow): JSX.Element | string {
+/** The latest write is known only for a prefix in trouble, so the other rows say that they show an apply. */
+function changeCell({ applied, latestChange }: PrefixRow): JSX.Element | string {
+  if (latestChange !== undefined)
+    return (
+      <>
+        {timeText(latestChange.line.timeMs)}
+        {remark(latestChangeText(latestChange))}
+      </>
+    );
   if (applied === null || applied === 'unreadable') return applied === null ? '–' : 'unknown';
   return (
     <>
-      {timeText(applied.timeMs)}
+      applied {timeText(applied.timeMs)}
       {applied.author !== null && <Preview text={` by ${applied.author}`} lengthMax={30} />}
     </>
   );

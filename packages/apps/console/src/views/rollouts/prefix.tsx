@@ -44,6 +44,7 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
         regions={regions}
         expected={headcount.expected}
         backlog={backlog}
+        trouble={status}
         failed={latest?.failure?.process ?? null}
         openId={open?.id ?? null}
       />

@@ -18,6 +18,8 @@ const height = 180;
 const colourCount = 8;
 const number = new Intl.NumberFormat(undefined, { maximumSignificantDigits: 3 });
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' });
+/** Only the first tick of the axis has room for the time zone. */
+const zonedClock = new Intl.DateTimeFormat(undefined, { hour: 'numeric', minute: '2-digit', timeZoneName: 'short' });
 
 /** A time-series chart. The table below it is the legend, and the alternative for screen readers. */
 export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
@@ -147,7 +149,7 @@ function optionsOf({ series }: ChartData, size: Size, colours: Colours): uPlot.O
       {
         ...axis,
         size: 28,
-        values: (_, ticks) => ticks.map((tick) => clock.format(tick * 1_000)),
+        values: (_, ticks) => ticks.map((tick, at) => (at === 0 ? zonedClock : clock).format(tick * 1_000)),
       },
       { ...axis, size: 56, values: (_, ticks) => ticks.map((tick) => number.format(tick)) },
     ],

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { whyOf } from '../../parts/asked.ts';
 import { State, type Tone } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { secondsText } from '../../model/text.ts';
+import { secondsText, timeText } from '../../model/text.ts';
 import { DiscardedWrites } from '../keys/discarded.tsx';
 import { Whereabouts } from '../keys/whereabouts.tsx';
 import type { DemonstrationProps } from './props.ts';
@@ -54,7 +54,7 @@ export function Partition({ cluster, databases, chaos }: DemonstrationProps): JS
       (['consistent', 'local'] as const).map((kind) => ({
         side,
         kind,
-        value: `${side.name} at ${new Date().toLocaleTimeString()}`,
+        value: `${side.name} at ${timeText(Date.now())}`,
       })),
     );
     setCalls(begun.map(({ side, kind, value }) => ({ side: side.name, kind, value, end: null })));

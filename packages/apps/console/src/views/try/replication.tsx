@@ -5,7 +5,7 @@ import { regionsOf } from '../../model/map.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { State } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { secondsText } from '../../model/text.ts';
+import { secondsText, timeText } from '../../model/text.ts';
 import { Arrivals } from './arrivals.ts';
 import { Failover } from './failover.tsx';
 import type { DemonstrationProps } from './props.ts';
@@ -45,7 +45,7 @@ export function Replication(props: DemonstrationProps): JSX.Element {
   arrivals.watch(cluster.nodes.filter(answers));
 
   const write = async (): Promise<void> => {
-    const value = `write ${++count.current} at ${new Date().toLocaleTimeString()}`;
+    const value = `write ${++count.current} at ${timeText(Date.now())}`;
     const db = await databases.ofRegion(region);
     const startedMs = performance.now();
     setRun({ value, startedMs, committedMs: null, problem: null, shown: {} });
