@@ -400,6 +400,64 @@ tests:
       - eval_time: 10m
         alertname: SkerryInstancesMissing
         exp_alerts: []
+  - name: a version that keeps failing to start and a crash loop each fire one alert, but a start that succeeds on its retry fires none
+    interval: 1m
+    input_series:
+      - series: 'skerry_instances_start_failed{region="north",node="a",prefix="shop/"}'
+        values: '1 2 2 2 2 stale'
+      - series: 'skerry_instances_start_failed{region="north",node="b",prefix="shop/"}'
+        values: '1 2 2 2 2 stale'
+      - series: 'skerry_instances_start_failed{region="north",node="a",prefix="retried/"}'
+        values: '_ _ 1 1 stale'
+      - series: 'skerry_instances_crash_looping{region="north",node="a",prefix="shop/"}'
+        values: '3x4 stale'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryInstancesStartFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: shop/ }
+            exp_annotations:
+              summary: 'shop/: instances on which the stored version did not start: 2'
+              runbook_url: docs/operations.md#skerryinstancesstartfailed
+      - eval_time: 3m
+        alertname: SkerryInstancesCrashLooping
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: shop/ }
+            exp_annotations:
+              summary: 'shop/: crash-looping instances: 3'
+              runbook_url: docs/operations.md#skerryinstancescrashlooping
+      - eval_time: 6m
+        alertname: SkerryInstancesStartFailed
+        exp_alerts: []
+  - name: a vanished instance fires one alert until it is replaced, but a long deployment that kills and replaces its instances fires none
+    interval: 30s
+    input_series:
+      - series: 'skerry_instances_vanished{region="north",node="a",prefix="shop/"}'
+        values: '1x20 stale'
+      - series: 'skerry_instances_vanished_timestamp_seconds{region="north",node="a",prefix="shop/"}'
+        values: '100x20 stale'
+      - series: 'skerry_instances_vanished{region="north",node="b",prefix="shop/"}'
+        values: '1x20 stale'
+      - series: 'skerry_instances_vanished_timestamp_seconds{region="north",node="b",prefix="shop/"}'
+        values: '100x20 stale'
+      - series: 'skerry_instances_vanished{region="north",node="a",prefix="deploying/"}'
+        values: '2x30'
+      - series: 'skerry_instances_vanished_timestamp_seconds{region="north",node="a",prefix="deploying/"}'
+        values: '100+30x30'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: SkerryInstancesVanished
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: SkerryInstancesVanished
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: shop/ }
+            exp_annotations:
+              summary: 'shop/: vanished instances: 1'
+              runbook_url: docs/operations.md#skerryinstancesvanished
+      - eval_time: 12m
+        alertname: SkerryInstancesVanished
+        exp_alerts: []
   - name: an unattended or failed rollout fires one alert, but a running, held, resumed or promptly aborted one fires none
     interval: 1m
     input_series:

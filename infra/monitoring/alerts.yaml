@@ -264,6 +264,30 @@ groups:
         annotations:
           summary: '{{ or $labels.prefix "unnamed prefixes" }}: missing instances: {{ $value }}'
           runbook_url: docs/operations.md#skerryinstancesmissing
+      - alert: SkerryInstancesStartFailed
+        expr: max by (prefix) (skerry_instances_start_failed) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: instances on which the stored version did not start: {{ $value }}'
+          runbook_url: docs/operations.md#skerryinstancesstartfailed
+      - alert: SkerryInstancesCrashLooping
+        expr: max by (prefix) (skerry_instances_crash_looping) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: crash-looping instances: {{ $value }}'
+          runbook_url: docs/operations.md#skerryinstancescrashlooping
+      - alert: SkerryInstancesVanished
+        # A long deployment that kills its instances may always lack some. The timestamp changes while it keeps replacing them.
+        expr: >-
+          max by (prefix) (skerry_instances_vanished) > 0
+          unless max by (prefix) (changes(skerry_instances_vanished_timestamp_seconds[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: vanished instances: {{ $value }}'
+          runbook_url: docs/operations.md#skerryinstancesvanished
       - alert: SkerryRolloutUnattended
         expr: max by (prefix) (skerry_rollouts_open{state="unattended"}) > 0
         for: 2m
