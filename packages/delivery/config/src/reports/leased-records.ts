@@ -1,7 +1,7 @@
 import type { Lease, Runtime } from '@skerry/client';
 import { farewellMs, revokeWithin } from './farewell.ts';
 import type { Session } from './session.ts';
-import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
+import { aborted, backoffMs, passed, waitAtMost, Wakeup } from '../timing.ts';
 
 /** A record with a lease of its own. A lease covers one partition, and the key decides the partition. */
 export interface Leased {
@@ -11,6 +11,11 @@ export interface Leased {
 
 /** One try of a task. Its signal also aborts when the registration ends. */
 export type Attempt<T> = (session: Session, signal: AbortSignal) => Promise<T>;
+
+interface NewRecord {
+  readonly key: string;
+  readonly value: object;
+}
 
 const orphansMax = 16;
 
@@ -22,7 +27,7 @@ export class LeasedRecords {
   #session: Session | null = null;
   /** The keys of records whose revoke was not confirmed. A region without a quorum lets no lease expire, so the next registration deletes them. */
   #orphans: string[] = [];
-  readonly #revoking = new Set<Promise<void>>();
+  readonly #farewells = new Set<Promise<void>>();
 
   constructor(runtime: Runtime, onError: (error: unknown) => void) {
     this.#runtime = runtime;
@@ -40,16 +45,12 @@ export class LeasedRecords {
     this.#attached.wake();
   }
 
-  /** Resolves when the revokes that have begun are confirmed or have timed out. */
+  /** Resolves when the revokes and last writes that have begun are confirmed or have timed out. */
   async settled(): Promise<void> {
-    await Promise.all(this.#revoking);
+    await Promise.all(this.#farewells);
   }
 
-  async create(
-    session: Session,
-    record: { readonly key: string; readonly value: object },
-    signal: AbortSignal,
-  ): Promise<Leased> {
+  async create(session: Session, record: NewRecord, signal: AbortSignal): Promise<Leased> {
     const lease = await session.lease(record.key, signal);
     try {
       await session.set(lease, record.value, { signal });
@@ -60,14 +61,33 @@ export class LeasedRecords {
     }
   }
 
+  /** Stores a record that outlasts the process, on a lease that is not renewed. This is tried once, and only while the instance is registered. */
+  leaveBehind(ttlMs: number, recordOf: (session: Session) => NewRecord): void {
+    const { session } = this;
+    if (session === null) return;
+    const { key, value } = recordOf(session);
+    const over = new AbortController();
+    const store = async (): Promise<void> => {
+      const lease = await session.lease(key, over.signal, ttlMs);
+      lease.stop();
+      await session.set(lease, value, { signal: over.signal });
+    };
+    const storing = store().catch((error: unknown) => over.signal.aborted || this.#onError(error));
+    const farewell = waitAtMost(this.#runtime, farewellMs, storing).then(() => {
+      over.abort();
+      this.#farewells.delete(farewell);
+    });
+    this.#farewells.add(farewell);
+  }
+
   drop({ lease }: Leased): void {
     const revoking = revokeWithin(lease, this.#runtime, farewellMs).then((isRevoked) => {
-      this.#revoking.delete(revoking);
+      this.#farewells.delete(revoking);
       if (isRevoked) return;
       this.#orphans = [...this.#orphans, lease.key].slice(-orphansMax);
       this.#deleteOrphans();
     });
-    this.#revoking.add(revoking);
+    this.#farewells.add(revoking);
   }
 
   /**

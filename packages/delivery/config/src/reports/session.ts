@@ -31,6 +31,8 @@ export interface Listing {
 
 /** A region that does not respond to a call within this time counts as unreachable. */
 export const callMs = 10_000;
+/** No event tells a client that a region is down, so an instance that waits for the records of other regions looks this often. */
+export const regionsPollMs = 5_000;
 
 /** The calls on claims and failure marks during one registration. A call that the serving region does not complete in time rejects. */
 export class Session {
@@ -56,11 +58,11 @@ export class Session {
     return `${this.process}:${++this.#ids}`;
   }
 
-  async lease(key: string, signal: AbortSignal): Promise<Lease> {
+  async lease(key: string, signal: AbortSignal, ttlMs: number = reportLeaseMs): Promise<Lease> {
     const late = new AbortController();
     const cancel = this.#runtime.setTimer(callMs, () => late.abort());
     try {
-      return await this.#client.lease(reportLeaseMs, { key, signal: AbortSignal.any([signal, late.signal]) });
+      return await this.#client.lease(ttlMs, { key, signal: AbortSignal.any([signal, late.signal]) });
     } catch (error) {
       throw late.signal.aborted ? this.#noQuorum() : error;
     } finally {
@@ -107,6 +109,13 @@ export class Session {
     const regions = (await client.regions?.({ timeoutMs: callMs, signal })) ?? [];
     if (regions.find(({ state }) => state === 'self')?.region !== this.region) throw this.#noQuorum();
     return new Set(regions.flatMap(({ region, state }) => (state === 'self' || state === 'up' ? [region] : [])));
+  }
+
+  /** Leaves out the records of regions that are down, where leases do not expire. */
+  async ofRegionsUp<T extends { readonly region: string }>(records: T[], signal: AbortSignal): Promise<T[]> {
+    if (records.every(({ region }) => region === this.region)) return records;
+    const up = await this.regionsUp(signal);
+    return records.filter(({ region }) => up.has(region));
   }
 
   /** Watches a key or a prefix until `isDone` returns true for its values. */

@@ -1,5 +1,6 @@
 import type { Runtime } from '@skerry/client';
-import { readFailureMark, type FailureMark, type RolloutKeys } from '@skerry/delivery-records';
+import { readFailureMark, type FailureMark, type HarmMark, type RolloutKeys } from '@skerry/delivery-records';
+import { HarmWatch } from './harm-watch.ts';
 import type { Attempt, Leased, LeasedRecords } from '../reports/leased-records.ts';
 import type { Listing, Session } from '../reports/session.ts';
 import type { Refusal } from '../state/start.ts';
@@ -7,6 +8,14 @@ import { backoffMs, passed } from '../timing.ts';
 
 export interface StoredMark extends FailureMark {
   readonly key: string;
+}
+
+interface Watch {
+  readonly digest: string;
+  readonly stop: AbortController;
+  mark: StoredMark | null;
+  /** It begins with the version's first mark of any kind, so that a good change costs no further call. */
+  harm: HarmWatch | null;
 }
 
 export interface MarksOwner {
@@ -20,19 +29,28 @@ export interface MarksOwner {
 /** The key of a mark has this number minus its failures, so that a listing begins with the latest failure. */
 const failuresMax = 999_999;
 /** JSON takes up to 6 bytes for a character, and a report is limited in size. */
-const reasonLengthMax = 300;
+export const reasonLengthMax = 300;
 
-/** Reads the mark of a version that has the most failures. A malformed mark counts too, because its meaning is in its key. */
-export async function latestMark(session: Session, prefix: string, listing: Listing): Promise<StoredMark | null> {
-  const [entry] = await session.list(prefix, { ...listing, limit: 1 });
-  if (entry === undefined) return null;
-  return { name: 'another instance', reason: 'unknown', failures: 1, ...readFailureMark(entry.value), key: entry.key };
+/**
+ * Reads the failure mark of a version that has the most failures. A malformed mark counts too, because its meaning is in its key.
+ * `isEmpty` is true if the version has no harm marks either.
+ */
+export async function latestMark(
+  session: Session,
+  { keys, digest }: { readonly keys: RolloutKeys; readonly digest: string },
+  listing: Listing,
+): Promise<{ readonly mark: StoredMark | null; readonly isEmpty: boolean }> {
+  const [entry] = await session.list(keys.mark(digest, ''), { ...listing, limit: 1 });
+  if (entry === undefined || entry.key.startsWith(keys.harm(digest, '')))
+    return { mark: null, isEmpty: entry === undefined };
+  const unknown = { name: 'another instance', reason: 'unknown', failures: 1 };
+  return { mark: { ...unknown, ...readFailureMark(entry.value), key: entry.key }, isEmpty: false };
 }
 
 /** Sets the instance's own failure mark, watches for those of others, and removes the marks of a version that has started. */
 export class FailureMarks {
   readonly #owner: MarksOwner;
-  #watch: { readonly digest: string; readonly stop: AbortController; mark: StoredMark | null } | null = null;
+  #watch: Watch | null = null;
   #own: { readonly refusal: Refusal; readonly stop: AbortController; isStored: boolean } | null = null;
   #clearing = new AbortController();
 
@@ -45,30 +63,41 @@ export class FailureMarks {
     return this.#watch?.mark ?? null;
   }
 
+  /** The harm marks of the watched version. */
+  get harm(): readonly HarmMark[] {
+    return this.#watch?.harm?.marks ?? [];
+  }
+
   /** The instance's own failure is not stored yet. */
   get isStoring(): boolean {
     return this.#own?.isStored === false;
   }
 
-  /** Watches the marks of one version, or of none. An instance watches one mark at a time, however many there are. */
+  /** Watches the marks of one version, or of none. An instance watches one failure mark at a time, however many there are. */
   watch(digest: string | null): void {
     if (digest === (this.#watch?.digest ?? null)) return;
     this.#watch?.stop.abort();
     this.#watch = null;
     if (digest === null) return;
     const { keys, runtime, records, onChange } = this.#owner;
-    const watch = { digest, stop: new AbortController(), mark: null as StoredMark | null };
+    const watch: Watch = { digest, stop: new AbortController(), mark: null, harm: null };
     this.#watch = watch;
-    const prefix = keys.mark(digest, '');
+    const [prefix, harmPrefix] = [keys.mark(digest, ''), keys.harm(digest, '')];
+    const watchHarm = (): void => void (watch.harm ??= new HarmWatch(harmPrefix, this.#owner, watch.stop.signal));
+    const hasFailure = (marks: ReadonlyMap<string, unknown>): boolean => {
+      if (marks.size > 0) watchHarm();
+      return [...marks.keys()].some((key) => !key.startsWith(harmPrefix));
+    };
     const follow: Attempt<void> = async (session, signal) => {
       for (let repeats = 0; ;) {
-        const mark = await latestMark(session, prefix, { signal });
+        const { mark, isEmpty } = await latestMark(session, { keys, digest }, { signal });
+        if (!isEmpty) watchHarm();
         // A lagging watch can contradict the listing.
         repeats = mark?.key === watch.mark?.key ? repeats + 1 : 0;
         watch.mark = mark;
         if (repeats === 0) onChange();
         if (repeats > 1) await passed(runtime, backoffMs(repeats), signal);
-        if (mark === null) await session.watchUntil(prefix, { prefix: true, signal }, ({ size }) => size > 0);
+        if (mark === null) await session.watchUntil(prefix, { prefix: true, signal }, hasFailure);
         else await session.watchUntil(mark.key, { prefix: false, signal }, ({ size }) => size === 0);
       }
     };
@@ -87,7 +116,7 @@ export class FailureMarks {
     const own = { refusal, stop: new AbortController(), isStored: false };
     this.#own = own;
     const write: Attempt<Leased> = async (session, signal) => {
-      const latest = await latestMark(session, keys.mark(refusal.digest, ''), { signal });
+      const { mark: latest } = await latestMark(session, { keys, digest: refusal.digest }, { signal });
       const counted = (latest?.failures ?? 0) + (own.isStored ? 0 : 1);
       const failures = Math.min(failuresMax, Math.max(Math.floor(counted), refusal.tries));
       const key = keys.mark(refusal.digest, `${String(failuresMax - failures).padStart(6, '0')}:${session.nextId()}`);
@@ -102,13 +131,19 @@ export class FailureMarks {
     void records.maintain(null, write, own.stop.signal).then(() => earlier?.stop.abort());
   }
 
-  /** Removes all marks of a version that has started here, which ends the wait of the other instances. */
-  clear(digest: string): void {
+  /**
+   * Removes all failure marks of a version that has started here, which ends the wait of the other instances. A start disproves no harm,
+   * so a harm mark is removed only if `adopt` returns true for it.
+   */
+  clear(digest: string, adopt: (mark: Uint8Array | null) => boolean): void {
     const { keys, records } = this.#owner;
     this.#clearing.abort();
     this.#clearing = new AbortController();
     const clear: Attempt<void> = async (session, signal) => {
-      const [latest, ...others] = await session.list(keys.mark(digest, ''), { signal });
+      const marks = await session.list(keys.mark(digest, ''), { signal });
+      const [latest, ...others] = marks.filter(
+        ({ key, value }) => !key.startsWith(keys.harm(digest, '')) || adopt(value),
+      );
       // An instance whose watched mark disappears watches the latest one next, so that one goes last.
       await Promise.all(others.map(({ key }) => session.delete(key)));
       if (latest !== undefined) await session.delete(latest.key);

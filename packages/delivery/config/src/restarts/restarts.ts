@@ -1,16 +1,20 @@
 import type { Runtime } from '@skerry/client';
-import type { RolloutKeys, WaitReason } from '@skerry/delivery-records';
+import type { HarmMark, RolloutKeys } from '@skerry/delivery-records';
 import { admissionOf, avoidedDigest, isUp } from './admission.ts';
 import { FailureMarks } from './failure-marks.ts';
+import { blockingHarm } from './harm-watch.ts';
 import type { Health } from '../state/health.ts';
 import { activeOf, isSettled, mayRunCandidate, type Checked, type InstanceState } from '../state/instance-state.ts';
-import { waitNoteOf, type RestartFacts } from '../state/instance-status.ts';
+import { waitFlagsOf, waitNoteOf, type Obstacle, type RestartFacts } from '../state/instance-status.ts';
 import type { InstanceEvent } from '../state/instance-transition.ts';
 import type { InstanceProblem } from '../instance-types.ts';
 import { LeasedRecords } from '../reports/leased-records.ts';
 import type { Goal, NextStep, Situation } from '../state/next-step.ts';
 import type { Budget } from '../state/restart-limits.ts';
+import { OwnHarm } from './own-harm.ts';
 import { Slot } from './slot.ts';
+import type { SlotRequest } from './slot-claim.ts';
+import { Survivals } from './survivals.ts';
 import { causeOf } from '../source.ts';
 import { flappingFailure, isInProgress, type Start, type StartFailure } from '../state/start.ts';
 
@@ -39,20 +43,33 @@ export class Restarts<T> {
   readonly #budget: Budget;
   readonly #owner: RestartsOwner<T>;
   readonly #slot: Slot;
+  /** The right to test a reload before the other instances. */
+  readonly #reloadClaim: Slot;
+  readonly #claims: readonly Slot[];
+  readonly #survivals: Survivals;
   readonly #marks: FailureMarks;
+  readonly #ownHarm: OwnHarm;
   /** Until this time, the first start of a command waits for the stored values. */
   readonly #fallbackMs: number;
   /** The digest of the first stored version. A restarted agent tries it despite failure marks, until it is replaced. */
   #forced: string | null | undefined;
   #avoided: string | null = null;
+  /** The marks that hold the stored version back. The list is empty unless they make up a whole budget. */
+  #harm: readonly HarmMark[] = [];
+  /** The digest of a stored version that must wait although it has no failure mark. The instance does not wait for it on an ended candidate. */
+  #heldBack: string | null = null;
+  /** The application was healthy before the latest switch, or before the unfinished start that this switch replaced. */
+  #wasHealthy = false;
   /** The digest of the version whose activation may begin. */
   #admitted: string | null = null;
-  #waiting: WaitReason | null = null;
+  #waiting: Obstacle | null = null;
   #isWithoutSlot = false;
   /** Whether a switch to the version restarts the application. The result holds until the next activation or damage. */
   #restarts: { readonly digest: string; readonly result: boolean } | null = null;
   /** What the running activation has found: whether the application stays up, and why its new process has already exited. */
   #switch: { readonly staysUp: boolean; exit: string | null } = { staysUp: false, exit: null };
+  /** The latest switch is a reload that other instances may be waiting to follow. */
+  #isTestingReload = false;
   #lastError = '';
   /** The command is not running, and the instance will not start it again. */
   hasEnded = false;
@@ -64,7 +81,16 @@ export class Restarts<T> {
     this.#fallbackMs = runtime.nowMs() + (budget.command?.waitMs ?? 0);
     const records = new LeasedRecords(runtime, (error) => this.#onError(error));
     this.records = records;
-    this.#slot = new Slot({ name, keys, runtime, budget, records }, update);
+    const claimant = { name, keys, runtime, budget, records };
+    this.#slot = new Slot(
+      claimant,
+      { size: budget.maxUnavailable, lane: 'any', claimKey: (id) => keys.claim(id) },
+      update,
+    );
+    this.#reloadClaim = new Slot(claimant, { size: 1, lane: 'reload', claimKey: (id) => keys.reloadClaim(id) }, update);
+    this.#claims = [this.#slot, this.#reloadClaim];
+    this.#survivals = new Survivals(claimant, update);
+    this.#ownHarm = new OwnHarm(claimant);
     this.#marks = new FailureMarks({ name, keys, runtime, records, onChange: update });
     owner.apply({ kind: 'budgeted' });
   }
@@ -73,17 +99,21 @@ export class Restarts<T> {
   get situation(): NonNullable<Situation['budget']> {
     const { command } = this.#budget;
     const isEarly = this.#owner.runtime.nowMs() < this.#fallbackMs;
-    return { avoided: this.#avoided, admitted: this.#admitted, command: command === undefined ? null : { isEarly } };
+    return {
+      avoided: this.#avoided ?? this.#heldBack,
+      admitted: this.#admitted,
+      command: command === undefined ? null : { isEarly },
+    };
   }
 
   /** When {@link review} must run again even if nothing changes. */
   get dueMs(): number {
     const nowMs = this.#owner.runtime.nowMs();
-    return Math.min(...[this.#fallbackMs, this.#slot.bypassMs].filter((ms) => ms > nowMs));
+    return Math.min(...[this.#fallbackMs, this.#slot.bypassMs, this.#reloadClaim.bypassMs].filter((ms) => ms > nowMs));
   }
 
   get isSlotInUse(): boolean {
-    return this.#slot.isInUse;
+    return this.#claims.some(({ isInUse }) => isInUse);
   }
 
   get facts(): RestartFacts {
@@ -92,30 +122,35 @@ export class Restarts<T> {
     const waiting = this.#waiting;
     return {
       flags: {
-        ...(waiting !== null && { waiting }),
+        ...(waiting !== null && waitFlagsOf(waiting)),
         ...(this.#slot.isHeld && { hasSlot: true }),
         ...((!isSettled(application) || isInProgress(start)) && { starting: true }),
         ...(this.#isWithoutSlot && { withoutSlot: true }),
       },
       start,
-      note: waiting && waitNoteOf(waiting, refusal, this.#marks.mark),
+      note: waiting && waitNoteOf(waiting, { refusal, mark: this.#marks.mark, harm: this.#harm }),
     };
   }
 
-  /** Follows the failure marks of the stored version. This precedes the choice of a step. */
+  /** Follows the marks of the stored version. This precedes the choice of a step. */
   see(goal: Goal | null): void {
     const { state, apply } = this.#owner;
     if (goal === null || state().lifecycle !== 'open') return;
     const { digest } = goal.hidden ?? goal.wanted;
     this.#forced = this.#forced === undefined || this.#forced === digest ? digest : null;
     apply({ kind: 'storedSeen', digest });
-    const { good, refusal } = state();
+    const { application, good, refusal } = state();
     this.#marks.watch(good === null || good.version.digest === digest ? null : digest);
     this.#marks.set(refusal);
     this.#avoided = avoidedDigest(state(), digest, this.#marks.mark !== null && this.#forced !== digest);
+    this.#ownHarm.see(digest, goal.wanted.digest);
+    const harm = this.#forced === digest ? [] : this.#marks.harm;
+    this.#harm = blockingHarm(harm, this.#budget.maxUnavailable, good?.version.keyVersion ?? null);
+    const isReturnDue = this.#heldBack === digest && mayRunCandidate(application) && goal.hidden === null;
+    this.#heldBack = this.#harm.length > 0 || isReturnDue ? digest : null;
   }
 
-  /** Takes, keeps or releases the slot. `due` is the step toward the wanted version, if the budget did not exist. */
+  /** Takes, keeps or releases the slot and the claim for a reload. `due` is the step toward the wanted version, if the budget did not exist. */
   review(due: NextStep<T> | null, goal: Goal | null): void {
     const { application, lifecycle } = this.#owner.state();
     this.#admitted = null;
@@ -125,11 +160,12 @@ export class Restarts<T> {
     const isNextTry = due?.kind === 'activate' && due.target.version.digest === this.#avoided;
     const isReturning = start.kind === 'down' && due !== null && !isNextTry;
     // The next instance must find the failure mark when it gets the slot.
-    if (this.#slot.isInUse && !isInProgress(start) && !isReturning && !this.#marks.isStoring) this.#slot.release();
+    for (const claim of this.#claims)
+      if (claim.isInUse && !isInProgress(start) && !isReturning && !this.#marks.isStoring) claim.release();
     // The instance keeps its place in the queue while it checks a newer version.
     if (due?.kind === 'check') return;
     this.#waiting = due?.kind === 'activate' ? this.#waitFor(due.target, goal) : null;
-    if (due?.kind !== 'activate' && !this.#slot.isInUse) this.#slot.release();
+    if (due?.kind !== 'activate') this.#stopWaiting();
     if (due?.kind === 'activate' && this.#waiting === null) this.#admitted = due.target.version.digest;
     const { command } = this.situation;
     if (start.kind !== 'down' || command === null || (goal === null && command.isEarly)) return;
@@ -149,10 +185,16 @@ export class Restarts<T> {
       ? !this.#budget.command
       : isUp(start, health.reason !== null) && !this.#doesRestart(target);
     this.#switch = { staysUp, exit: null };
-    this.#isWithoutSlot = this.#slot.isBypassed;
-    if (this.#slot.isBypassed && !this.#slot.isInUse)
+    const isNew = target.version.digest !== state().good?.version.digest;
+    const isHealthy = isUp(start, health.reason !== null) && health.passedMs !== null;
+    this.#wasHealthy = isHealthy || (isInProgress(start) && this.#wasHealthy);
+    this.#ownHarm.onSwitch(target.version, isNew && this.#wasHealthy);
+    this.#isWithoutSlot = this.#claims.some(({ isBypassed }) => isBypassed);
+    if (this.#claims.some(({ isBypassed, isInUse }) => isBypassed && !isInUse))
       onProblem({ kind: 'slot', message: 'switching without a slot, because there is no connection or no quorum' });
-    this.#slot.use();
+    for (const claim of this.#claims) claim.use();
+    this.#survivals.unwatch();
+    this.#isTestingReload = isNew && staysUp && this.isSlotInUse;
     this.#restarts = this.#waiting = this.#admitted = null;
   }
 
@@ -178,11 +220,13 @@ export class Restarts<T> {
   onHealth(): boolean {
     const { runtime, health, state, apply } = this.#owner;
     const start = this.#start;
-    if (start.kind !== 'starting' || !isSettled(state().application)) return false;
+    if (!isSettled(state().application)) return false;
+    if (health.reason !== null) this.#survivals.withdraw();
+    if (start.kind === 'started') this.#ownHarm.onHealth(start.version.digest, health);
+    if (start.kind !== 'starting') return false;
     const nowMs = runtime.nowMs();
     apply({ kind: 'probed', isPass: !health.hasMissed, nowMs, minHealthyMs: this.#budget.minHealthyMs });
-    if (this.#start.kind === 'started' && !mayRunCandidate(state().application))
-      this.#marks.clear(start.version.digest);
+    if (this.#start.kind === 'started') this.#onStarted(start.version.digest);
     const failure = health.hasMissed ? (health.reason ?? flappingFailure(start, this.#budget, nowMs)) : null;
     if (failure !== null && !start.isOverdue) {
       if (this.#owner.isRecovering() || !this.#canReturnFrom(start.version.digest)) apply({ kind: 'startOverdue' });
@@ -202,21 +246,33 @@ export class Restarts<T> {
 
   close(): void {
     this.#waiting = null;
-    this.#slot.release();
+    for (const claim of this.#claims) claim.release();
+    this.#survivals.unwatch();
+    this.#survivals.withdraw();
     this.#marks.close();
+    this.#ownHarm.close();
   }
 
   get #start(): Start {
     return this.#owner.state().start ?? { kind: 'down', failure: null };
   }
 
+  #onStarted(digest: string): void {
+    if (this.#isTestingReload) this.#survivals.announce(digest);
+    if (!mayRunCandidate(this.#owner.state().application))
+      this.#marks.clear(digest, (mark) => this.#ownHarm.adopt(digest, mark));
+  }
+
   /** Returns why the switch must wait, or null if it may begin. */
-  #waitFor(target: Checked<T>, goal: Goal | null): WaitReason | null {
-    const { runtime, health, state, trial } = this.#owner;
+  #waitFor(target: Checked<T>, goal: Goal | null): Obstacle | null {
+    const { health, state, trial } = this.#owner;
     const { digest } = target.version;
     const { good, refusal } = state();
+    const isNewStored = digest === (goal?.hidden ?? goal?.wanted)?.digest && digest !== good?.version.digest;
+    const isHarmful = isNewStored && this.#harm.length > 0;
     const admission = admissionOf(state(), target.version, {
       avoided: this.#avoided,
+      isHarmful,
       trial: trial(),
       isUnhealthy: health.reason !== null,
       restarts: () => this.#doesRestart(target),
@@ -224,19 +280,54 @@ export class Restarts<T> {
     const isAvoided = digest === this.#avoided;
     const isMarked = isAvoided && this.#marks.mark !== null;
     if (admission === 'now') return null;
-    if (admission === 'start' || (isAvoided && (this.#marks.isStoring || this.#slot.isInUse))) {
-      if (!this.#slot.isInUse) this.#slot.release();
-      return isAvoided ? 'failure' : 'start';
+    if (admission === 'start' || admission === 'harm' || (isAvoided && (this.#marks.isStoring || this.#slot.isInUse))) {
+      // The instance leaves the queue, where it would delay candidates and returns.
+      this.#stopWaiting();
+      return isHarmful ? 'harm' : isAvoided ? 'failure' : 'start';
     }
-    const isNewStored = digest === (goal?.hidden ?? goal?.wanted)?.digest && digest !== good?.version.digest;
-    const obeysMarks = isAvoided || (isNewStored && digest !== this.#forced);
-    const tries = refusal?.digest === digest ? refusal.tries : 0;
-    if (this.#slot.request({ digest, tries, obeysMarks, isMarked })) return null;
+    const request: SlotRequest = {
+      digest,
+      tries: refusal?.digest === digest ? refusal.tries : 0,
+      obeysMarks: isAvoided || (isNewStored && digest !== this.#forced),
+      isMarked,
+      goodKeyVersion: good?.version.keyVersion ?? null,
+    };
+    if (admission === 'reload') return this.#waitToReload(request, isNewStored);
+    this.#reloadClaim.releaseUnused();
+    this.#survivals.unwatch();
+    if (this.#slot.request(request)) return null;
     // The lack of a quorum is no reason to run a version that is known to fail.
     if (isMarked || (isAvoided && this.#slot.bypassMs < Infinity)) return 'failure';
-    if (runtime.nowMs() < this.#slot.bypassMs) return this.#slot.bypassMs < Infinity ? 'quorum' : 'slot';
-    this.#slot.bypass();
+    return this.#waitInQueue(this.#slot, 'slot');
+  }
+
+  /** A reload may begin once an instance has survived it, or if this instance is the one to test it. */
+  #waitToReload(request: SlotRequest, isNewStored: boolean): Obstacle | null {
+    const { state, update } = this.#owner;
+    this.#slot.releaseUnused();
+    if (this.#survivals.watch(request.digest)) {
+      this.#reloadClaim.releaseUnused();
+      return null;
+    }
+    if (this.#reloadClaim.request(request)) return null;
+    if (isNewStored && mayRunCandidate(state().application) && this.#heldBack !== request.digest) {
+      // The candidate has ended, and the stored values have changed beneath it. The return must not wait for their test.
+      this.#heldBack = request.digest;
+      queueMicrotask(update);
+    }
+    return this.#waitInQueue(this.#reloadClaim, 'reload');
+  }
+
+  /** Returns null when an instance without a quorum has waited long enough. */
+  #waitInQueue(claim: Slot, obstacle: Obstacle): Obstacle | null {
+    if (this.#owner.runtime.nowMs() < claim.bypassMs) return claim.bypassMs < Infinity ? 'quorum' : obstacle;
+    claim.bypass();
     return null;
+  }
+
+  #stopWaiting(): void {
+    for (const claim of this.#claims) claim.releaseUnused();
+    this.#survivals.unwatch();
   }
 
   #doesRestart(target: Checked<T>): boolean {
@@ -249,9 +340,11 @@ export class Restarts<T> {
     const start = this.#start;
     if (start.kind === 'down') return this.#owner.apply({ kind: 'exited', reason });
     const isOnCandidate = mayRunCandidate(this.#owner.state().application);
-    if (isOnCandidate || (start.kind === 'starting' && this.#canReturnFrom(start.version.digest)))
-      this.#fail(start.version.digest, reason);
-    else this.#end(reason);
+    const { digest } = start.version;
+    this.#survivals.withdraw();
+    if (isOnCandidate || (start.kind === 'starting' && this.#canReturnFrom(digest))) return this.#fail(digest, reason);
+    this.#ownHarm.onExit(digest, reason);
+    this.#end(reason);
   }
 
   #canReturnFrom(digest: string): boolean {

@@ -2,9 +2,10 @@ import { randomFloat } from '@skerry/base';
 import { SkerryError, type RegionCount, type Runtime } from '@skerry/client';
 import { readSlotClaim, type RolloutKeys, type SlotClaim } from '@skerry/delivery-records';
 import { latestMark } from './failure-marks.ts';
+import { blockingHarm, harmMarksOf } from './harm-watch.ts';
 import type { Leased, LeasedRecords } from '../reports/leased-records.ts';
 import { tryBackoffMs, type Budget } from '../state/restart-limits.ts';
-import type { Session } from '../reports/session.ts';
+import { regionsPollMs, type Listing, type Session } from '../reports/session.ts';
 import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
 
 /*
@@ -17,6 +18,8 @@ import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
  *    one sees the other. It withdraws the mark if the held claims exceed its budget.
  *
  * Only the third step decides safety. The others, with their timestamps and timeouts, only avoid collisions and starvation.
+ *
+ * The instance that tests a reload is chosen in the same way, from a separate pool with one slot.
  */
 
 /** The switch that needs a slot. */
@@ -28,6 +31,16 @@ export interface SlotRequest {
   readonly obeysMarks: boolean;
   /** The instance obeys a failure mark of the version. Such instances have their own queue, so that their backoff delays no other switch. */
   readonly isMarked: boolean;
+  /** The key version of the instance's last good version. See {@link blockingHarm}. */
+  readonly goodKeyVersion: string | null;
+}
+
+/** The slots for which a claim competes. */
+export interface Pool {
+  readonly size: number;
+  /** The name of the queue. */
+  readonly lane: string;
+  readonly claimKey: (id: string) => string;
 }
 
 export interface Claimant {
@@ -39,6 +52,7 @@ export interface Claimant {
 }
 
 export interface Wait {
+  readonly pool: Pool;
   /** The digest can change during the wait. */
   readonly request: () => SlotRequest;
   /** The store's time at which the wait began. */
@@ -52,8 +66,6 @@ export interface Grant extends Leased {
   readonly digest: string;
 }
 
-/** No event tells a client that a region is down, so an instance that waits for claims looks this often. */
-const regionsPollMs = 5_000;
 const probeMsMax = 3_600_000;
 const timeMsMax = 2 ** 48 - 1;
 const triesMax = 9;
@@ -94,7 +106,7 @@ export class SlotAttempt {
     const { keys, records } = this.#claimant;
     const session = this.#session;
     const { version, marked, tries, sinceMs } = this.#claim(false);
-    const queue = keys.queue(session.region, marked ? version : 'any', '');
+    const queue = keys.queue(session.region, marked ? version : this.#wait.pool.lane, '');
     // Listings run upward, so an earlier place has a greater key.
     const rank = `${triesMax - tries}${(timeMsMax - sinceMs).toString(16).padStart(12, '0')}`;
     let [place, claim]: (Leased | null)[] = [null, null];
@@ -102,7 +114,7 @@ export class SlotAttempt {
       place = await this.#create(`${queue}${rank}:${session.nextId()}`, {});
       this.#failOn(this.#probeQuorum(queue));
       await this.#reachFront(queue, place.lease.key);
-      claim = await this.#create(keys.claim(session.nextId()), this.#claim(false));
+      claim = await this.#create(this.#wait.pool.claimKey(session.nextId()), this.#claim(false));
       return { ...claim, digest: await this.#compete(claim) };
     } catch (error) {
       if (claim) records.drop(claim);
@@ -152,7 +164,7 @@ export class SlotAttempt {
 
   /** Resolves with the digest of the version for which the claim is held. */
   async #compete({ lease }: Leased): Promise<string> {
-    const { keys, runtime } = this.#claimant;
+    const { runtime } = this.#claimant;
     const signal = this.#signal;
     const onClaims = (claims: ReadonlyMap<string, Uint8Array>): boolean => {
       [this.#claims, this.#freeSinceMs] = [claims, null];
@@ -160,7 +172,7 @@ export class SlotAttempt {
       this.#changed.wake();
       return false;
     };
-    this.#failOn(this.#session.watchUntil(keys.claim(''), { prefix: true, signal }, onClaims));
+    this.#failOn(this.#session.watchUntil(this.#wait.pool.claimKey(''), { prefix: true, signal }, onClaims));
     for (let collisions = 0; ;) {
       signal.throwIfAborted();
       const changes = this.#changes;
@@ -187,7 +199,7 @@ export class SlotAttempt {
     const held = others.filter((other) => other.held);
     if (!this.#fits(own, held)) return Infinity;
     const mark = own.marked
-      ? await latestMark(this.#session, keys.mark(own.version, ''), { signal: this.#signal })
+      ? (await latestMark(this.#session, { keys, digest: own.version }, { signal: this.#signal })).mark
       : null;
     const nowMs = runtime.nowMs();
     if (mark !== null && mark.key !== this.#pause?.key)
@@ -202,11 +214,10 @@ export class SlotAttempt {
 
   /** Marks the claim as held, and returns false if the mark must be withdrawn. */
   async #tryToHold(lease: Leased['lease'], claim: SlotClaim): Promise<boolean> {
-    const { keys } = this.#claimant;
     const [session, signal] = [this.#session, this.#signal];
     const { obeysMarks } = this.#wait.request();
     const regions = await this.#markAsHeld(lease, claim);
-    const entries = await session.list(keys.claim(''), { regions, signal });
+    const entries = await session.list(this.#wait.pool.claimKey(''), { regions, signal });
     const others = await this.#liveClaims(
       entries.map(({ key, value }) => [key, value]),
       lease.key,
@@ -214,8 +225,18 @@ export class SlotAttempt {
     const held = others.filter((other) => other.held);
     if (!this.#fits(claim, held)) return false;
     // An instance stores its failure mark before it releases its slot, so the marks are read after the claims.
-    const mark = obeysMarks ? await latestMark(session, keys.mark(claim.version, ''), { regions, signal }) : null;
-    return mark === null || mark.key === this.#pause?.key;
+    return !obeysMarks || !(await this.#isHeldBack(claim.version, { regions, signal }));
+  }
+
+  /** True if the version has a failure mark whose backoff this attempt has not waited for, or has harmed a whole budget. */
+  async #isHeldBack(digest: string, listing: Listing): Promise<boolean> {
+    const [{ keys, budget }, session] = [this.#claimant, this.#session];
+    const { mark, isEmpty } = await latestMark(session, { keys, digest }, listing);
+    if (isEmpty) return false;
+    if (mark !== null && mark.key !== this.#pause?.key) return true;
+    const entries = await session.list(keys.harm(digest, ''), listing);
+    const harm = await session.ofRegionsUp(harmMarksOf(entries.map(({ value }) => value)), this.#signal);
+    return blockingHarm(harm, budget.maxUnavailable, this.#wait.request().goodKeyVersion).length > 0;
   }
 
   /** Resolves with the regions to read from. The regions that have confirmed the write see it, even if another one does not respond. */
@@ -233,17 +254,15 @@ export class SlotAttempt {
     }
   }
 
-  /** The claims of other instances, without those of regions that are down, where leases do not expire. */
-  async #liveClaims(records: readonly (readonly [string, Uint8Array | null])[], ownKey: string): Promise<SlotClaim[]> {
+  /** The claims of other instances, without those of regions that are down. */
+  #liveClaims(records: readonly (readonly [string, Uint8Array | null])[], ownKey: string): Promise<SlotClaim[]> {
     const claims = records.flatMap(([key, value]) => (key === ownKey ? [] : (readSlotClaim(value) ?? [])));
-    if (claims.every(({ region }) => region === this.#session.region)) return claims;
-    const up = await this.#session.regionsUp(this.#signal);
-    return claims.filter(({ region }) => up.has(region));
+    return this.#session.ofRegionsUp(claims, this.#signal);
   }
 
   #fits(own: SlotClaim, others: readonly SlotClaim[]): boolean {
     if (own.marked && others.some(({ version }) => version === own.version)) return false;
-    return others.length < this.#claimant.budget.maxUnavailable;
+    return others.length < this.#wait.pool.size;
   }
 
   #claim(held: boolean): SlotClaim {

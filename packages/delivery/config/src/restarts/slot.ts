@@ -1,6 +1,6 @@
 import { randomFloat } from '@skerry/base';
 import type { Attempt, Leased } from '../reports/leased-records.ts';
-import { claimOf, SlotAttempt, type Claimant, type Grant, type SlotRequest } from './slot-claim.ts';
+import { claimOf, SlotAttempt, type Claimant, type Grant, type Pool, type SlotRequest } from './slot-claim.ts';
 
 interface Waiting {
   readonly kind: 'waiting';
@@ -19,15 +19,17 @@ interface Holding {
   readonly grant: Grant | null;
 }
 
-/** An instance's wait for a restart slot, and its hold on it. Both continue across registrations. */
+/** An instance's wait for a slot of one pool, and its hold on it. Both continue across registrations. */
 export class Slot {
   readonly #claimant: Claimant;
+  readonly #pool: Pool;
   readonly #onChange: () => void;
   #state: Waiting | Holding | null = null;
   /** The store's time at which the wait began. It outlasts an attempt, so that the instance keeps its place in the queue. */
   #sinceMs: number | null = null;
 
-  constructor(claimant: Claimant, onChange: () => void) {
+  constructor(claimant: Claimant, pool: Pool, onChange: () => void) {
+    this.#pool = pool;
     this.#claimant = claimant;
     this.#onChange = onChange;
   }
@@ -79,6 +81,11 @@ export class Slot {
     if (this.#state?.kind === 'waiting') this.#hold(this.#state, null);
   }
 
+  /** Ends a wait, or gives up a slot whose switch has not begun. */
+  releaseUnused(): void {
+    if (!this.isInUse) this.release();
+  }
+
   release(): void {
     this.#state?.stop.abort();
     this.#state = this.#sinceMs = null;
@@ -98,7 +105,7 @@ export class Slot {
     };
     const attempt: Attempt<Grant> = (session, signal) => {
       const sinceMs = (this.#sinceMs ??= Math.round(session.storeTimeMs()));
-      const wait = { request: () => waiting.request, sinceMs, onBlocked: () => setBypass(Infinity) };
+      const wait = { pool: this.#pool, request: () => waiting.request, sinceMs, onBlocked: () => setBypass(Infinity) };
       return new SlotAttempt(this.#claimant, wait, { session, signal }).run();
     };
     const grant = await records.insist(attempt, waiting.stop.signal, onStall);
@@ -109,7 +116,7 @@ export class Slot {
   }
 
   #hold({ request, stop: waited }: Waiting, grant: Grant | null): void {
-    const { name, keys, records } = this.#claimant;
+    const { name, records } = this.#claimant;
     const stop = new AbortController();
     waited.abort();
     this.#state = { kind: 'granted', stop, digest: grant?.digest ?? request.digest, grant };
@@ -117,7 +124,7 @@ export class Slot {
     const write: Attempt<Leased> = (session, signal) => {
       const state = { held: true, sinceMs: Math.round(session.storeTimeMs()) };
       const value = claimOf({ name, region: session.region }, request, state);
-      return records.create(session, { key: keys.claim(session.nextId()), value }, signal);
+      return records.create(session, { key: this.#pool.claimKey(session.nextId()), value }, signal);
     };
     void records.maintain(grant, write, stop.signal);
   }

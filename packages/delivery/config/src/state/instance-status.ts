@@ -1,4 +1,4 @@
-import type { FailureMark, InstanceReport, WaitReason } from '@skerry/delivery-records';
+import type { FailureMark, HarmMark, InstanceReport, WaitCause, WaitReason } from '@skerry/delivery-records';
 import type { Bake } from './bake.ts';
 import type { InstanceStatus } from '../instance-types.ts';
 import type { Refusal, Start } from './start.ts';
@@ -26,7 +26,7 @@ export interface Facts {
 
 /** The facts that only an instance with a budget has. */
 export interface RestartFacts {
-  readonly flags: Pick<InstanceStatus, 'waiting' | 'hasSlot' | 'starting' | 'withoutSlot'>;
+  readonly flags: Pick<InstanceStatus, 'waiting' | 'waitCause' | 'hasSlot' | 'starting' | 'withoutSlot'>;
   readonly start: Start;
   /** Why a switch waits. */
   readonly note: string | null;
@@ -76,15 +76,36 @@ export function evidenceOf(facts: Facts, nowMs: number): Evidence {
   };
 }
 
-const waitNotes: Readonly<Record<WaitReason, string>> = {
+/** The most precise reason why a switch waits. */
+export type Obstacle = WaitReason | WaitCause;
+
+export function waitFlagsOf(obstacle: Obstacle): RestartFacts['flags'] {
+  if (obstacle === 'harm') return { waiting: 'failure', waitCause: obstacle };
+  return obstacle === 'reload' ? { waiting: 'slot', waitCause: obstacle } : { waiting: obstacle };
+}
+
+/** What is known against the stored version. */
+interface Objections {
+  readonly refusal: Refusal | null;
+  readonly mark: FailureMark | null;
+  readonly harm: readonly HarmMark[];
+}
+
+const waitNotes: Readonly<Record<Obstacle, string>> = {
   slot: 'waiting for a slot to restart',
   start: 'waiting until the running version has started',
   failure: 'waiting to try the stored version',
+  harm: 'waiting for a recovery or a newer version',
+  reload: 'waiting until one instance has survived the reload',
   quorum: 'waiting for a connection and a quorum, to claim a slot',
 };
 
-export function waitNoteOf(waiting: WaitReason, refusal: Refusal | null, mark: FailureMark | null): string {
+export function waitNoteOf(waiting: Obstacle, { refusal, mark, harm }: Objections): string {
   const note = waitNotes[waiting];
+  if (waiting === 'harm' && harm[0] !== undefined) {
+    const others = harm.length > 1 ? ` and ${harm.length - 1} more` : '';
+    return `${note}, because the stored version made ${harm[0].name}${others} unhealthy: ${harm[0].reason}`;
+  }
   if (waiting !== 'failure') return note;
   if (refusal !== null) return `${note}, which did not start here: ${refusal.reason}`;
   return mark === null ? note : `${note}, which did not start on ${mark.name}: ${mark.reason}`;

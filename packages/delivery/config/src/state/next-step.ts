@@ -32,7 +32,7 @@ export interface Situation {
 }
 
 interface BudgetSituation {
-  /** The digest of a stored version that did not start here or elsewhere. The last good version is the one to wait on. */
+  /** The digest of a stored version that did not start here or elsewhere, or is held back for another reason. The last good version is the one to wait on. */
   readonly avoided: string | null;
   /** The digest of the only version whose activation may begin. */
   readonly admitted: string | null;

@@ -1,4 +1,5 @@
 import { assertPresent, utf8Encode } from '@skerry/base';
+import type { InstanceStatus } from '@skerry/config';
 import { plan, runRollout, startRollout, type Gate } from '@skerry/delivery';
 import { describe, expect, it } from 'vitest';
 import { costOfRestart } from '../testing/restart-cost.ts';
@@ -60,11 +61,13 @@ describe('a budget', () => {
         health: () => true,
       });
     }
-    const states = (): unknown[] => scene.servers.map(({ follower }) => follower.status);
+    const statuses = (): InstanceStatus[] => scene.servers.map(({ follower }) => follower.status);
     await scene.until(() => scene.servers.every(({ kept }) => kept.length > 0));
     await scene.finish(scene.db.set(`${prefix}other`, '1'));
     await scene.cluster.run(100);
-    expect(states()).toMatchObject([{ starting: true }, { starting: true }]);
+    expect(statuses().filter(({ starting }) => starting)).toHaveLength(1);
+    expect(statuses().filter(({ hasSlot }) => hasSlot)).toEqual([]);
+    await scene.until(() => statuses().every(({ waiting, starting }) => !waiting && !starting));
     expect(await scene.leftovers()).toEqual([]);
     damaged.add('a').add('b');
     let holdersMax = 0;
@@ -198,9 +201,9 @@ describe('a command', () => {
     const failReloads = async (env: string): Promise<void> => {
       for (const server of scene.servers) server.failingSwitches = [env];
       await scene.finish(scene.db.set(`${prefix}page`, env));
+      await scene.until(() => scene.servers.every(({ follower }) => follower.status.reason === 'reload exited with 1'));
       await scene.cluster.run(3_000);
-      for (const { ending, follower } of scene.servers)
-        expect([ending, follower.status.reason]).toEqual([null, 'reload exited with 1']);
+      expect(scene.servers.map(({ ending }) => ending)).toEqual([null, null, null]);
     };
     await failReloads('v1');
     await scene.write('v2');

@@ -5,17 +5,22 @@ import { ScriptedCluster } from './scripted-cluster.ts';
 
 export const prefix = 'app/';
 export const startMs = 1_500;
+/** How long a version that fails late serves. That is longer than the minimum healthy time. */
+const lateMs = 1_400;
 export const limits = { startTimeoutMs: 4_000, minHealthyMs: 1_000, patienceMs: 6_000 } as const;
 
 export type ServerOptions = Partial<FollowPrefixOptions> & { readonly saved?: string };
 
-const envOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('env') ?? new Uint8Array()) ?? '';
+const textOf = ({ values }: PrefixVersion, key: string): string =>
+  utf8Decode(values.get(key) ?? new Uint8Array()) ?? '';
 
 /**
  * A supervised server that reads the key `env` when it starts, and responds after `startMs`. It exits during its start if the value
- * begins with `crash`, and never responds while the fleet lists the value as broken.
+ * begins with `crash`, and never responds while the fleet lists the value as broken. After its start, it hangs on `lateHang`, and exits on `lateExit`.
+ * It reloads the key `page`, and exits a moment later if that value is `crash`.
  */
 export class Server {
+  readonly name: string | undefined;
   readonly client: Client;
   readonly follower: PrefixFollower;
   /** The values that it was started with, in order. */
@@ -28,6 +33,10 @@ export class Server {
   isKilled = false;
   /** The value that is installed. Null if the process is not running. */
   env: string | null = null;
+  /** The value of `page` that the process has loaded. */
+  page = '';
+  /** The server does not respond, for a reason of its own. */
+  isSick = false;
   /** A switch to one of these values fails, and leaves the process as it is. */
   failingSwitches: readonly string[] = [];
   readonly #fleet: RestartingFleet;
@@ -36,6 +45,7 @@ export class Server {
 
   constructor(fleet: RestartingFleet, client: Client, { saved, ...options }: ServerOptions) {
     this.#fleet = fleet;
+    this.name = options.instance;
     this.client = client;
     this.follower = followPrefix(client, {
       prefix,
@@ -49,16 +59,18 @@ export class Server {
         isRunning: () => this.env !== null,
         onEnd: (reason) => (this.ending = reason),
       },
-      restarts: (version) => envOf(version) !== this.env,
-      activate: (version) => this.#start(envOf(version)),
-      keep: (version) => void this.kept.push(envOf(version)),
+      restarts: (version) => textOf(version, 'env') !== this.env,
+      activate: (version) => this.#activate(textOf(version, 'env'), textOf(version, 'page')),
+      keep: (version) => void this.kept.push(textOf(version, 'env')),
       onProblem: ({ kind }) => this.problems.push(kind),
       ...options,
     });
   }
 
   get isServing(): boolean {
-    return this.env !== null && this.#fleet.cluster.nowMs >= this.#readyMs && !this.#fleet.broken.has(this.env);
+    const servedMs = this.#fleet.cluster.nowMs - this.#readyMs;
+    if (this.env === null || this.isSick || this.#fleet.broken.has(this.env)) return false;
+    return servedMs >= 0 && (this.env !== 'lateHang' || servedMs < lateMs);
   }
 
   exit(): void {
@@ -66,14 +78,28 @@ export class Server {
     this.follower.exited('the command exited with 1');
   }
 
-  #start(env: string): void {
+  #activate(env: string, page: string): void {
     if (this.failingSwitches.includes(env)) throw new Error('reload exited with 1');
-    if (this.isKilled || env === this.env) return;
+    if (this.isKilled) return;
+    if (env !== this.env) this.#start(env);
+    if (page === this.page) return;
+    this.page = page;
+    this.#fleet.reloads.push({ server: this, page, atMs: this.#fleet.cluster.nowMs });
+    if (page === 'crash') this.#exitAfter(startMs / 2);
+  }
+
+  #exitAfter(delayMs: number): void {
+    this.#cancelCrash();
+    this.#cancelCrash = this.client.runtime.setTimer(delayMs, () => this.exit());
+  }
+
+  #start(env: string): void {
     this.#cancelCrash();
     this.starts.push(env);
     this.env = env;
     this.#readyMs = this.#fleet.cluster.nowMs + startMs;
-    if (env.startsWith('crash')) this.#cancelCrash = this.client.runtime.setTimer(startMs / 2, () => this.exit());
+    if (env.startsWith('crash')) this.#exitAfter(startMs / 2);
+    if (env === 'lateExit') this.#exitAfter(startMs + lateMs);
     this.#fleet.onStart(this, env);
   }
 }
@@ -85,7 +111,9 @@ export class RestartingFleet {
   readonly broken: Set<string> = new Set();
   /** Every start since the last {@link reset}. */
   starts: { readonly server: Server; readonly env: string; readonly atMs: number }[] = [];
-  /** The most servers that were down at a time since then. */
+  /** Every change of a server's page. */
+  readonly reloads: { readonly server: Server; readonly page: string; readonly atMs: number }[] = [];
+  /** The most servers that were down at a time since the last {@link reset}. */
   downMax = 0;
 
   constructor(regionCount: number, { isNew = true }: { readonly isNew?: boolean } = {}) {

@@ -1,0 +1,144 @@
+import { readHarmMark, reportLeaseMs, reportLeaseMsMax, type HarmMark } from '@skerry/delivery-records';
+import { reasonLengthMax } from './failure-marks.ts';
+import type { Claimant } from './slot-claim.ts';
+import type { Attempt, Leased } from '../reports/leased-records.ts';
+import type { Session } from '../reports/session.ts';
+import type { Health } from '../state/health.ts';
+import type { Version } from '../values/version.ts';
+import { passed } from '../timing.ts';
+
+/** The stored version has made the instance unhealthy, and the instance has not recovered. */
+interface Harm extends Pick<HarmMark, 'reason' | 'afterMs'> {
+  readonly digest: string;
+  /** Removes the mark. */
+  readonly stop: AbortController;
+  /** The application has been switched or restarted since it failed, so the failure may only have yet to recur. */
+  hasSwitched: boolean;
+  /** Since when all health checks have passed on that version. */
+  passingSinceMs: number | null;
+}
+
+/** With this many failures in a mark, an instance of 0.6 makes its longest pause between tries. */
+const failuresForLongestPause = 6;
+/** A lagging watch can contradict a write, so a mark is restored at most this often. */
+const restoreIntervalMs = 500;
+
+/** Keeps a harm mark stored while the stored version has made this instance unhealthy after its start (I32). */
+export class OwnHarm {
+  readonly #owner: Claimant;
+  /** The versions to which the instance switched while it was healthy, with their key versions at that time. Only these can be blamed. */
+  readonly #suspects = new Map<string, string | null>();
+  #stored: string | null = null;
+  #switchedMs = 0;
+  #harm: Harm | null = null;
+
+  constructor(owner: Claimant) {
+    this.#owner = owner;
+  }
+
+  /** Takes the digests of the stored and the wanted version. A mark outlasts a candidate, because an abort brings the stored version back. */
+  see(stored: string, wanted: string): void {
+    this.#stored = stored;
+    for (const digest of this.#suspects.keys())
+      if (digest !== stored && digest !== wanted) this.#suspects.delete(digest);
+    if (this.#harm?.digest !== stored) this.close();
+  }
+
+  /** `isSuspect` is true if the version is new to the instance, and the instance was healthy until now. */
+  onSwitch({ digest, keyVersion = null }: Version, isSuspect: boolean): void {
+    this.#switchedMs = this.#owner.runtime.nowMs();
+    if (isSuspect) this.#suspects.set(digest, keyVersion);
+    if (this.#harm !== null) [this.#harm.hasSwitched, this.#harm.passingSinceMs] = [true, null];
+  }
+
+  /** Takes the result of a health check on a version that has started. */
+  onHealth(digest: string, { reason, hasMissed }: Pick<Health, 'reason' | 'hasMissed'>): void {
+    if (!this.#isBlamed(digest)) return;
+    const [harm, nowMs] = [this.#harm, this.#owner.runtime.nowMs()];
+    if (harm === null) {
+      if (reason !== null) this.#mark(digest, { reason, afterMs: this.#runMs });
+      return;
+    }
+    harm.passingSinceMs = hasMissed ? null : (harm.passingSinceMs ?? nowMs);
+    if (harm.passingSinceMs === null || nowMs - harm.passingSinceMs < this.#owner.budget.minHealthyMs) return;
+    if (!harm.hasSwitched || this.#runMs >= Math.min(2 * harm.afterMs, this.#memoryMs)) this.close();
+  }
+
+  /** The command has exited for good. The instance ends with it, so its mark gets a lease that needs no renewal. */
+  onExit(digest: string, reason: string): void {
+    if (!this.#isBlamed(digest)) return;
+    const { keys, records } = this.#owner;
+    records.leaveBehind(this.#memoryMs, (session) => ({
+      key: keys.harm(digest, session.nextId()),
+      value: this.#valueOf(session, { digest, reason, afterMs: this.#runMs }, true),
+    }));
+  }
+
+  /** Takes over a mark that an earlier process of this instance left at its exit, and returns true if the record is such a mark. */
+  adopt(digest: string, record: Uint8Array | null): boolean {
+    const mark = readHarmMark(record);
+    if (mark?.hasExited !== true || mark.name !== this.#owner.name || digest !== this.#stored) return false;
+    this.#suspects.set(digest, mark.keyVersion);
+    if (this.#harm === null) this.#mark(digest, mark).hasSwitched = true;
+    return true;
+  }
+
+  close(): void {
+    this.#harm?.stop.abort();
+    this.#harm = null;
+  }
+
+  #isBlamed(digest: string): boolean {
+    return digest === this.#stored && this.#suspects.has(digest);
+  }
+
+  get #runMs(): number {
+    return Math.round(this.#owner.runtime.nowMs() - this.#switchedMs);
+  }
+
+  /** How long a failure counts at most once the process that failed is gone. */
+  get #memoryMs(): number {
+    return Math.max(reportLeaseMs, Math.min(10 * this.#owner.budget.patienceMs, reportLeaseMsMax));
+  }
+
+  #mark(digest: string, { reason, afterMs }: Pick<Harm, 'reason' | 'afterMs'>): Harm {
+    const { keys, records } = this.#owner;
+    const stop = new AbortController();
+    const harm: Harm = { digest, reason, afterMs, stop, hasSwitched: false, passingSinceMs: null };
+    const write: Attempt<Leased> = async (session, signal) => {
+      const value = this.#valueOf(session, harm, false);
+      const record = await records.create(session, { key: keys.harm(digest, session.nextId()), value }, signal);
+      void this.#restore(record, value, AbortSignal.any([signal, record.lease.lost]));
+      return record;
+    };
+    void records.maintain(null, write, stop.signal);
+    return (this.#harm = harm);
+  }
+
+  /** An instance of 0.6 deletes all marks of a version that has started on it. */
+  async #restore({ lease }: Leased, value: HarmMark, stop: AbortSignal): Promise<void> {
+    const { runtime, records } = this.#owner;
+    const restore: Attempt<void> = async (session, signal) => {
+      while (!signal.aborted) {
+        await session.watchUntil(lease.key, { prefix: false, signal }, ({ size }) => size === 0);
+        await session.set(lease, value, { signal });
+        await passed(runtime, restoreIntervalMs, signal);
+      }
+    };
+    await records.insist(restore, stop);
+  }
+
+  #valueOf({ region }: Session, harm: Pick<Harm, 'digest' | 'reason' | 'afterMs'>, hasExited: boolean): HarmMark {
+    const { name, budget } = this.#owner;
+    return {
+      name,
+      reason: harm.reason.slice(0, reasonLengthMax),
+      // An instance of 0.6 cannot count marks, so it pauses for long only if a single one is a whole budget.
+      failures: budget.maxUnavailable === 1 ? failuresForLongestPause : 1,
+      region,
+      keyVersion: this.#suspects.get(harm.digest) ?? null,
+      afterMs: harm.afterMs,
+      hasExited,
+    };
+  }
+}
