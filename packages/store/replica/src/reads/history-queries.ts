@@ -18,6 +18,7 @@ import {
 import { isoTime } from './iso-time.ts';
 import { pageBytesMax } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
+import type { SuccessorHints } from './successor-hints.ts';
 import { deadlineField } from '../state/values/view.ts';
 import { valueAt } from '../state/machine.ts';
 
@@ -33,14 +34,12 @@ interface QueryContext {
   readonly partitionCount: number;
   /** The node's time. Without it, every recorded time counts as right, and every deadline as passed. */
   readonly nowMs?: number;
+  /** Shared by the queries of a node. */
+  readonly hints?: SuccessorHints;
 }
 
 /** Computes one partition's response to a `history`, `range` or `historyStatus` operation. */
-export function* answerQuery(
-  state: StateMachine,
-  operation: HistoryQuery,
-  { partitionCount, nowMs = Infinity }: QueryContext,
-): Steps<Answer> {
+export function* answerQuery(state: StateMachine, operation: HistoryQuery, context: QueryContext): Steps<Answer> {
   const { isEnabled: enabled, revision, oldestRevision, oldestMs, bytes } = state.header.history;
   if (operation.kind === 'historyStatus') {
     const status = { partition: state.partition, enabled, revision, oldestRevision, oldestMs, bytes };
@@ -48,8 +47,8 @@ export function* answerQuery(
   }
   if (!enabled) return historyDisabled;
   return yield* operation.kind === 'range'
-    ? rangePage(state, operation, nowMs)
-    : historyPage(state, operation, partitionCount);
+    ? rangePage(state, operation, context.nowMs ?? Infinity)
+    : historyPage(state, operation, context);
 }
 
 function trimmedError({ oldestRevision, oldestMs }: HistoryMeta, what: string): Answer {
@@ -172,7 +171,11 @@ function valueFields(version: RegisterVersion | null): Pick<RangeEntry, 'value' 
   };
 }
 
-function* historyPage(state: StateMachine, operation: HistoryOperation, partitionCount: number): Steps<Answer> {
+function* historyPage(
+  state: StateMachine,
+  operation: HistoryOperation,
+  { partitionCount, hints }: QueryContext,
+): Steps<Answer> {
   const { key, prefix, limit, sinceMs, before } = operation;
   const meta = state.header.history;
   if (sinceMs !== undefined && sinceMs <= meta.oldestMs && meta.oldestRevision > meta.baseRevision)
@@ -194,7 +197,10 @@ function* historyPage(state: StateMachine, operation: HistoryOperation, partitio
   if (from.revision < meta.oldestRevision && prefix) return trimmedError(meta, `revision ${from.revision}`);
   let reached: HistoryPosition | undefined;
   let bytes = 0;
-  for (const entry of (prefix ? changesOfPrefix : changesOfKey)(state, operation, from.revision)) {
+  const changes = prefix
+    ? changesOfPrefix(state, operation, { from: from.revision, hints })
+    : changesOfKey(state, operation, from.revision);
+  for (const entry of changes) {
     if (entry === undefined) {
       yield;
       continue;
@@ -232,7 +238,11 @@ function* changesOfKey(state: StateMachine, { key, sinceMs = 0 }: HistoryOperati
   }
 }
 
-function* changesOfPrefix(state: StateMachine, operation: HistoryOperation & Narrowed, from: number): Entries {
+function* changesOfPrefix(
+  state: StateMachine,
+  operation: HistoryOperation & Narrowed,
+  { from, hints }: { readonly from: number; readonly hints: SuccessorHints | undefined },
+): Entries {
   const isListed = (key: string): boolean => key.startsWith(operation.key) && isWithin(key, operation);
   const reader = new HistoryReader(state);
   /** For each key that was listed, the version that its next entry wrote. */
@@ -240,10 +250,15 @@ function* changesOfPrefix(state: StateMachine, operation: HistoryOperation & Nar
   const end = { sinceMs: operation.sinceMs ?? 0, after: operation.afterRevisions?.[state.partition] ?? 0 };
   for (const changes of reader.changesDescending(isListed, from, end)) {
     for (const change of changes) {
-      const { key, revision } = change;
+      const { key, revision, previous } = change;
       const known = versions.get(key);
-      yield entryOf(state, { change, version: known === undefined ? yield* reader.versionAt(key, revision) : known });
-      versions.set(key, change.previous);
+      const version =
+        known === undefined
+          ? yield* reader.versionWrittenBy(change, hints?.get(state.partition, key, revision))
+          : known;
+      versions.set(key, previous);
+      if (previous !== null) hints?.set(state.partition, key, { revision: previous.modRevision, successor: revision });
+      yield entryOf(state, { change, version });
     }
     yield;
   }

@@ -21,6 +21,7 @@ import type { HeldBytes } from './interval-selection.ts';
 import { whenLinearized } from './lists.ts';
 import type { ReadCache } from './read-cache.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
+import { SuccessorHints } from './successor-hints.ts';
 
 interface Call {
   readonly timeoutMs: number | null;
@@ -54,6 +55,7 @@ export class HistoryReads {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #cache: ReadCache;
+  readonly #hints = new SuccessorHints();
   readonly #jobs: Fifo<Job> = new Fifo();
   /** For each job, the callers that wait for its next read. */
   readonly #waiting: Map<string, Caller[]> = new Map();
@@ -186,7 +188,7 @@ export class HistoryReads {
     const answers: Answer[] = [];
     for (const id of scope) {
       const answer = yield* this.#readWithRestarts(id, ({ state }) =>
-        answerQuery(state, operation, { partitionCount, nowMs: this.#turn.clocks.wallMs() }),
+        answerQuery(state, operation, { partitionCount, nowMs: this.#turn.clocks.wallMs(), hints: this.#hints }),
       );
       if (answer.kind === 'error') return answer;
       answers.push(answer);

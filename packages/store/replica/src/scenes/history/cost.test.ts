@@ -1,10 +1,11 @@
-import { nodeId, partitionId, regionId, replicaId, utf8Encode, type ClientId } from '@skerry/base';
+import { nodeId, partitionId, regionId, replicaId, utf8Decode, utf8Encode, type ClientId } from '@skerry/base';
 import { prefixInterval, type Answer, type KeyInterval } from '@skerry/api';
 import { simpleConfig } from '@skerry/raft';
 import { expect, it } from 'vitest';
 import type { StorageSource } from '../../ports/storage.ts';
 import type { HistoryQuery } from '../../reads/history-pages.ts';
 import { answerQuery } from '../../reads/history-queries.ts';
+import { SuccessorHints } from '../../reads/successor-hints.ts';
 import type { Command } from '../../state/command.ts';
 import { StateMachine } from '../../state/state-machine.ts';
 import { MemoryStorage } from '../../store/memory-storage.ts';
@@ -20,6 +21,7 @@ class Counted {
   readonly #storage = new MemoryStorage();
   readonly #store = new StagedStore(this.#storage);
   readonly #state = new StateMachine(this.#store, options);
+  readonly #hints = new SuccessorHints();
   #sequence = 0;
 
   constructor(isEnabled: boolean) {
@@ -83,7 +85,10 @@ class Counted {
         for (const record of storage.scan(range)) yield (records++, record);
       },
     };
-    const steps = answerQuery(new StateMachine(new StagedStore(source), options), query, { partitionCount: 1 });
+    const steps = answerQuery(new StateMachine(new StagedStore(source), options), query, {
+      partitionCount: 1,
+      hints: this.#hints,
+    });
     records = 0;
     for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return { answer: step.value, records };
   }
@@ -114,6 +119,29 @@ it('reading an old revision of a key does not walk through all of its later chan
   const { answer, records } = partition.read(rangeQuery('k', { revision: 2 }));
   expect(answerOf(answer, 'range').entries).toMatchObject([{ value: utf8Encode('0') }]);
   expect(records).toBeLessThan(140);
+});
+
+it("paging through a prefix's history costs the same per change for ten times as many changes of its keys", () => {
+  const keys = Array.from({ length: 10 }, (_, i) => `k/${i}`);
+  const [few, many] = [12, 120].map((rounds) => {
+    const partition = new Counted(true);
+    for (let round = 0; round < rounds; round++) partition.set(keys, `${round}`);
+    const values: (Uint8Array | null)[] = [];
+    let total = 0;
+    for (let before: string | null = ''; before !== null;) {
+      const { answer, records } = partition.read(
+        historyQuery('k/', { prefix: true, limit: 25, ...(before && { before }) }),
+      );
+      values.push(...answerOf(answer, 'history').entries.map(({ value }) => value));
+      total += records;
+      before = answerOf(answer, 'history').next;
+    }
+    expect(values.map((value) => utf8Decode(value!))).toEqual(
+      values.map((_, at) => `${rounds - 1 - Math.floor(at / 10)}`),
+    );
+    return total / (rounds * keys.length);
+  });
+  expect(many).toBeLessThan(1.25 * few!);
 });
 
 /** Writes keys whose values are so large that the deletion of each 15 fills a chunk. */

@@ -69,15 +69,23 @@ export class HistoryReader {
 
   /** The key's change in `revision`, which must exist. */
   change(key: string, revision: number): TimedChange {
+    return assertPresent(this.#findChange(key, revision), `the history has the change of revision ${revision}`);
+  }
+
+  /** The version that a change wrote. `successor` is the likely revision of the key's next change, which saves the search for it. */
+  *versionWrittenBy({ key, revision, deletedAs }: LoggedChange, successor?: number): Steps<RegisterVersion | null> {
+    if (deletedAs !== null) return null;
+    const replaced = successor === undefined ? null : this.#findChange(key, successor)?.previous;
+    return replaced?.modRevision === revision ? replaced : yield* this.versionAt(key, revision);
+  }
+
+  #findChange(key: string, revision: number): TimedChange | null {
     this.#throwIfTrimmed(revision);
-    let found: TimedChange | null = null;
     for (const chunk of this.#chunksToSearch(key, revision)) {
       const change = chunk.changes.find((one) => one.revision === revision && one.key === key);
-      if (change === undefined) continue;
-      found = this.#toTimedChange(change, chunk);
-      break;
+      if (change !== undefined) return this.#toTimedChange(change, chunk);
     }
-    return assertPresent(found, `the history has the change of revision ${revision}`);
+    return null;
   }
 
   /** The latest deletion of a key that did not exist at `revision`, or null if none is kept. */
