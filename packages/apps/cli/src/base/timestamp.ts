@@ -10,3 +10,8 @@ export function timestampOf(text: string): Date | null {
   const time = new Date(`${day}T${clock}${offset}`);
   return Number.isNaN(time.getTime()) ? null : new Date(Math.max(0, time.getTime()));
 }
+
+/** Returns null unless the text is a date, or a timestamp without a zone. */
+export function localTimestampOf(text: string): Date | null {
+  return timestamp.exec(text)?.[3] === undefined ? timestampOf(text) : null;
+}

@@ -4,7 +4,7 @@ import { watchUntilAborted } from '../cluster/client-session.ts';
 import { expiryJson, expiryText, removalText } from '../output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible } from '../output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError, typeLabel, type Shown } from '../output/shown.ts';
-import { onSession, parseCount, withConnection, type CliContext } from '../session/command.ts';
+import { onSession, parseCount, parseHandle, withConnection, type CliContext } from '../session/command.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 interface WatchFlags extends ConnectionFlags {
@@ -23,7 +23,7 @@ export function watchCommand(context: CliContext): Command {
     .argument('<key>')
     .option('--prefix', 'watch all keys with this prefix')
     .option('--from-state', 'print the current state first')
-    .option('--cursor <cursor>', 'resume after this cursor, taken from an earlier watch with -o json')
+    .option('--cursor <cursor>', 'resume after this cursor, taken from an earlier watch with -o json', parseHandle)
     .option('--count <count>', 'exit after this many changes', parseCount)
     .option('--local', 'also print the pending writes of the node, which needs no quorum (consistent=false)')
     .addHelpText(

@@ -5,6 +5,7 @@ import type { CallFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onSession,
+  parseHandle,
   withConnection,
   withDeadline,
   withWaitRegions,
@@ -38,7 +39,8 @@ Example:
     [wait, true],
   ] as const) {
     receipt.addCommand(
-      onSession<CallFlags>(context, command, async (session, flags, [name = '']) => {
+      onSession<CallFlags>(context, command, async (session, flags, [given = '']) => {
+        const name = parseHandle(given);
         if (!name.includes(':'))
           throw new CliError(
             `${name} is not a receipt. A write with --local prints a receipt such as region-1:0:5f0c9a7be214-1`,
@@ -58,7 +60,7 @@ export function resolveCommand(context: CliContext): Command {
     'ticket printed by the command that timed out',
   );
   return onSession<CallFlags>(context, command, async (session, flags, [ticket = '']) => {
-    const result = await resolveTicket(session.db, ticket, callOptions(flags, session.terminal));
+    const result = await resolveTicket(session.db, parseHandle(ticket), callOptions(flags, session.terminal));
     if (result.succeeded === false) session.terminal.err('The transaction ran else, and not then.\n');
     return printWrite(session, result);
   });

@@ -12,6 +12,8 @@ test.each([
   ['2026-12-24T09:00', new Date(2026, 11, 24, 9).toISOString()],
   ['2026-12-24', new Date(2026, 11, 24).toISOString()],
   ['1h30m', '2026-12-25T10:30:00.000Z'],
+  ['2h ago', '2026-12-25T10:00:00.000Z'],
+  ['now', '2026-12-25T12:00:00.000Z'],
   ['500ms', '2026-12-25T11:59:59.500Z'],
   ['99999999999d', '1970-01-01T00:00:00.000Z'],
 ])('the point in time %s is parsed as %s', (text, expected) => {
@@ -19,7 +21,7 @@ test.each([
   expect(parseTime(text).toISOString()).toBe(expected);
 });
 
-test.each(['', '41', '2026-02-30', '2026-12-24T25:00Z', '12/24/2026', 'yesterday', '2h ago', '-2h', '1w'])(
+test.each(['', '41', '2026-02-30', '2026-12-24T25:00Z', '12/24/2026', 'yesterday', 'ago', '-2h', '1w'])(
   '"%s" is rejected as a time, and the error lists the accepted forms',
   (text) => expect(() => parseTime(text)).toThrow('a timestamp such as'),
 );

@@ -7,7 +7,7 @@ export type Point = { readonly revision: number } | { readonly time: Date };
 
 const forms = 'a timestamp such as 2026-12-24T09:00Z, or a duration such as 90s, 30m, 2h or 1d';
 
-/** Parses a timestamp, or a duration before now. A timestamp without a zone is local time. */
+/** Parses a timestamp, or a duration before now, as in `2h` or `2h ago`. A timestamp without a zone is local time. */
 export function parseTime(text: string): Date {
   const time = timestampOf(text.trim()) ?? durationAgo(text.trim());
   if (time === null) throw new InvalidArgumentError(`It must be ${forms}.`);
@@ -29,6 +29,6 @@ export function pointText(point: Point): string {
 }
 
 function durationAgo(text: string): Date | null {
-  const totalMs = durationMsOf(text);
+  const totalMs = text === 'now' ? 0 : durationMsOf(text.replace(/\s+ago$/, ''));
   return totalMs === null ? null : new Date(Math.max(0, Date.now() - totalMs));
 }

@@ -11,6 +11,7 @@ import type { Credentials } from '../cluster/credentials.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
 import { inGroup, sharedGroups } from './help.ts';
+import { localTimeNotices } from './local-times.ts';
 import { originWarnings } from './origin-warnings.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 
@@ -52,7 +53,9 @@ export function onRun<Flags extends object>(
   command: Command,
   body: (flags: Flags, args: readonly string[]) => Promise<number> | number,
 ): Command {
+  const notices = localTimeNotices(command);
   return command.action(async (): Promise<void> => {
+    for (const notice of notices.splice(0)) context.terminal.err(notice);
     context.exit = await body(command.opts<Flags>(), unescapedArgs(command));
   });
 }
@@ -280,6 +283,11 @@ export function routeOf({
 /** Returns the `timeout` flag reduced by `passedMs`. Less than 10 ms is ignored. */
 function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
   return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
+}
+
+/** A cursor, a receipt or a ticket, without the white space that a file or a copy adds. */
+export function parseHandle(text: string): string {
+  return text.trim();
 }
 
 /** Collects the values of a repeatable flag. */

@@ -19,6 +19,7 @@ import {
   callOptions,
   onLongSession,
   parseCount,
+  parseHandle,
   withConnection,
   withDeadline,
   type CliContext,
@@ -48,20 +49,29 @@ export function changesCommand(context: CliContext): Command {
       parseTime,
     )
     .option('--follow', 'keep printing changes until interrupted, each with a cursor')
-    .option('--cursor <cursor>', 'with --follow: resume after the line that had this cursor; an empty one is ignored')
+    .option(
+      '--cursor <cursor>',
+      'with --follow: resume after the line that had this cursor; an empty one is ignored',
+      parseHandle,
+    )
     .option('--count <count>', 'with --follow: exit after this many lines', parseCount)
     .addOption(
       new Option('--key-version <version>', "show the change behind the key version in an instance's log or metrics")
         .argParser(parseKeyVersion)
         .conflicts(listing),
     )
-    .addOption(new Option('--rollout <id>', 'show the start and the end of this rollout').conflicts(listing))
+    .addOption(
+      new Option('--rollout <id>', 'show the start and the end of this rollout')
+        .argParser(parseHandle)
+        .conflicts(listing),
+    )
     .addHelpText(
       'after',
       `
-Each line has the time, region, author, keys and message of a change, newest last, and never a value. A line that begins with
-"Gap" says that changes may be missing. With -o json, each line is one object. The exit code is 2 if a key version or a rollout
-is not found, or if the cursor belongs to another region. See docs/history.md.
+Each line has the time, region, author, keys and message of a change, newest last, and never a value. Changes of protections,
+freezes and schemas have lines too, as do writes that lost a merge. A line that begins with "Gap" says that changes may be
+missing. With -o json, each line is one object. The exit code is 2 if a key version or a rollout is not found, or if the cursor
+belongs to another region. See docs/history.md.
 
 Examples:
   skerry changes prod/ --since 24h
@@ -84,7 +94,8 @@ Examples:
 }
 
 /** The labels of a metric are empty where they do not apply, so a script may pass an empty version. */
-function parseKeyVersion(text: string): string {
+function parseKeyVersion(given: string): string {
+  const text = parseHandle(given);
   if (/^(?:[0-9a-f]{28})?$/.test(text)) return text;
   const hint = /^[0-9a-f]{16}$/.test(text) ? ' This is a digest; pass the "key version" from the same line.' : '';
   throw new InvalidArgumentError(`It must be 28 hexadecimal digits.${hint}`);

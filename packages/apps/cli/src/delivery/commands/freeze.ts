@@ -3,7 +3,6 @@ import { utcText } from '@skerry/delivery';
 import type { Freeze } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { CliError } from '@skerry/processes';
-import type { Terminal } from '../../base/terminal.ts';
 import { timestampOf } from '../../base/timestamp.ts';
 import { freezeState } from '../rules/rule-text.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../rules/rule-commands.ts';
@@ -13,8 +12,7 @@ import type { CliContext } from '../../session/command.ts';
 interface Moment {
   readonly text: string;
   readonly timeMs: number;
-  /** `local` is a timestamp without a zone. */
-  readonly form: 'duration' | 'local' | 'zoned';
+  readonly isDuration: boolean;
 }
 
 interface FreezeFlags extends ScopeFlags {
@@ -47,7 +45,7 @@ January 4. The command prints both times in UTC.`,
   onSet<FreezeFlags>(context, set, (scope, flags) => ({
     kind: 'freeze',
     ...scope,
-    ...timesOf(flags, context.terminal),
+    ...timesOf(flags),
   }));
   const list = listCommand<Freeze>(context, 'freeze', [
     { heading: 'STATE', cell: (rule) => freezeState(rule) },
@@ -59,19 +57,20 @@ January 4. The command prints both times in UTC.`,
 
 function parseMoment(given: string): Moment {
   const text = given.trim();
-  const durationMs = durationMsOf(text);
+  if (text === 'now') return { text, timeMs: Date.now(), isDuration: true };
+  const durationMs = durationMsOf(text.replace(/\s+from now$/, ''));
   const time = durationMs === null ? timestampOf(text) : new Date(Math.ceil((Date.now() + durationMs) / 1_000) * 1_000);
   if (time === null || Number.isNaN(time.getTime()))
     throw new InvalidArgumentError(
       'It must be a timestamp such as 2027-12-20T17:00Z, a date such as 2027-12-20, or a duration such as 2h or 3d.',
     );
-  const hasZone = /:.*(?:Z|[+-][\d:]+)$/i.test(text);
-  return { text, timeMs: time.getTime(), form: durationMs === null ? (hasZone ? 'zoned' : 'local') : 'duration' };
+  return { text, timeMs: time.getTime(), isDuration: durationMs !== null };
 }
 
-function timesOf({ from, until }: FreezeFlags, terminal: Terminal): Pick<Freeze, 'fromMs' | 'untilMs'> {
+function timesOf({ from: given, until }: FreezeFlags): Pick<Freeze, 'fromMs' | 'untilMs'> {
+  const from = given?.text === 'now' ? undefined : given;
   const end = utcText(until.timeMs);
-  if (from !== undefined && until.form === 'duration')
+  if (from !== undefined && until.isDuration)
     throw new CliError(`--until ${until.text} could count from now or from --from; give it as a timestamp`);
   if (until.timeMs <= Date.now())
     throw new CliError(
@@ -79,8 +78,5 @@ function timesOf({ from, until }: FreezeFlags, terminal: Terminal): Pick<Freeze,
     );
   if (from !== undefined && from.timeMs >= until.timeMs)
     throw new CliError(`--from ${utcText(from.timeMs)} must be before --until ${end}`);
-  for (const moment of [from, until])
-    if (moment?.form === 'local')
-      terminal.err(`${moment.text} has no time zone, so it is this machine's local time: ${utcText(moment.timeMs)}\n`);
   return { fromMs: from?.timeMs ?? null, untilMs: until.timeMs };
 }
