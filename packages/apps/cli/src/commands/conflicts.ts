@@ -1,9 +1,10 @@
+import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { pause } from '../base/pause.ts';
 import { isTypedError } from '../base/typed-error.ts';
 import type { ConflictRecord } from '../cluster/results.ts';
-import { changeText, explainConflict, valueText } from '../conflicts/explanation.ts';
+import { changeText, explainConflict, ruleText, valueText } from '../conflicts/explanation.ts';
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
 import { restorationOf, restore } from '../conflicts/restore.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
@@ -35,9 +36,12 @@ export function conflictsCommand(context: CliContext): Command {
   const conflicts = new Command('conflicts').addHelpText(
     'after',
     `
+The ledger also has the protections, freezes and schemas that lost a merge, under names such as freeze:holidays.
+
 Examples:
   skerry conflicts ls app/
   skerry conflicts explain app/mode
+  skerry conflicts explain freeze:holidays
   skerry conflicts restore app/mode
   skerry conflicts restore 0:17`,
   );
@@ -87,7 +91,7 @@ async function* rowsOf(records: AsyncIterable<ConflictRecord>): AsyncGenerator<R
   for await (const record of records) {
     const { id, timeMs, key, reason, loserRegion, winnerRegion } = record;
     const texts = { lost: await loserPreview(record), won: await preview(key, record.winner) };
-    yield { id, timeMs, key, reason, loserRegion, winnerRegion, ...texts };
+    yield { id, timeMs, key: safeguardLabel(key) ?? key, reason, loserRegion, winnerRegion, ...texts };
   }
 }
 
@@ -99,18 +103,23 @@ function explainCommand(context: CliContext): Command {
     const { terminal, output } = session;
     const options = callOptions(flags, terminal);
     const records: ConflictRecord[] = [];
-    for await (const record of ledgerOf(session, key, options)) if (record.key === key) records.push(record);
+    const mayBeRule = /^(?:protection|freeze|schemas?):/.test(key);
+    for await (const record of ledgerOf(session, mayBeRule ? '' : key, options))
+      if ((safeguardLabel(record.key) ?? record.key) === key) records.push(record);
     records.reverse();
-    const now = await presentValue(session, key, options);
+    const isRule = records.some((record) => record.key !== key);
+    const now = isRule ? null : await presentValue(session, key, options);
     if (output === 'json') {
       const losers = [];
       for (const record of records)
         losers.push({ ...(await conflictJson(record)), story: await explainConflict(record) });
-      terminal.out(formatJson({ key, losers, now: now === null ? null : await shownJsonOrError(now) }));
+      terminal.out(
+        formatJson({ key, losers, ...(!isRule && { now: now === null ? null : await shownJsonOrError(now) }) }),
+      );
     } else if (records.length === 0) terminal.err(`the conflict ledger has no discarded write for ${visible(key)}\n`);
     else {
       for (const record of records) terminal.out(await storyText(record));
-      terminal.out(`Now: ${now === null ? 'the key does not exist' : await valueText(key, now)}\n`);
+      if (!isRule) terminal.out(`Now: ${now === null ? 'the key does not exist' : await valueText(key, now)}\n`);
     }
     return records.length === 0 ? exitCode.refused : exitCode.valid;
   });
@@ -160,6 +169,8 @@ A value returns with its deadline, unless that has passed. A change to an existi
         throw new CliError(`${where} has no ${what}`, exitCode.refused);
       }
       const { id, loserExpiresAtMs: expiresAtMs } = record;
+      if (safeguardLabel(record.key) !== null)
+        throw new CliError(`${id} cannot be restored: ${safeguardRestoreAdvice}`, exitCode.refused);
       const key = flags.as ?? record.key;
       const restoration = await restorationOf(record);
       if (restoration.kind === 'impossible')
@@ -251,7 +262,7 @@ async function printLine({ terminal, output }: Session, record: ConflictRecord):
   }
   const { id, key, reason, loserRegion, winner, winnerRegion } = record;
   const sides = `${await loserPreview(record)} (${loserRegion ?? '-'})\tto ${await preview(key, winner)} (${winnerRegion ?? '-'})`;
-  terminal.out(`${id}\t${visible(key)}\t${reason}\t${sides}\n`);
+  terminal.out(`${id}\t${visible(safeguardLabel(key) ?? key)}\t${reason}\t${sides}\n`);
 }
 
 const previewLengthMax = 40;
@@ -261,10 +272,18 @@ async function loserPreview(record: ConflictRecord): Promise<string> {
 }
 
 async function preview(key: string, shown: Shown | null): Promise<string> {
-  return shown === null ? '(no key)' : shorten(await valueText(key, shown), previewLengthMax);
+  if (shown === null) return '(no key)';
+  // Two versions of a rule usually differ at the end of their text.
+  return ruleText(key, shown) ?? shorten(await valueText(key, shown), previewLengthMax);
 }
 
 async function conflictJson(entry: ConflictRecord): Promise<object> {
   const { loser, winner, ...rest } = entry;
-  return { ...rest, loser: await shownJsonOrError(loser), winner: await shownJsonOrError(winner) };
+  const rule = safeguardLabel(entry.key);
+  return {
+    ...rest,
+    ...(rule !== null && { rule }),
+    loser: await shownJsonOrError(loser),
+    winner: await shownJsonOrError(winner),
+  };
 }

@@ -1,5 +1,7 @@
+import { safeguardLabel, safeguardValueText } from '@skerry/delivery-records';
 import type { ConflictRecord } from '../cluster/results.ts';
 import { encryptedValueText } from '../output/encrypted-values.ts';
+import { visible } from '../output/format.ts';
 import { shownTextOrError, typeLabel, type Shown } from '../output/shown.ts';
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
@@ -33,7 +35,13 @@ export function changeText({ loser, reason }: ConflictRecord): string | null {
 
 /** A value in one line, with control characters escaped. An encrypted file is described instead. */
 export async function valueText(key: string, shown: Shown): Promise<string> {
-  return encryptedText(key, shown) ?? shownTextOrError(shown);
+  return ruleText(key, shown) ?? encryptedText(key, shown) ?? shownTextOrError(shown);
+}
+
+/** Describes the value if the key is that of a protection, a freeze or a schema. */
+export function ruleText(key: string, shown: Shown): string | null {
+  const isRule = shown.type === 'register' && safeguardLabel(key) !== null;
+  return isRule ? visible(safeguardValueText(key, shown.value)) : null;
 }
 
 function encryptedText(key: string, shown: Shown): string | null {
@@ -55,6 +63,8 @@ async function winnerText({ key, reason, winner, winnerRegion }: ConflictRecord)
 }
 
 async function sideText(key: string, shown: Shown): Promise<string> {
+  const rule = ruleText(key, shown);
+  if (rule !== null) return rule;
   return `the ${typeNames[typeLabel(shown)]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
 }
 

@@ -3,12 +3,17 @@ import { listText } from '../rollout/records/reasons.ts';
 import { sleep, type RolloutCallOptions } from '../rollout/records/store.ts';
 import { decodeCursor, encodeCursor, requireOrigin, type Cursor } from './cursor.ts';
 import { gapLine, type ChangeLine } from './lines.ts';
+import { readLostWrites, withAuthors, type LedgerRead } from './lost-writes.ts';
 import { readHistory, type HistoryRead } from './read-history.ts';
-import { eventsAfter, positionBefore, type RolloutPosition } from './rollout-position.ts';
+import { eventsAfter, positionBefore, type RolloutEvent, type RolloutPosition } from './rollout-position.ts';
 import { RolloutReader, type DescribedEvent } from './rollout-reader.ts';
+import { readRuleEvents, type RuleEvent } from './rule-events.ts';
 import { sourceOf, type ChangesClient, type Source } from './source.ts';
 
-/* Merges the history of a prefix with its rollouts. Following is a series of reads, each from the cursor of the one before. */
+/*
+ * Merges the history of a prefix with its rollouts, the changes of its rules, and its lost writes. Following is a series of reads, each
+ * from the cursor of the one before.
+ */
 
 interface ChangesOptions extends RolloutCallOptions {
   /** The most writes that one read holds in memory. A gap takes the place of the older ones. The default is 100,000. */
@@ -79,11 +84,13 @@ export async function* followChanges(
 interface Read {
   readonly origin: Cursor['origin'];
   readonly history: HistoryRead;
+  readonly ledger: LedgerRead;
+  /** The events of rollouts, and the changes of rules. */
   readonly rollouts: {
     /** The position that the read began at, unless it began at a time. */
     readonly from: RolloutPosition | null;
     readonly gap: ChangeLine | null;
-    readonly pending: readonly DescribedEvent[];
+    readonly pending: readonly (DescribedEvent | RuleEvent)[];
     /** The position after this many of `pending`. */
     readonly positionAfter: (count: number) => RolloutPosition;
   };
@@ -111,14 +118,25 @@ class ChangeReader {
     if (Number.isNaN(from)) throw new TypeError('since must be a valid Date, or milliseconds since the Unix epoch');
     const cursor = typeof from === 'number' ? null : from;
     const rollouts = await this.#readRollouts(typeof from === 'number' ? from : from.rollouts);
-    // The history comes last, so that its check of the region covers the rollouts too, and a promotion comes with its writes.
+    const { entriesMax = 100_000 } = this.#options;
+    const ledgerFrom = typeof from === 'number' ? from : (from.ledger ?? Infinity);
+    const lost = await readLostWrites(this.#source, { from: ledgerFrom, entriesMax });
+    // The history comes last, so that its check of the region covers the other reads too, and a promotion comes with its writes.
     const history = await readHistory(this.#source, {
       from: typeof from === 'number' ? from : from.history,
-      entriesMax: this.#options.entriesMax ?? 100_000,
+      entriesMax,
+      eventTimes: rollouts.pending.flatMap(({ line, timeMs }) => (line === null ? [] : timeMs)),
       verify: (identity) => cursor && requireOrigin(cursor, identity),
     });
     const { cluster, region, life } = history.identity;
-    return { origin: { cluster, region, life: life ?? cursor?.origin.life ?? null }, history, rollouts };
+    const ledger = {
+      ...lost,
+      writes: withAuthors(
+        lost.writes,
+        history.lines.map(({ writes }) => writes),
+      ),
+    };
+    return { origin: { cluster, region, life: life ?? cursor?.origin.life ?? null }, history, ledger, rollouts };
   }
 
   async #readRollouts(from: RolloutPosition | number): Promise<Read['rollouts']> {
@@ -128,19 +146,21 @@ class ChangeReader {
     if (isDue) this.#catchUpDueMs = this.#source.db.runtime.nowMs() + catchUpEveryMs;
     const hasCaughtUp = isDue && (await this.#rollouts.catchUp());
     const unlisted = new Set(position?.unlisted);
-    const { events, possibleAborts } = await this.#rollouts.describe(await this.#rollouts.list(), ({ id, timeMs }) =>
-      typeof from === 'number' ? timeMs >= from : timeMs > from.settledMs || unlisted.has(id),
-    );
+    const isWanted = ({ id, timeMs }: Pick<RolloutEvent, 'id' | 'timeMs'>): boolean =>
+      typeof from === 'number' ? timeMs >= from : timeMs > from.settledMs || unlisted.has(id);
+    const { events: ofRollouts, possibleAborts } = await this.#rollouts.describe(await this.#rollouts.list(), isWanted);
+    const rules = await readRuleEvents(this.#source, isWanted);
+    const events = [...rules.events, ...ofRollouts].sort((a, b) => a.timeMs - b.timeMs);
     const { pending, hasLate } =
       typeof from === 'number'
         ? { pending: events.filter(({ timeMs }) => timeMs >= from), hasLate: false }
         : eventsAfter(events, from);
     // Either this machine's clock or that of a record may be wrong, so the earlier one counts.
-    const reachedMs = Math.floor(Math.min(nowMs, events.at(-1)?.timeMs ?? 0)) - settleMs;
+    const reachedMs = Math.floor(Math.min(nowMs, Math.max(rules.newestMs, events.at(-1)?.timeMs ?? 0))) - settleMs;
     const settledMs = Math.max(position?.settledMs ?? 0, hasCaughtUp ? reachedMs : 0);
     return {
       from: position,
-      gap: hasLate ? lateLine() : trimmedLine(pending),
+      gap: hasLate ? lateLine() : trimmedLine(pending.filter((event) => 'record' in event)),
       pending,
       positionAfter: (count) => positionBefore(pending.slice(count), { events, possibleAborts, settledMs }),
     };
@@ -149,7 +169,10 @@ class ChangeReader {
 
 function lateLine(): ChangeLine {
   const cause = 'their records arrived much later than they were written, or the token may read more than before';
-  return gapLine('rollouts-late', `some earlier rollouts were not listed, because ${cause}; see skerry rollout ls`);
+  return gapLine(
+    'rollouts-late',
+    `some earlier rollouts or changes of rules were not listed, because ${cause}; see skerry rollout ls`,
+  );
 }
 
 function trimmedLine(pending: readonly DescribedEvent[]): ChangeLine | null {
@@ -160,34 +183,51 @@ function trimmedLine(pending: readonly DescribedEvent[]): ChangeLine | null {
   return full.length === 0 ? null : gapLine('rollouts-trimmed', detail);
 }
 
+function joinedGap(first: ChangeLine | null, second: ChangeLine | null): ChangeLine | null {
+  if (first?.gap == null || second?.gap == null) return first ?? second;
+  return gapLine(second.gap.reason, `${first.gap.detail}; ${second.gap.detail}`, first.timeMs);
+}
+
+interface Step {
+  readonly line: ChangeLine | null;
+  readonly cursor: () => Cursor;
+}
+
 /** Yields the lines in order, and then no line with the cursor after all of them. A cursor is valid only until the next step. */
-function* merge({
-  origin,
-  history,
-  rollouts,
-}: Read): Generator<{ readonly line: ChangeLine | null; readonly cursor: () => Cursor }, void, undefined> {
-  let [written, eventCount] = [history.before, 0];
+function* merge({ origin, history, ledger, rollouts }: Read): Generator<Step, void, undefined> {
+  let [written, eventCount, lostCount] = [history.before, 0, 0];
   let position = rollouts.from;
+  const lost = new Map(ledger.before);
   const cursor = (): Cursor => ({
     origin,
     history: written,
     rollouts: (position ??= rollouts.positionAfter(eventCount)),
+    ledger: [...lost],
   });
-  function* eventsUpTo(timeMs: number): Generator<{ line: ChangeLine; cursor: () => Cursor }, void, undefined> {
-    for (let event; (event = rollouts.pending[eventCount]) !== undefined && event.timeMs <= timeMs;) {
-      [eventCount, position] = [eventCount + 1, null];
-      if (event.line !== null) yield { line: event.line, cursor };
+  /** A write comes before its own loss, and after its promotion, even if both have the same time. */
+  function* othersUpTo(timeMs: number): Generator<Step, void, undefined> {
+    for (;;) {
+      const [event, write] = [rollouts.pending[eventCount], ledger.writes[lostCount]];
+      if (event !== undefined && event.timeMs <= Math.min(timeMs, write?.line.timeMs ?? Infinity)) {
+        [eventCount, position] = [eventCount + 1, null];
+        if (event.line !== null) yield { line: event.line, cursor };
+      } else if (write !== undefined && write.line.timeMs < timeMs) {
+        lostCount++;
+        lost.set(write.partition, write.number);
+        yield { line: write.line, cursor };
+      } else return;
     }
   }
-  // The cursor of the first gap must not pass the second one.
-  if (history.gap !== null) yield { line: history.gap, cursor };
+  // The cursor of a gap must not pass the gap of the rollouts. The other two share one line, because each cursor passes both.
+  const gap = joinedGap(history.gap, ledger.gap);
+  if (gap !== null) yield { line: gap, cursor };
   position = null;
   if (rollouts.gap !== null) yield { line: rollouts.gap, cursor };
   for (const { line, position: after } of history.lines) {
-    yield* eventsUpTo(line.timeMs);
+    yield* othersUpTo(line.timeMs);
     written = after;
     yield { line, cursor };
   }
-  yield* eventsUpTo(Infinity);
+  yield* othersUpTo(Infinity);
   yield { line: null, cursor };
 }

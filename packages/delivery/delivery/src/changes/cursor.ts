@@ -2,6 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import type { RegionIdentity } from '@skerry/client';
 import { DeliveryError } from '../errors.ts';
 import { hashOf } from '../record.ts';
+import type { LedgerPosition } from './lost-writes.ts';
 import type { RolloutPosition } from './rollout-position.ts';
 import type { HistoryPosition } from './writes.ts';
 
@@ -10,7 +11,10 @@ import type { HistoryPosition } from './writes.ts';
 export interface Cursor {
   readonly origin: Pick<RegionIdentity, 'cluster' | 'region' | 'life'>;
   readonly history: HistoryPosition;
+  /** It covers the changes of rules too. */
   readonly rollouts: RolloutPosition;
+  /** Null in a cursor of 0.6, which continues with the next conflict. */
+  readonly ledger: LedgerPosition | null;
 }
 
 type Fields = readonly [
@@ -23,11 +27,12 @@ type Fields = readonly [
   count: number,
   listed: readonly string[],
   unlisted: readonly string[],
+  ledger?: LedgerPosition | null,
 ];
 
 const format = 1;
 
-export function encodeCursor({ origin, history, rollouts }: Cursor, prefix: string): string {
+export function encodeCursor({ origin, history, rollouts, ledger }: Cursor, prefix: string): string {
   const { settledMs, count, listed, unlisted } = rollouts;
   const fields: Fields = [
     format,
@@ -39,17 +44,20 @@ export function encodeCursor({ origin, history, rollouts }: Cursor, prefix: stri
     count,
     listed,
     unlisted,
+    ledger,
   ];
   const body = urlSafe(btoa(JSON.stringify(fields)));
   return `${body}.${checksumOf(body, prefix)}`;
 }
 
-export function decodeCursor(text: string, prefix: string): Cursor {
+/** Ignores white space around the cursor, such as the final newline of a file. */
+export function decodeCursor(given: string, prefix: string): Cursor {
+  const text = given.trim();
   const [body = ''] = text.split('.', 1);
   const fields = text === `${body}.${checksumOf(body, prefix)}` ? parse(body) : null;
   if (fields?.[0] !== format) throw refusal(`is damaged, or was not printed for the prefix ${JSON.stringify(prefix)}`);
-  const [, cluster, region, life, history, settledMs, count, listed, unlisted] = fields;
-  return { origin: { cluster, region, life }, history, rollouts: { settledMs, count, listed, unlisted } };
+  const [, cluster, region, life, history, settledMs, count, listed, unlisted, ledger = null] = fields;
+  return { origin: { cluster, region, life }, history, rollouts: { settledMs, count, listed, unlisted }, ledger };
 }
 
 /** Throws unless the cursor's revisions are those of this region. A cursor that was read from a node of 0.5 has no life. */

@@ -1,3 +1,4 @@
+import type { ConflictReason } from '@skerry/protocol';
 import { listText } from '../rollout/records/reasons.ts';
 
 /* The model that `skerry changes` and the console show. Names and messages in it are untrusted text. It never has a value. */
@@ -8,7 +9,7 @@ export type ChangeLineKind = 'write' | 'rollout-started' | 'rollout-promoted' | 
 export interface ChangeGap {
   /**
    * - `history-off`: the region records no history, so only rollouts are listed.
-   * - `history-trimmed`: the history does not reach back far enough.
+   * - `history-trimmed`: the history of writes, or that of rules, does not reach back far enough.
    * - `too-many`: only the newest writes were read.
    * - `rollouts-trimmed`: a prefix has had more rollouts than it keeps.
    * - `rollouts-late`: records have appeared with times that the cursor had passed.
@@ -18,7 +19,21 @@ export interface ChangeGap {
   readonly detail: string;
 }
 
-/** Adjacent writes with the same region, author and message, the start or end of a rollout, or a gap. */
+/** A protection, a freeze or a schema that was set or deleted. */
+export interface ChangedRule {
+  readonly kind: 'protection' | 'freeze' | 'schema';
+  readonly name: string;
+  readonly deleted: boolean;
+  /** Says what the rule covers and does. */
+  readonly text: string;
+  /** A sentence for each way in which the change ended or narrowed the rule. If the change has lost, they describe the winner. */
+  readonly weakenings: readonly string[];
+}
+
+/**
+ * Adjacent writes with the same region, author and message, the start or end of a rollout, or a gap. A change of rules and a write that
+ * lost a merge have the kind `write` too, and the fields `rules` and `lost`.
+ */
 export interface ChangeLine {
   readonly kind: ChangeLineKind;
   /**
@@ -44,6 +59,18 @@ export interface ChangeLine {
   readonly expired?: true;
   /** The deadline of each written key that has one, in milliseconds since the Unix epoch. Absent if none has. */
   readonly deadlines?: readonly { readonly key: string; readonly expiresAtMs: number }[];
+  /** Set if rules changed instead of keys. */
+  readonly rules?: readonly ChangedRule[];
+  /** Set if the write was discarded. The line then has the time at which this region recorded that. */
+  readonly lost?: {
+    /** The record in the conflict ledger. */
+    readonly id: string;
+    /** The argument for `skerry conflicts explain`. */
+    readonly key: string;
+    readonly reason: ConflictReason;
+    readonly writtenMs: number;
+    readonly winnerRegion: string | null;
+  };
   readonly rollout: {
     readonly id: string;
     readonly prefix: string;
@@ -54,6 +81,8 @@ export interface ChangeLine {
   } | null;
   readonly gap: ChangeGap | null;
 }
+
+const rulesShownMax = 10;
 
 /** A line of this kind, whose other fields are empty. */
 export function emptyLine(kind: ChangeLineKind): ChangeLine {
@@ -76,13 +105,27 @@ export function changeText(line: ChangeLine): string {
   if (gap !== null) return `Gap: ${gap.detail}`;
   if (line.expired) return `${listText(line.keys)} expired`;
   const notes = [
+    ...(line.rules ?? []).slice(0, rulesShownMax).flatMap((rule) => (isPlainEnd(rule, line) ? [] : rule.weakenings)),
     ...deadlineNotes(line),
     ...(commit === null || message?.startsWith(commit.slice(0, 7)) === true ? [] : [`commit ${commit.slice(0, 7)}`]),
     ...(bypass === null ? [] : [`bypass: ${bypass}`]),
   ];
   // The notes precede the message, so that a long message cannot push them out of sight.
-  const head = `${author ?? '(no author)'} ${actionText(line)}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
+  const action = line.lost === undefined ? `${author ?? '(no author)'} ${actionText(line)}` : lostText(line, line.lost);
+  const head = `${action}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
   return message ? `${head}: ${message}` : head;
+}
+
+/** The deletion of a protection or a schema says it all. That of a freeze does not say whether it was in force. */
+function isPlainEnd({ kind, deleted }: ChangedRule, { lost }: ChangeLine): boolean {
+  return deleted && kind !== 'freeze' && lost === undefined;
+}
+
+function lostText(line: ChangeLine, { id, reason, writtenMs, winnerRegion }: NonNullable<ChangeLine['lost']>): string {
+  const write = `a write${line.author === null ? '' : ` by ${line.author}`} of ${new Date(writtenMs).toISOString()}`;
+  const against = winnerRegion === null ? '' : ` against ${winnerRegion}`;
+  const fate = reason === 'rejected' ? 'was rejected' : `lost a merge${against}`;
+  return `${write} ${fate} [conflict ${id}]; it had ${actionText(line)}`;
 }
 
 function deadlineNotes({ keys, deadlines = [] }: ChangeLine): string[] {
@@ -93,7 +136,12 @@ function deadlineNotes({ keys, deadlines = [] }: ChangeLine): string[] {
   return [keys.length === 1 ? `expires ${first}` : `${deadlines.length} with a deadline, the first at ${first}`];
 }
 
-function actionText({ kind, keys, deleted, rollout }: ChangeLine): string {
+function actionText({ kind, keys, deleted, rollout, rules }: ChangeLine): string {
+  if (rules !== undefined) {
+    const shown = rules.slice(0, rulesShownMax).map((rule) => `${rule.deleted ? 'deleted' : 'set'} ${rule.text}`);
+    const more = rules.length > rulesShownMax ? [`changed ${rules.length - rulesShownMax} more`] : [];
+    return [...shown, ...more].join(', and ') || 'set a rule as the winner did';
+  }
   if (rollout === null) {
     const gone = new Set(deleted);
     const written = keys.filter((key) => !gone.has(key));

@@ -12,6 +12,8 @@ export interface HistoryRequest {
   /** A position, or a time in milliseconds since the Unix epoch. `Infinity` selects no write. */
   readonly from: HistoryPosition | number;
   readonly entriesMax: number;
+  /** The sorted times of the lines that do not come from the history. */
+  readonly eventTimes: readonly number[];
   /** Throws if `from` does not belong to this region. */
   readonly verify: (identity: RegionIdentity) => void;
 }
@@ -125,7 +127,8 @@ async function attempt(source: Source, request: HistoryRequest): Promise<History
   if (later?.enabled !== true || later.partitions.length !== partitions.length) return null;
   if (later.identity.life !== identity.life) return null;
   const gap = isCut ? tooManyLine(writes) : trimmedLine(later, from);
-  return { identity, gap, ...writeLines(writes, { heads, ...(typeof from !== 'number' && { from }) }) };
+  const { eventTimes } = request;
+  return { identity, gap, ...writeLines(writes, { heads, eventTimes, ...(typeof from !== 'number' && { from }) }) };
 }
 
 async function readRegion({ db, call }: Source, { verify }: HistoryRequest): Promise<Region | null> {

@@ -11,7 +11,7 @@ import {
 } from '../rollout/records/formats.ts';
 import { commitIn, emptyLine, type ChangeLine } from './lines.ts';
 import type { PossibleAbort, RolloutEvent } from './rollout-position.ts';
-import type { Source } from './source.ts';
+import { timedOut, type Source } from './source.ts';
 
 /* Reads the starts and ends of rollouts. It lists the keys of their records, and never reads a candidate. */
 
@@ -137,7 +137,7 @@ export class RolloutReader {
         // Each call listens to its signal, and Node warns of more than ten listeners on one.
         const own = call.signal && { signal: AbortSignal.any([call.signal]) };
         const { value, timeout } = await db.get(keys[record](rollout.id), { ...call, ...own, as: 'bytes' });
-        if (timeout) throw timedOut();
+        if (timeout) throw timedOut('the records of rollouts');
         return value;
       }),
     );
@@ -155,7 +155,7 @@ export class RolloutReader {
         if (error instanceof SkerryError && error.code === 'UPGRADE_FIRST') return;
         throw error;
       }
-      if (page.timeout) throw timedOut();
+      if (page.timeout) throw timedOut('the records of rollouts');
       yield* page.entries;
       after = page.next;
       // The selections are the last records of a prefix, and each instance has one.
@@ -163,10 +163,6 @@ export class RolloutReader {
       if (last?.name.startsWith('selection/') === true) after = recordKey('rollout', last.prefix, '~');
     }
   }
-}
-
-function timedOut(): SkerryError {
-  return new SkerryError({ code: 'TIMEOUT', detail: 'while reading the records of rollouts', definite: true });
 }
 
 function eventIds(name: string): Record<RecordName, string> {

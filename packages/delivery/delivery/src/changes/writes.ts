@@ -1,4 +1,5 @@
 import { compareText, utf8Encode } from '@skerry/base';
+import { timeOfVersion } from '@skerry/delivery-records';
 import { parentPartition, parseBypassMessage, type HistoryEntry } from '@skerry/protocol';
 import { hashOf } from '../record.ts';
 import { commitIn, emptyLine, type ChangeLine } from './lines.ts';
@@ -31,7 +32,9 @@ export type PartitionPosition = readonly [partition: number, revision: number, t
 export type HistoryPosition = readonly PartitionPosition[];
 
 /** Writes that are further apart are separate changes, even if they have the same author and message, or none. */
-export const lineGapMsMax = 60_000;
+export const lineGapMsMax = 5_000;
+/** The partitions of one transaction may stamp it this far apart, so an event in between does not divide it. */
+const transactionSpreadMs = 100;
 
 /** The writes of one revision that have the same attribution. They always share a line. */
 interface Unit {
@@ -67,13 +70,18 @@ export function completeRevision([, revision, through]: PartitionPosition): numb
   return through === undefined ? revision : revision - 1;
 }
 
-/**
- * Groups the writes after `from` into lines, oldest first. `heads` has the revision up to which each partition was read. `before` is the
- * position before the first line.
- */
+interface Grouping {
+  readonly from?: HistoryPosition;
+  /** The revision up to which each partition was read. */
+  readonly heads?: HistoryPosition;
+  /** The sorted times of the other lines, such as promotions. The writes on both sides of one are not adjacent. */
+  readonly eventTimes?: readonly number[];
+}
+
+/** Groups the writes after `from` into lines, oldest first. `before` is the position before the first line. */
 export function writeLines(
   writes: readonly Write[],
-  { from = [], heads = [] }: { readonly from?: HistoryPosition; readonly heads?: HistoryPosition } = {},
+  { from = [], heads = [], eventTimes = [] }: Grouping = {},
 ): { readonly before: HistoryPosition; readonly lines: readonly WriteLine[] } {
   const queues = queuesOf(writes, from);
   const ends = new Map(heads.map(([partition, revision]) => [partition, revision]));
@@ -89,7 +97,7 @@ export function writeLines(
   const lines: WriteLine[] = [];
   for (let next = oldestOf(queues); next !== undefined;) {
     const group: Write[] = [];
-    for (let last = next; next !== undefined && continues(last, next); next = oldestOf(queues)) {
+    for (let last = next; next !== undefined && continues(last, next, eventTimes); next = oldestOf(queues)) {
       const { partition, revision } = next.first;
       queues.get(partition)?.pop();
       reached.set(partition, [partition, revision, next.attribution]);
@@ -137,8 +145,28 @@ function oldestOf(queues: ReadonlyMap<number, readonly Unit[]>): Unit | undefine
   return oldest;
 }
 
-function continues(last: Unit, next: Unit): boolean {
-  return last.attribution === next.attribution && Math.abs(next.first.timeMs - last.first.timeMs) <= lineGapMsMax;
+function continues(last: Unit, next: Unit, eventTimes: readonly number[]): boolean {
+  if (last.attribution !== next.attribution || Math.abs(next.first.timeMs - last.first.timeMs) > lineGapMsMax)
+    return false;
+  // An expiry has the version of the value that it ends.
+  if (next.first.expired) return true;
+  // After a partition, this region commits within moments what another one wrote over a long time.
+  const [lastMs, nextMs] = [timeOfVersion(last.first.version), timeOfVersion(next.first.version)];
+  if (Math.abs(nextMs - lastMs) > lineGapMsMax) return false;
+  return (
+    nextMs - lastMs <= transactionSpreadMs ||
+    (firstAfter(eventTimes, lastMs + transactionSpreadMs) ?? Infinity) > nextMs + transactionSpreadMs
+  );
+}
+
+function firstAfter(times: readonly number[], timeMs: number): number | undefined {
+  let [low, high] = [0, times.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((times[middle] as number) <= timeMs) low = middle + 1;
+    else high = middle;
+  }
+  return times[low];
 }
 
 /** The writes are oldest first, and have the same attribution. */

@@ -28,6 +28,8 @@ export interface RuleLogOptions extends RecordStoreOptions {
 interface ExpectedWrite {
   changes: readonly RuleChange[];
   readonly author: string | null;
+  /** True for a transaction that has steps for the case that its conditions fail. */
+  readonly hasElse: boolean;
   /** When to stop waiting, on the monotonic clock. */
   untilMs: number;
 }
@@ -70,7 +72,8 @@ export class RuleLogWriter {
       .filter(({ kind, key }) => (kind === 'set' || kind === 'delete') && safeguardLabel(key) !== null)
       .map((step) => ({ key: step.key, value: step.kind === 'set' ? step.value : null }));
     this.#dropOld();
-    if (changes.length > 0) this.#expected.set(handle, { changes, author: author ?? null, untilMs: Infinity });
+    const hasElse = operation.kind === 'txn' && operation.otherwise.length > 0;
+    if (changes.length > 0) this.#expected.set(handle, { changes, author: author ?? null, hasElse, untilMs: Infinity });
   }
 
   onCancel(handle: RequestHandle): void {
@@ -79,8 +82,10 @@ export class RuleLogWriter {
 
   onAnswers(answers: Effects['answers']): void {
     if (this.#expected.size === 0) return;
-    for (const { handle, answer } of answers)
-      if (this.#expected.has(handle)) this.#waitFor(handle, waitMsAfter(answer));
+    for (const { handle, answer } of answers) {
+      const expected = this.#expected.get(handle);
+      if (expected !== undefined) this.#waitFor(handle, waitMsAfter(answer, expected));
+    }
     this.#dropOld();
   }
 
@@ -145,8 +150,9 @@ export class RuleLogWriter {
 }
 
 /** How long the changes of a request can still arrive after this response. */
-function waitMsAfter(answer: NodeAnswer): number {
+function waitMsAfter(answer: NodeAnswer, { hasElse }: ExpectedWrite): number {
   if ('ticket' in answer) return undecidedWaitMs;
-  const isApplied = answer.kind === 'txn' ? answer.succeeded : answer.kind === 'key' && answer.outcome === 'applied';
+  const isApplied =
+    answer.kind === 'txn' ? answer.succeeded || hasElse : answer.kind === 'key' && answer.outcome === 'applied';
   return isApplied ? appliedWaitMs : 0;
 }

@@ -65,7 +65,9 @@ class Counted {
   save(): { records: number; bytes: number } {
     this.#state.save();
     this.#store.saveDeferred();
-    const { id, writes } = this.#store.takeBatch()!;
+    const batch = this.#store.takeBatch();
+    if (batch === null) return { records: 0, bytes: 0 };
+    const { id, writes } = batch;
     const written = { records: writes.length, bytes: writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) };
     this.#storage.enqueue(writes.map(({ key, value }) => ({ key, value })));
     this.#storage.flushOne();
