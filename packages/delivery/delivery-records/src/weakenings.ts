@@ -5,7 +5,13 @@ import { fixedStagesOf } from './fixed-stages.ts';
 import { someKeyMatches } from './pattern-sets.ts';
 import { patternWarnings } from './pattern-warnings.ts';
 import { scopeText, utcText } from './safeguard-text.ts';
-import { exceptionsOf, type Safeguard, type SafeguardChange, type SchemaSafeguard } from './safeguards.ts';
+import {
+  exceptionsOf,
+  schemaSafeguard,
+  type Safeguard,
+  type SafeguardChange,
+  type SchemaSafeguard,
+} from './safeguards.ts';
 import { stageText } from './stages.ts';
 
 /* No safeguard weakens silently: the CLI, the HTTP API and the list of changes report these sentences. They are not escaped. */
@@ -23,10 +29,20 @@ export function safeguardWarnings(change: SafeguardChange, nowMs: number): strin
 const schemaKeyword =
   /(?:\$ref|\b(?:type|enum|const|required|items|contains|pattern|not|if|\w+Of|(?:min|max|exclusive|dependen|unique|prefix)(?:imum|cies|[A-Zt]\w+)|\w*[pP]ropert\w+))["']?\s*:/;
 
-/** Warns of a JSON Schema that is probably a configuration file, as when a shell has expanded a pattern. */
-export function schemaTextWarnings(text: string | null): string[] {
-  if (text?.includes(':') !== true || schemaKeyword.test(text)) return [];
-  return ['the file has no JSON Schema keyword, so it accepts every value; check that the shell did not expand --keys'];
+type OperatorSchema = Parameters<typeof schemaSafeguard>[0];
+
+/** The warnings of a write that sets or deletes an operator's schema. */
+export function schemaWarnings(before: OperatorSchema | null, after: OperatorSchema | null): string[] {
+  const warnings = safeguardWarnings(
+    { before: before && schemaSafeguard(before), after: after && schemaSafeguard(after) },
+    0,
+  );
+  // Such a text is probably a configuration file.
+  if (after?.schema?.includes(':') === true && !schemaKeyword.test(after.schema))
+    warnings.push(
+      'the file has no JSON Schema keyword, so it accepts every value; check that the shell did not expand --keys',
+    );
+  return warnings;
 }
 
 /** Says what a change at `nowMs` ends or narrows. The list is empty if the new safeguard refuses all that the old one would. */

@@ -27,6 +27,8 @@ export interface HttpSchemaSummary {
 export interface HttpSchemaResponse extends HttpSchemaSummary {
   /** The text of the JSON Schema. */
   readonly schema: string | null;
+  /** What a write has ended or narrowed, and which patterns look wrong. Absent if there is nothing to report. */
+  readonly warnings?: readonly string[];
 }
 
 export interface HttpSchemasResponse {
@@ -84,6 +86,7 @@ export const httpSchemaBodySchema: z.ZodType<HttpSchemaBody> = z.strictObject({
 export const httpSchemaResponseSchema: z.ZodType<HttpSchemaResponse> = z.strictObject({
   ...summary,
   schema: z.string().nullable(),
+  warnings: z.array(z.string()).exactOptional(),
 });
 export const httpSchemasResponseSchema: z.ZodType<HttpSchemasResponse> = z.strictObject({
   schemas: z.array(z.strictObject(summary)),

@@ -161,6 +161,10 @@ const keyResponse = z.strictObject({
 export const httpKeyResponseSchema: z.ZodType<HttpKeyResponse> = keyResponse;
 /** `conflicts` is set if the conflict ledger has writes of the key, which a purge does not remove. */
 export const httpPurgeResponseSchema: z.ZodType = keyResponse.extend({ conflicts: z.literal(true).exactOptional() });
+/** `warnings` says what the write of a protection or a freeze has ended or narrowed, and which patterns look wrong. */
+export const httpRuleWriteResponseSchema: z.ZodType = keyResponse.extend({
+  warnings: z.array(z.string()).exactOptional(),
+});
 /** `content` is null if the key does not exist. `contentError` replaces it if the node could not load the chunks. */
 export const httpDocumentResponseSchema: z.ZodType = keyResponse.extend({
   content: z.looseObject({}).nullable().exactOptional(),

@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { httpRuleWriteResponseSchema } from './http.ts';
 import { httpFreezeBodySchema, httpProtectionBodySchema, httpRulesResponseSchema } from './http-rules.ts';
 import {
   blocking,
@@ -16,11 +17,15 @@ export const ruleSchemas: Readonly<Record<string, z.ZodType>> = {
   ProtectionBody: httpProtectionBodySchema,
   FreezeBody: httpFreezeBodySchema,
   RulesResponse: httpRulesResponseSchema,
+  RuleWriteResponse: httpRuleWriteResponseSchema,
 };
 
 function rulePath(kind: 'Protection' | 'Freeze', effect: string): JsonObject {
   const noun = kind.toLowerCase();
-  const [parameters, responses] = [[blocking, timeout, regions], { 200: keyAnswer }];
+  const description =
+    'The result. Its warnings say what the change has ended or narrowed, and which patterns look wrong.';
+  const parameters = [blocking, timeout, regions];
+  const responses = { 200: { ...keyAnswer, description, content: json('RuleWriteResponse') } };
   const summary = `Create or replace a ${noun}. ${effect} Requires the right to operate.`;
   return {
     parameters: [path('name', `The name of the ${noun}: 1 to 64 characters from A-Z a-z 0-9 . _ -.`)],

@@ -137,10 +137,7 @@ export function ruleCounts(rules: readonly ChangeRule[]): { readonly protections
 
 /** Returns false if a schema with this name already exists. */
 async function addSchema({ name, record }: BackupSchema, { schemaApi, terminal }: Target): Promise<boolean> {
-  const present = await schemaApi.get(name).catch((error: unknown) => {
-    if (error instanceof ApiError && error.problem.code === 'NOT_FOUND') return null;
-    throw error;
-  });
+  const present = await schemaApi.find(name);
   if (present === null) await schemaApi.set(name, record, { allowExisting: true });
   else if (contentOf(present) !== contentOf(record))
     terminal.err(`Warning: the schema ${name} differs from the backup, and was kept\n`);

@@ -56,6 +56,8 @@ export interface WriteOptions {
   readonly key: string;
   readonly timeoutMs: number | null;
   readonly idempotency?: Idempotency | undefined;
+  /** The author of a write that runs with the node's own privileges. */
+  readonly author?: string | null | undefined;
 }
 
 type KeyTarget = { readonly key: string } & (
@@ -184,7 +186,7 @@ export class HttpDispatcher {
   async write(
     reply: FastifyReply,
     given: WriteOperation,
-    { key, timeoutMs, idempotency }: WriteOptions,
+    { key, timeoutMs, idempotency, author }: WriteOptions,
   ): Promise<Answer> {
     const reason = this.#bypasses.get(reply);
     const exempt = reason === undefined ? given : bypassing(given, reason);
@@ -195,6 +197,7 @@ export class HttpDispatcher {
     const request = {
       operation,
       timeoutMs,
+      ...(author != null && { author }),
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
     let answer = await this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency });

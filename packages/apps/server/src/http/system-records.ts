@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import type { FastifyReply } from 'fastify';
-import type { HttpDispatcher } from './dispatcher.ts';
+import type { HttpDispatcher, WriteOptions } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 
 const timeoutMs = 10_000;
@@ -12,11 +12,11 @@ const timeoutMs = 10_000;
 export async function writeSystemRecord(
   dispatcher: HttpDispatcher,
   reply: FastifyReply,
-  { key, record }: { readonly key: string; readonly record: object | null },
+  { key, record, author }: Pick<WriteOptions, 'key' | 'author'> & { readonly record: object | null },
 ): Promise<void> {
   const operation =
     record === null
       ? ({ kind: 'delete', key, consistent: true } as const)
       : ({ kind: 'set', key, value: utf8Encode(JSON.stringify(record)), consistent: true } as const);
-  requireInTime(expectAnswer(await dispatcher.write(reply, operation, { key, timeoutMs }), 'key'));
+  requireInTime(expectAnswer(await dispatcher.write(reply, operation, { key, timeoutMs, author }), 'key'));
 }

@@ -1,3 +1,4 @@
+import { schemaWarnings } from '@skerry/delivery-records';
 import {
   isEncryptionFormat,
   valueFormats,
@@ -11,12 +12,13 @@ import {
 import { Command, Option } from 'commander';
 import { exitCode, type ExitCode } from '@skerry/processes';
 import type { Terminal } from '../../base/terminal.ts';
+import { isTypedError } from '../../base/typed-error.ts';
 import { countOf, formatJson, formatTable, visible, type OutputFormat } from '../../output/format.ts';
 import { Spinner } from '../../output/spinner.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
 import { readSchemaFile } from '../schemas/schema-file.ts';
-import { warningsOf } from '../schemas/warnings.ts';
-import { onRun, withConnection, type CliContext } from '../../session/command.ts';
+import { confirmationOf, printWarnings, unconfirmedWarnings } from '../rules/confirmation.ts';
+import { onRun, runSession, withConnection, type CliContext } from '../../session/command.ts';
 import { ApiError, settingsOf } from '../../session/http-api.ts';
 import type { ConnectionFlags } from '../../session/settings.ts';
 
@@ -86,7 +88,7 @@ function setCommand(context: CliContext): Command {
     const { schemas, terminal, output } = session;
     const { keys, format = null, secret = false, allowExisting = false } = flags;
     const schema = file === undefined ? null : await readSchemaFile(file, terminal);
-    const wasSecret = (await schemas.list()).some((known) => known.name === name && known.secret);
+    const before = await schemas.find(name);
     let stored: HttpSchemaResponse;
     try {
       stored = await showingTime(terminal, schemas.set(name, { keys, format, schema, secret }, { allowExisting }));
@@ -96,9 +98,9 @@ function setCommand(context: CliContext): Command {
     }
     if (output !== 'json') terminal.out(schemaTable([stored]));
     const { violating } = allowExisting ? await check(schemas.violations(name, true), terminal) : { violating: 0 };
-    const matchesStoredKey = violating > 0 || (await matchesAny(schemas.violations(name, false)));
-    for (const warning of warningsOf(stored, { wasSecret, matchesStoredKey }))
-      terminal.err(`Warning: ${visible(warning)}\n`);
+    // A node of 0.6 reports no warnings.
+    printWarnings(terminal, stored.warnings ?? schemaWarnings(before, stored));
+    printWarnings(terminal, await regionWarnings(context, flags));
     if (output === 'json') terminal.out(formatJson({ ...stored, violating }));
     else if (violating > 0)
       terminal.err(
@@ -108,9 +110,19 @@ function setCommand(context: CliContext): Command {
   });
 }
 
-async function matchesAny(pages: AsyncIterable<HttpViolationsResponse>): Promise<boolean> {
-  for await (const { checked } of pages) if (checked > 0) return true;
-  return false;
+/** A region enforces only the schemas that it knows (I21). Only a client's connection can wait for the regions. */
+async function regionWarnings(context: CliContext, flags: ConnectionFlags): Promise<string[]> {
+  let unconfirmed: readonly string[] | null = null;
+  try {
+    await runSession(context, flags, async (session) => {
+      ({ unconfirmed } = await confirmationOf(session, {}, {}));
+      return exitCode.valid;
+    });
+  } catch (error) {
+    // The change is stored, which a failed connection must not hide.
+    if (!isTypedError(error)) throw error;
+  }
+  return unconfirmedWarnings(unconfirmed);
 }
 
 /** The node checks all stored values within one request, so only the elapsed time is known. */
@@ -206,9 +218,10 @@ async function check(
 
 function removeCommand(context: CliContext): Command {
   const command = new Command('rm').description('delete a schema; its keys stay').argument('<name>');
-  return onSchemas(context, command, async ({ schemas, terminal, output }, _, [name = '']) => {
+  return onSchemas(context, command, async ({ schemas, terminal, output }, flags, [name = '']) => {
     const gone = await schemas.delete(name);
     terminal.out(output === 'json' ? formatJson(gone) : 'deleted\n');
+    printWarnings(terminal, [...schemaWarnings(gone, null), ...(await regionWarnings(context, flags))]);
     return exitCode.valid;
   });
 }

@@ -1,11 +1,14 @@
 import {
   changeRuleKey,
+  changeRuleOf,
   changeRuleProblem,
   changeRulesIn,
   changeRulesPrefix,
   encodeChangeRule,
+  safeguardWarnings,
   type ChangeRule,
   type ChangeRuleInput,
+  type ChangeRuleName,
 } from '@skerry/delivery-records';
 import { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
@@ -18,6 +21,7 @@ import { readJson } from '../../../http/json.ts';
 import { nameIn, readTimeoutOf, timeoutMsOf } from '../../../http/parameters.ts';
 import { HttpError } from '../../../http/problem.ts';
 import { sendWritten } from '../../../http/replies.ts';
+import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
 
 const pageLimit = 100;
 
@@ -30,13 +34,11 @@ export function addRuleRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, 
       const rule = ruleIn(request, kind, nameIn(request.url, path));
       const problem = changeRuleProblem(rule);
       if (problem !== null) throw new HttpError('BAD_REQUEST', problem);
-      const [key, value] = [changeRuleKey(rule), encodeChangeRule(rule)];
-      return writeRule(dispatcher, reply, { kind: 'set', key, value, consistent: true });
+      return writeRule(dispatcher, reply, { ...rule, after: changeRuleOf(rule) });
     });
-    app.delete(`${path}*`, async (request, reply) => {
-      const key = changeRuleKey({ kind, name: nameIn(request.url, path) });
-      return writeRule(dispatcher, reply, { kind: 'delete', key, consistent: true });
-    });
+    app.delete(`${path}*`, async (request, reply) =>
+      writeRule(dispatcher, reply, { kind, name: nameIn(request.url, path), after: null }),
+    );
   }
 }
 
@@ -46,16 +48,43 @@ function ruleIn({ headers, body }: FastifyRequest, kind: ChangeRule['kind'], nam
     : { kind, name, ...readJson(headers['content-type'], body, httpProtectionBodySchema) };
 }
 
-async function writeRule(dispatcher: HttpDispatcher, reply: FastifyReply, write: RuleWrite): Promise<unknown> {
-  const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout']));
-  const answer = expectAnswer(await dispatcher.write(reply, write, { key: write.key, timeoutMs }), 'key');
-  return sendWritten(reply, { ...answer, value: null }, dispatcher.region);
+/** Sets a rule, or deletes it if `after` is null. The response says what that has ended or narrowed. */
+async function writeRule(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  { kind, name, after }: ChangeRuleName & { readonly after: ChangeRule | null },
+): Promise<unknown> {
+  const leftMs = countdown(timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout'])));
+  const rules = await dispatcher.withoutRegions(reply, () =>
+    readRules(dispatcher, reply, { consistent: true, leftMs }),
+  );
+  const before = rules.find((rule) => rule.kind === kind && rule.name === name) ?? null;
+  const key = changeRuleKey({ kind, name });
+  const write: RuleWrite =
+    after === null
+      ? { kind: 'delete', key, consistent: true }
+      : { kind: 'set', key, value: encodeChangeRule(after), consistent: true };
+  const answer = expectAnswer(await dispatcher.write(reply, write, { key, timeoutMs: leftMs() }), 'key');
+  const body = sendWritten(reply, { ...answer, value: null }, dispatcher.region);
+  const warnings = [
+    ...safeguardWarnings({ before, after }, Date.now()),
+    ...(await unmatchedPatternWarnings(dispatcher, reply, after === null ? [] : [...after.keys, ...after.except])),
+  ];
+  return { ...body, ...(warnings.length > 0 && { warnings }) };
 }
 
 async function listRules(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<HttpRulesResponse> {
   const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout']);
   const { consistent = true } = parameters;
   const leftMs = countdown(readTimeoutOf(parameters).timeoutMs);
+  return { rules: await readRules(dispatcher, reply, { consistent, leftMs }) };
+}
+
+async function readRules(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  { consistent, leftMs }: { readonly consistent: boolean; readonly leftMs: () => number | null },
+): Promise<ChangeRule[]> {
   const rules: ChangeRule[] = [];
   for (let after: string | null = ''; after !== null;) {
     const query = { prefix: changeRulesPrefix, after, limit: pageLimit, keysOnly: false, consistent };
@@ -65,5 +94,5 @@ async function listRules(dispatcher: HttpDispatcher, reply: FastifyReply): Promi
     rules.push(...changeRulesIn(page.entries));
     after = page.next;
   }
-  return { rules };
+  return rules;
 }

@@ -1,5 +1,5 @@
 import { assertPresent, utf8Encode, withoutNested } from '@skerry/base';
-import { patternProblem, prefixesOf } from '@skerry/delivery-records';
+import { patternProblem, prefixesOf, schemaWarnings } from '@skerry/delivery-records';
 import {
   httpSchemaBodySchema,
   isEncryptionFormat,
@@ -17,13 +17,14 @@ import { childOf, exactJson, ParseError, parseJson } from '@skerry/schemas';
 import { needsFinalization, schemaPrefix, pollUntil, type NodeAccess, type Rights } from '@skerry/node';
 import { inForceMsMax, SchemaTable, type Schema, type Schemas } from '@skerry/node/delivery';
 import { auditRoutes } from '../../../http/audit-routes.ts';
-import { requireOperate, rightsOf, setCaller } from '../../../http/callers.ts';
+import { callerOf, requireOperate, rightsOf, setCaller } from '../../../http/callers.ts';
 import type { HttpDispatcher } from '../../../http/dispatcher.ts';
 import { expectAnswer, problemOf } from '../../../http/bodies.ts';
 import { bodyText, readJson } from '../../../http/json.ts';
 import { nameIn, pathRest, readParameters } from '../../../http/parameters.ts';
 import { HttpError } from '../../../http/problem.ts';
 import { checkStoredPage, validationOptionsOf } from './stored-violations.ts';
+import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
 import { writeSystemRecord } from '../../../http/system-records.ts';
 
 export interface SchemaRoutesOptions {
@@ -105,12 +106,15 @@ export class SchemaRoutes {
       throw new HttpError('LIMIT_EXCEEDED', `a cluster can have at most ${schemasMax} schemas; delete one first`);
     await this.#requireUsable(reply, schema);
     const rights = rightsOf(request.raw);
+    const author = callerOf(request.raw)?.author;
+    const unmatched = await unmatchedPatternWarnings(this.#options.dispatcher, reply, schema.keys);
     setCaller(request.raw, null);
     if (!allowExisting) await this.#requireNoViolation(reply, schema, rights);
-    await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + name, record });
+    const warnings = [...schemaWarnings(this.#table.get(name) ?? null, schema), ...unmatched];
+    await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + name, record, author });
     const text = JSON.stringify(schema);
     await pollUntil(() => JSON.stringify(this.#table.get(name)) === text, inForceMsMax);
-    return responseOf(schema);
+    return { ...responseOf(schema), ...(warnings.length > 0 && { warnings }) };
   }
 
   async #requireUsable(reply: FastifyReply, { name: _, ...record }: Schema): Promise<void> {
@@ -161,10 +165,11 @@ export class SchemaRoutes {
     requireOperate(request.raw);
     readParameters(request.url, []);
     const [schema] = this.#find(request, nameIn(request.url, schemasPath));
+    const author = callerOf(request.raw)?.author;
     setCaller(request.raw, null);
-    await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + schema.name, record: null });
+    await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + schema.name, record: null, author });
     await pollUntil(() => this.#table.get(schema.name) === undefined, inForceMsMax);
-    return responseOf(schema);
+    return { ...responseOf(schema), warnings: schemaWarnings(schema, null) };
   }
 
   #violations(reply: FastifyReply): Promise<HttpViolationsResponse> {
