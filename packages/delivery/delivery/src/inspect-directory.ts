@@ -1,3 +1,4 @@
+import { patternWarnings } from '@skerry/delivery-records';
 import { matchesAnyPattern } from './manifest/patterns.ts';
 import { nodeFs, nodePath } from './node-modules.ts';
 import type { Files, Plan } from './plan-types.ts';
@@ -82,7 +83,7 @@ function inspect(directory: string, options: InspectOptions): Inspected {
     [...walked.files].flatMap(([path, { bytes }]) => (isRefused(path) ? [] : [[path, bytes] as const])),
   );
   const ignored = [...generated].filter((path) => files.has(path));
-  const notes = [...warnings];
+  const notes = [...warnings, ...patternWarnings(patterns, [...files.keys()])];
   if (tree.problem !== null)
     notes.push(`the files were not compared with their commit, because git failed (${tree.problem})`);
   else if (ignored.length > 0)

@@ -1,4 +1,5 @@
 import { nearest } from '@skerry/base';
+import { patternWarnings } from '@skerry/delivery-records';
 import { alternatives, printable, quoted } from '@skerry/schemas';
 import { DeliveryError } from '../errors.ts';
 import { nodeFs, nodePath } from '../node-modules.ts';
@@ -36,6 +37,7 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
   const isGeneratedByFlag = matchesAnyPattern(options.generated ?? []);
   const manifestFile = { name: nodePath().basename(file), path: source.realPath, bytes: source.bytes };
   const loaded: LoadedTarget[] = [];
+  const warnings = new Set(patternWarnings(only, []));
   for (const outline of outlines) {
     const { prefix, entry, variables, position } = outline;
     const flags = isSelected(prefix) ? (options.rollout ?? {}) : {};
@@ -58,6 +60,14 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
       ...checks,
     };
     const isGenerated = matchesAny(entry.generated ?? manifest.generated ?? [], variables);
+    const written = [
+      schemas.map(({ pattern }) => pattern),
+      unchecked,
+      unmanaged,
+      entry.generated ?? manifest.generated,
+    ];
+    for (const patterns of [...written.map((list) => list?.map(({ text }) => text)), options.generated])
+      for (const warning of patternWarnings(patterns ?? [], paths)) warnings.add(warning);
     const isDeclared = (path: string): boolean => isGenerated(path) || isGeneratedByFlag(path);
     const others = [manifestFile, ...schemaReader.filesOf(target.schemas)];
     loaded.push({ target, requiresEncryption, reading: { ...reading, others, isDeclared } });
@@ -74,6 +84,7 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
     ...(tree.problem !== null && { gitProblem: tree.problem }),
     findIgnored: findIgnoredIn(tree, nodeFs().realpathSync(nodePath().dirname(file))),
     unusedPatterns: targets.length === outlines.length ? schemaReader.unusedPatterns : [],
+    ...(warnings.size > 0 && { patternWarnings: [...warnings] }),
     hasTarget: (prefix) => prefixes.has(prefix),
     isAbandoned: (prefix) => !prefixes.has(prefix) && isSelected(prefix) && generated.some((each) => each.test(prefix)),
   };

@@ -80,6 +80,8 @@ export interface Repository {
   readonly targets: readonly Target[];
   /** The patterns in `schemas` that match no file of any target, which is usually a typo. It is empty unless all targets are selected. */
   readonly unusedPatterns: readonly string[];
+  /** Describes the patterns that match less than they seem to. It is absent if there are none. */
+  readonly patternWarnings?: readonly string[];
   /** Why git could not compare the files with the commit, although they are in a checkout. */
   readonly gitProblem?: string;
   /** Returns those of the files that git ignores. They are relative to the manifest, and need not exist. Each call runs git. */

@@ -33,6 +33,7 @@ export async function loadRepository(
   if (executables.size > 0) terminal.err(`Warning: ${visible(executableWarning([...executables]))}\n`);
   for (const pattern of repository.unusedPatterns)
     terminal.err(`Warning: the schema pattern ${visible(JSON.stringify(pattern))} matches no file of any target\n`);
+  for (const warning of repository.patternWarnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
   return repository;
 }
 
