@@ -7,6 +7,7 @@ import type {
   UpdateOptions,
   ValueChange,
 } from '@skerry/client';
+import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { restoredDeadline } from '@skerry/protocol';
 import { readKey } from './keys.ts';
 
@@ -14,7 +15,8 @@ type Record = Conflict<Uint8Array>;
 const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
 /** Returns why a discarded write cannot be restored, or null if it can. */
-export function whyNotRestored({ loser, reason }: Record): string | null {
+export function whyNotRestored({ key, loser, reason }: Record): string | null {
+  if (safeguardLabel(key) !== null) return `The console cannot restore a rule: ${safeguardRestoreAdvice}.`;
   if (loser?.actual?.type === 'boundedCounter')
     return 'The console cannot restore a bounded counter, because adding its amount again could oversell it.';
   if (loser?.type === 'counter' && loser.total === 0n)

@@ -1,5 +1,6 @@
 import type { Client, Validation, ValueToValidate } from '@skerry/client';
 import { plainTwinsOf } from '@skerry/delivery';
+import { safeguardLabel } from '@skerry/delivery-records';
 
 /** Like `db.validate`, with a timeout. */
 export function validate(db: Client, values: readonly ValueToValidate[]): Promise<Validation[]> {
@@ -11,7 +12,8 @@ export function validate(db: Client, values: readonly ValueToValidate[]): Promis
  * together with the values, so that no value is rendered before it is known whether it is secret.
  */
 export async function secretKeys(db: Client, keys: readonly string[]): Promise<ReadonlySet<string>> {
-  const values = [...new Set(keys)].map((key) => ({ key, value: null }));
+  // The conflict ledger also has rules, which hold no values.
+  const values = [...new Set(keys)].filter((key) => safeguardLabel(key) === null).map((key) => ({ key, value: null }));
   const results = await validate(db, values).catch((): Validation[] => []);
   const twins = plainTwinsOf(keys);
   return new Set(values.filter(({ key }, at) => twins.has(key) || results[at]?.secret !== false).map(({ key }) => key));

@@ -1,4 +1,5 @@
 import type { Conflict, View } from '@skerry/client';
+import { safeguardLabel } from '@skerry/delivery-records';
 import { typeNameOf } from './views.ts';
 
 type Record = Conflict<Uint8Array>;
@@ -16,7 +17,9 @@ export function storyOf(record: Record, lineOf: (view: View<Uint8Array>) => stri
   const describe = (view: View<Uint8Array> | null, none: string): string =>
     view === null
       ? none
-      : `the ${record.field === undefined ? typeNameOf(view) : 'field'} “${lineOf(view).slice(0, 200)}”`;
+      : safeguardLabel(record.key) !== null
+        ? lineOf(view)
+        : `the ${record.field === undefined ? typeNameOf(view) : 'field'} “${lineOf(view).slice(0, 200)}”`;
   return {
     lost: `${describe(loser, 'a delete')}, written in ${loserRegion ?? 'an unknown region'}`,
     to:

@@ -1,6 +1,6 @@
 import type { View } from '@skerry/client';
 import { encryptionNames, encryptionOfValues } from '@skerry/delivery';
-import { encryptionOf } from '@skerry/delivery-records';
+import { encryptionOf, safeguardLabel, safeguardValueText } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { Store, useStore } from '../io/store.ts';
@@ -39,6 +39,7 @@ function pendingText(asked: Asked<unknown>): string {
 export function useLineOf(name: string): (view: View<Uint8Array> | null) => string {
   const asked = useDescriber(name);
   return (view) => {
+    if (view?.type === 'register' && safeguardLabel(name) !== null) return safeguardValueText(name, view.value);
     if (!isEncryptedFile(name, view)) return lineOf(view);
     return asked.state === 'here' ? `(${asked.value.encryptedValueText(name, view.value)})` : pendingText(asked);
   };

@@ -1,4 +1,5 @@
 import type { Conflict } from '@skerry/client';
+import { safeguardLabel } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { withBypass } from '../../io/bypass.ts';
@@ -57,7 +58,7 @@ function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Elemen
         {withKeys && (
           <>
             <strong>
-              <Preview text={record.key} />
+              <Preview text={safeguardLabel(record.key) ?? record.key} />
             </strong>
             {': '}
           </>
@@ -113,7 +114,7 @@ function Explained({ record, secrets, region, databases, withKeys = false }: Exp
             Restore discarded write
           </button>
         )}
-        {withKeys && <a href={linkTo('keys', record.key)}>View key</a>}
+        {withKeys && safeguardLabel(record.key) === null && <a href={linkTo('keys', record.key)}>View key</a>}
       </p>
       {hindrance !== null && <p class="hint">{hindrance}</p>}
       {said !== '' && <p role="status">{said}</p>}

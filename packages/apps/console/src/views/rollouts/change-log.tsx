@@ -61,7 +61,7 @@ export function ChangeLog({
 }
 
 function Line({ line }: { readonly line: ChangeLine }): JSX.Element {
-  const { kind, timeMs, region, commit, bypass } = line;
+  const { kind, timeMs, region, commit, bypass, rules, lost } = line;
   return (
     <li>
       <span class="hint">
@@ -70,7 +70,9 @@ function Line({ line }: { readonly line: ChangeLine }): JSX.Element {
       </span>
       <span>
         {bypass !== null && <State tone="wrong">bypass</State>}{' '}
-        {kind === 'write' && commit === null && <State tone="soon">no commit</State>}{' '}
+        {lost !== undefined && <State tone="wrong">lost a merge</State>}{' '}
+        {rules?.some(({ weakenings }) => weakenings.length > 0) === true && <State tone="soon">check the rule</State>}{' '}
+        {kind === 'write' && commit === null && (rules ?? lost) === undefined && <State tone="soon">no commit</State>}{' '}
         <Preview text={changeText(line)} lengthMax={600} />
       </span>
     </li>
