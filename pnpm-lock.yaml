@@ -365,6 +365,9 @@ importers:
       '@skerry/node':
         specifier: workspace:*
         version: link:../node
+      '@skerry/processes':
+        specifier: workspace:*
+        version: link:../../shared/processes
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -536,7 +539,11 @@ importers:
         specifier: 'catalog:'
         version: 1.5.1
 
-  packages/shared/processes: {}
+  packages/shared/processes:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../base
 
   packages/shared/sockets:
     dependencies:

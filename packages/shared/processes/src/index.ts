@@ -1,4 +1,6 @@
 export * from './command-tree.ts';
+export * from './descriptors.ts';
 export * from './exit-code.ts';
+export * from './log-output.ts';
 export * from './processes.ts';
 export * from './secret-settings.ts';

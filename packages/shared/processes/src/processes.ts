@@ -32,8 +32,34 @@ export function listProcesses(): ListedProcess[] {
   }
 }
 
+/** The state of a child that has not been reaped yet. */
+export interface ChildState {
+  readonly isRunning: boolean;
+  /** The number of the signal that has killed it. Null if there is none, or if the child has become another user. */
+  readonly fatalSignal: number | null;
+}
+
+/** Returns null unless Linux shows the process as a child of this one. */
+export function childStateOf(pid: number): ChildState | null {
+  const fields = statFields(pid);
+  if (fields === null || Number(fields[1]) !== process.pid) return null;
+  const [state = '', threads, waitStatus] = [fields[0], Number(fields[17]), Number(fields[49])];
+  // A process whose first thread has exited looks like a zombie, while its other threads continue.
+  const isRunning = !hasEnded(state) || threads > 1;
+  return { isRunning, fatalSignal: isRunning ? null : waitStatus & 0x7f || null };
+}
+
 /** Returns null if the process has exited or is not visible. */
 function readStat(pid: number): ListedProcess | null {
+  const fields = statFields(pid);
+  if (fields === null) return null;
+  const [state = '', parent, group] = fields;
+  if (hasEnded(state)) return null;
+  return { pid, parent: Number(parent), group: Number(group), born: fields[19] ?? '' };
+}
+
+/** The fields of `/proc/PID/stat` from the third on. */
+function statFields(pid: number): string[] | null {
   let stat: string;
   try {
     stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
@@ -41,10 +67,7 @@ function readStat(pid: number): ListedProcess | null {
     return null;
   }
   // The program name is in parentheses and may contain anything, including spaces and parentheses.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const [state = '', parent, group] = fields;
-  if (hasEnded(state)) return null;
-  return { pid, parent: Number(parent), group: Number(group), born: fields[19] ?? '' };
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
 function listedByPs(): ListedProcess[] {

@@ -1,6 +1,7 @@
+import { fstatSync, writeSync } from 'node:fs';
+import { LogOutput, reopenWithoutBlocking, type WriteBytes } from '@skerry/processes';
 import { pino, type DestinationStream, type Logger } from 'pino';
 import type { ServerConfig } from '../config/config.ts';
-import { LogOutput, standardOutput } from './log-output.ts';
 
 export interface NodeLog {
   readonly log: Logger;
@@ -14,11 +15,20 @@ export function openLog({ node, logLevel, logBufferBytes }: ServerConfig): NodeL
   const output = new LogOutput({
     write: standardOutput(),
     bufferBytes: logBufferBytes,
+    overflowReason: 'the reader was too slow; to buffer more, raise logBufferBytes',
     onRecovered: (dropped, reason) => log.error({ dropped }, `dropped ${dropped} log lines: ${reason}`),
   });
   const log: Logger = createLog({ node, logLevel }, output);
   process.once('exit', () => output.drain(exitWaitMs));
   return { log, logLinesDropped: () => output.dropped };
+}
+
+/** Standard output, in non-blocking mode where it is a pipe, a socket or a terminal. */
+function standardOutput(): WriteBytes {
+  // Reading `process.stdout` makes Node put a pipe or socket into non-blocking mode, but not a terminal.
+  const { isTTY } = process.stdout;
+  const fd = (isTTY || fstatSync(1).isFIFO() ? reopenWithoutBlocking(1) : null) ?? 1;
+  return (bytes) => writeSync(fd, bytes);
 }
 
 export function createLog(

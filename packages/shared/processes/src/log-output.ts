@@ -1,4 +1,4 @@
-import { constants, fstatSync, openSync, writeSync } from 'node:fs';
+import { constants, openSync } from 'node:fs';
 import { Fifo } from '@skerry/base';
 
 /** Writes some of `bytes` without waiting, and returns how many. Throws the operating system's error. */
@@ -8,13 +8,15 @@ export interface LogOutputOptions {
   readonly write: WriteBytes;
   /** The maximum bytes of log lines that are buffered for a slow reader. */
   readonly bufferBytes: number;
+  /** The reason for `onRecovered` after that buffer was full. */
+  readonly overflowReason: string;
   /** Called once the output works again after lines were dropped. */
   readonly onRecovered: (dropped: number, reason: string) => void;
 }
 
 const retryMs = 20;
 
-/** A log destination that never blocks or fails the node: a line that cannot be written is dropped and counted. */
+/** A log destination that never blocks or fails its process: a line that cannot be written is dropped and counted. */
 export class LogOutput {
   readonly #options: LogOutputOptions;
   readonly #lines = new Fifo<Uint8Array>();
@@ -31,11 +33,16 @@ export class LogOutput {
     this.#options = options;
   }
 
+  /** Lines are waiting for the reader. */
+  get isWaiting(): boolean {
+    return this.#retryTimer !== null;
+  }
+
   write(line: string): void {
     const bytes = Buffer.from(line);
     if (this.#bufferedBytes > 0 && this.#bufferedBytes + bytes.length > this.#options.bufferBytes) {
       this.dropped++;
-      this.#dropReason = 'the reader was too slow; to buffer more, raise logBufferBytes';
+      this.#dropReason = this.#options.overflowReason;
       return;
     }
     this.#lines.push(bytes);
@@ -83,18 +90,14 @@ export class LogOutput {
   }
 }
 
-/** Standard output, in non-blocking mode where it is a pipe, a socket or a terminal. */
-export function standardOutput(): WriteBytes {
-  // Reading `process.stdout` makes Node put a pipe or socket into non-blocking mode.
-  const { isTTY } = process.stdout;
-  let fd = 1;
+/**
+ * Opens a pipe or a terminal again, in non-blocking mode. Any process that shares a descriptor can change its mode, but
+ * a new descriptor has a mode of its own. Returns null on failure, for example if another user owns the pipe.
+ */
+export function reopenWithoutBlocking(fd: number): number | null {
   try {
-    // Node.js leaves terminals in blocking mode, and any process that shares a pipe can reset its mode. A new
-    // descriptor has its own mode.
-    if (isTTY || fstatSync(fd).isFIFO())
-      fd = openSync('/dev/fd/1', constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
+    return openSync(`/dev/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
-    // Another user may own the pipe, and then only the inherited descriptor works.
+    return null;
   }
-  return (bytes) => writeSync(fd, bytes);
 }

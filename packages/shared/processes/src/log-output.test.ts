@@ -9,6 +9,7 @@ function setUp(code: string, room: number) {
   const device = { room, text: '' };
   const output: LogOutput = new LogOutput({
     bufferBytes: 10,
+    overflowReason: 'too slow',
     onRecovered: (dropped) => output.write(`lost ${dropped}\n`),
     write: (bytes) => {
       if (device.room === 0) throw Object.assign(new Error(code), { code });
