@@ -92,6 +92,20 @@ test('the metrics ignore superseded and malformed instance reports, and count ne
   await expectStates('instances', 'shop/"eu"\\\n/', { unhealthy: 1 });
 });
 
+test('the metrics count a version that did not start, and an instance whose report ended without a stop notice', async () => {
+  const keys = rolloutKeys('lost/');
+  const series = async (): Promise<unknown> =>
+    (await scrape()).match(/(?<=^skerry_instances_)(start_failed|vanished)(?=\{prefix="lost\/".* 1$)/gm);
+  await put(keys.mark('v', '999998:p:1'), { name: 'p', reason: 'exited with 1', failures: 1 });
+  await put(keys.harm('v', 'q:1'), { name: 'q', reason: 'unhealthy', failures: 1 });
+  // The node starts to watch the reports within a second of the finalization. It shows that by deleting an expired record.
+  await report('lost/', 'killed', { hasCheck: true });
+  await put(keys.departures('north'), { vanished: { count: 1, oldestMs: 1, latest: [] } });
+  await expect.poll(async () => (await db.get(keys.departures('north'))).value, patiently).toBeNull();
+  await db.delete(keys.report('killed'));
+  await expect.poll(series, patiently).toEqual(['start_failed', 'vanished']);
+});
+
 test('the metrics show an open rollout in exactly one state, and omit a rollout that has ended', async () => {
   const failure = { name: 'web', process: 'p', region: 'north', reason: 'bad', afterMs: 1 };
   const keys = await open('roll/');

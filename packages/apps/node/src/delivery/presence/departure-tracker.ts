@@ -27,13 +27,19 @@ type WatchEvent = WatchPage['events'][number];
 interface Tracked {
   readonly roster: Roster;
   /** This region's stored record, and whether the roster has yet to take it. */
-  stored: { readonly value: Uint8Array | null; readonly isNew: boolean };
+  stored: { readonly value: Uint8Array | null; readonly timeMs: number; readonly isNew: boolean };
   /** The roster's record when it last agreed with the stored one. If it differs now, the roster has unsaved changes. */
   saved: string | null;
   /** The record that this node wrote last, until the watch delivers it. */
   written?: string | null;
   /** When the prefix last had an event, on the monotonic clock. */
   activeMs: number;
+}
+
+interface Loading {
+  /** The prefixes whose rosters are kept from before the state, and the keys that the state has listed for them. */
+  readonly followed: ReadonlySet<string>;
+  readonly present: Set<string>;
 }
 
 const tickMs = 1_000;
@@ -58,8 +64,8 @@ export class DepartureTracker implements RequestOwner {
   readonly #otherRecords = new Map<string, number>();
   /** The watch, or the read that precedes it. */
   #request: RequestHandle | null = null;
-  /** The pages so far of a state that the watch is delivering. */
-  #state: WatchEvent[] = [];
+  /** Set while the watch delivers a state. */
+  #loading: Loading | null = null;
   #cancelTimer: CancelTimer | undefined;
   #ticks = 0;
   #isStopped = false;
@@ -88,14 +94,11 @@ export class DepartureTracker implements RequestOwner {
     if (this.#request === null) return;
     if (answer.kind === 'list' && !answer.timeout) {
       const operation = { kind: 'watch', key: reportsPrefix, prefix: true, cursor: '' } as const;
-      this.#state = [];
+      this.#loading = null;
       this.#request = requests.open(this, { operation, timeoutMs: null }, null);
     } else if (answer.kind === 'watch') {
-      for (const event of answer.events) {
-        if (answer.reset === undefined) this.#take(event);
-        else this.#state.push(event);
-      }
-      if (answer.reset === 'last') this.#takeState(this.#state.splice(0));
+      if (answer.reset === undefined) for (const event of answer.events) this.#take(event);
+      else this.#takeState(answer);
       if (answer.reset === 'more' || answer.more === true) requests.watchReady(this.#request);
     } else this.#request = null;
   }
@@ -106,6 +109,7 @@ export class DepartureTracker implements RequestOwner {
     const role = this.#options.role();
     if (role === 'none') return this.#forget();
     if (this.#request === null) return this.#catchUp();
+    if (this.#loading !== null) return;
     const writes = [...(isRound ? this.#prefixes.keys() : this.#active)].filter((prefix) => this.#visit(prefix, role));
     if (role === 'writer' && !this.#isWriting && (isRound || this.#lastError === null))
       void this.#write(writes, isRound);
@@ -129,28 +133,27 @@ export class DepartureTracker implements RequestOwner {
     for (const collection of [this.#prefixes, this.#active, this.#otherRecords]) collection.clear();
   }
 
-  #takeState(events: readonly WatchEvent[]): void {
+  #takeState({ events, reset }: WatchPage): void {
     // A standby may have been cut off for longer than stop notices last, so it cannot judge the reports that it has missed.
-    if (this.#options.role() !== 'writer') this.#clear();
-    const followed = new Set(this.#prefixes.keys());
-    const present = new Set(events.map(({ key }) => key));
-    const { region } = this.#options;
-    for (const prefix of followed) {
-      const keys = rolloutKeys(prefix);
-      const processes = this.#prefixes.get(prefix)?.roster.processes ?? [];
-      for (const key of [keys.departures(region), ...processes.map((process) => keys.report(process))])
-        if (!present.has(key)) this.#take({ key, value: null, version: '' });
+    if (this.#loading === null && this.#options.role() !== 'writer') this.#clear();
+    const { followed, present } = (this.#loading ??= { followed: new Set(this.#prefixes.keys()), present: new Set() });
+    for (const event of events) {
+      const isFollowed = followed.has(parseRecordKey(event.key)?.prefix ?? '');
+      if (isFollowed) present.add(event.key);
+      this.#take(event, !isFollowed);
     }
-    // The records of departures sort before the reports of their prefix.
-    const recordedMs = new Map<string, number>();
-    for (const event of events.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
-      const { prefix = '', name } = parseRecordKey(event.key) ?? {};
-      if (name === departuresName + region) recordedMs.set(prefix, timeOfVersion(event.version));
-      this.#take(event, followed.has(prefix) ? undefined : (recordedMs.get(prefix) ?? Infinity));
+    if (reset !== 'last') return;
+    this.#loading = null;
+    for (const [prefix, { roster, stored }] of this.#prefixes) {
+      if (followed.has(prefix)) {
+        const keys = rolloutKeys(prefix);
+        const known = [keys.departures(this.#options.region), ...roster.processes.map((id) => keys.report(id))];
+        for (const key of known) if (!present.has(key)) this.#take({ key, value: null, version: '' });
+      } else if (stored.value !== null) roster.reconcile(stored.timeMs);
     }
   }
 
-  #take({ key, value, version }: WatchEvent, knownMs?: number): void {
+  #take({ key, value, version }: WatchEvent, isInitial = false): void {
     const { prefix, name = '' } = parseRecordKey(key) ?? {};
     const [, kind, id = ''] = /^(instance\/|stopped\/|departures:)(.*)$/s.exec(name) ?? [];
     if (prefix === undefined || kind === undefined) return;
@@ -160,9 +163,9 @@ export class DepartureTracker implements RequestOwner {
     if (kind === 'stopped/') roster.takeNotice(id, value !== null);
     else if (kind === 'instance/') {
       const report = readInstanceReport(value);
-      if (report?.process === id) roster.takeReport(report, timeOfVersion(version), knownMs);
+      if (report?.process === id) roster.takeReport(report, timeOfVersion(version), isInitial);
       else roster.takeDeletion(id, runtime.wallMs());
-    } else if (id === region) this.#takeRecord(tracked, value);
+    } else if (id === region) this.#takeRecord(tracked, { value, timeMs: timeOfVersion(version) });
     else {
       roster.takeOtherRecord(id, value);
       if (value === null) this.#otherRecords.delete(key);
@@ -174,7 +177,7 @@ export class DepartureTracker implements RequestOwner {
     const { region, runtime } = this.#options;
     const tracked = this.#prefixes.get(prefix) ?? {
       roster: new Roster(region),
-      stored: { value: null, isNew: false },
+      stored: { value: null, timeMs: 0, isNew: false },
       saved: null,
       activeMs: 0,
     };
@@ -184,10 +187,10 @@ export class DepartureTracker implements RequestOwner {
     return tracked;
   }
 
-  #takeRecord(tracked: Tracked, value: Uint8Array | null): void {
+  #takeRecord(tracked: Tracked, { value, timeMs }: Omit<Tracked['stored'], 'isNew'>): void {
     const text = value && utf8Decode(value);
     const isOwn = text === tracked.written;
-    tracked.stored = { value, isNew: !isOwn };
+    tracked.stored = { value, timeMs, isNew: !isOwn };
     if (isOwn) {
       tracked.saved = text;
       delete tracked.written;

@@ -24,7 +24,7 @@ const renewalMs = reportLeaseMs / 3;
 const firstReportMsMax = 2_000;
 const namesStoredMax = 10;
 /** This limits the work in one turn of the event loop. */
-const departuresPerStep = 1_000;
+const departuresPerStep = 500;
 
 /** One registration of an instance. All times in this file are milliseconds since the Unix epoch. */
 interface Member {
@@ -97,8 +97,8 @@ export class Roster {
     return [...this.#members.values()].flatMap(({ process, goneMs }) => (goneMs === null ? [process] : []));
   }
 
-  /** A report that was written up to `knownMs` replaces no vanished instance, because the stored record already accounts for it. */
-  takeReport(report: InstanceReport, writtenMs: number, knownMs = 0): void {
+  /** `isInitial` marks a report that existed when this node began to watch. {@link reconcile} must follow those. */
+  takeReport(report: InstanceReport, writtenMs: number, isInitial = false): void {
     const { name, process, sinceMs = writtenMs } = report;
     const known = this.#members.get(process);
     if (known !== undefined) {
@@ -111,10 +111,20 @@ export class Roster {
     this.#members.set(process, member);
     this.#registrations.set(identityOf(member), member);
     if (isRegistered) return;
-    if (writtenMs <= knownMs) this.#spares.push(member);
-    else if (sinceMs <= knownMs) this.#remove((departed) => departed.name === name);
-    else if (writtenMs - sinceMs > firstReportMsMax && knownMs === 0) this.#return(member);
+    if (isInitial) this.#spares.push(member);
+    else if (writtenMs - sinceMs > firstReportMsMax) this.#return(member);
     else if (!this.#replace(member)) this.#spares.push(member);
+  }
+
+  /** Accounts for the initial reports that are later than the adopted record, because no node may have watched in between. */
+  reconcile(recordedMs: number): void {
+    const written = new Set(
+      this.#spares.flatMap(({ name, sinceMs, writtenMs }) =>
+        sinceMs <= recordedMs && writtenMs > recordedMs ? name : [],
+      ),
+    );
+    this.#vanished = this.#vanished.filter(({ name }) => name === null || !written.has(name));
+    this.#spares = this.#spares.filter((spare) => spare.sinceMs <= recordedMs || !this.#replace(spare));
   }
 
   takeDeletion(process: string, nowMs: number): void {
@@ -206,27 +216,29 @@ export class Roster {
     this.#registrations.delete(identityOf(member));
     // An instance that stopped cleanly uses up its successor too, which would otherwise hide a later crash.
     const successor = this.#successorOf(member, goneMs);
-    const used = successor >= 0 || !isExcused ? successor : this.#spares.indexOf(member);
-    if (used >= 0) this.#spares.splice(used, 1);
+    if (successor !== null) this.#spares.splice(this.#spares.indexOf(successor), 1);
     if (isExcused) this.#exits.delete(name);
     // Only the region that served an instance is sure to have seen its stop notice.
     if (isExcused || member.region !== this.#region) return;
     this.#countExit(member, goneMs);
-    if (successor < 0) this.#vanished.push({ name, process, timeMs: goneMs });
+    if (successor === null) this.#vanished.push({ name, process, timeMs: goneMs });
   }
 
   /**
    * Finds the spare that replaced the member before its report was gone. Instances that started together must not replace each other,
-   * so a successor under another name must have started in the second half of the member's life.
+   * so a successor under another name must have started in the second half of the member's life. The earliest one in its region is preferred.
    */
-  #successorOf({ name, region, sinceMs, writtenMs }: Member, goneMs: number): number {
+  #successorOf({ name, region, sinceMs, writtenMs }: Member, goneMs: number): Member | null {
     const renewedMs = Math.max(writtenMs, goneMs - reportLeaseMs);
-    const restarted = this.#spares.findIndex((spare) => spare.sinceMs > renewedMs && spare.name === name);
-    if (restarted >= 0) return restarted;
     const endMs = Math.max(writtenMs, Math.max(sinceMs, goneMs - reportLeaseMs) + renewalMs);
     const fromMs = Math.max((sinceMs + endMs) / 2, endMs - surgeMsMax);
-    const local = this.#spares.findIndex((spare) => spare.sinceMs > fromMs && spare.region === region);
-    return local >= 0 ? local : this.#spares.findIndex((spare) => spare.sinceMs > fromMs);
+    const rankOf = (spare: Member): number => (spare.region === region ? 0 : surgeMsMax) + spare.sinceMs;
+    let best: Member | null = null;
+    for (const spare of this.#spares) {
+      if (spare.sinceMs > renewedMs && spare.name === name) return spare;
+      if (spare.sinceMs > fromMs && (best === null || rankOf(spare) < rankOf(best))) best = spare;
+    }
+    return best;
   }
 
   #countExit({ name, sinceMs }: Member, goneMs: number): void {
