@@ -1,5 +1,4 @@
 export type { RuleWrite } from './checks/record-access/rule-changes.ts';
-export { prefixOfCurrent } from './checks/schemas/prefix-schemas.ts';
 export { readSchema, inForceMsMax, SchemaTable } from './checks/schemas/schema-table.ts';
 export type { Schema, Candidate, ValidationOptions, Unavailable, Validator } from './checks/schemas/schema.ts';
 export { Schemas, type CheckOptions } from './checks/schemas/schemas.ts';

@@ -1,7 +1,6 @@
-import { schemaKeys } from '@skerry/delivery-records';
+import { schemaKeys, schemaPrefixOf } from '@skerry/delivery-records';
 import type { Storage, StorageWrite } from '@skerry/replica';
 import { schemaRecordsPrefix } from '../delivery/checks/record-access/schema-changes.ts';
-import { prefixOfCurrent } from '../delivery/checks/schemas/prefix-schemas.ts';
 import { accessPrefix, isSchemaKey, schemaPrefix } from '../callers/records.ts';
 
 const accessKey = 'server/access';
@@ -83,7 +82,7 @@ export class PrefixSchemasCache implements RecordCache {
   }
 
   includes(key: string): boolean {
-    return prefixOfCurrent(key) !== null;
+    return schemaPrefixOf(key) !== null;
   }
 
   read(): RuleRecords {
@@ -95,7 +94,7 @@ export class PrefixSchemasCache implements RecordCache {
 
   save(records: RuleRecords, changedKeys: ReadonlySet<string>): void {
     const writes = [...changedKeys].map((key) => ({
-      key: `${prefixSchemaRange.from}${prefixOfCurrent(key)}`,
+      key: `${prefixSchemaRange.from}${schemaPrefixOf(key)}`,
       value: records.get(key) ?? null,
     }));
     submit(this.#storage, writes);

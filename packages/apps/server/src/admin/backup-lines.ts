@@ -1,5 +1,11 @@
 import { createHash } from 'node:crypto';
-import { changeRulesIn, changeRulesPrefix, parseRecordKey, recordsUnder } from '@skerry/delivery-records';
+import {
+  changeRulesIn,
+  changeRulesPrefix,
+  parseRecordKey,
+  recordsUnder,
+  schemaPrefixOf,
+} from '@skerry/delivery-records';
 import {
   storedConflicts,
   storedEntries,
@@ -9,7 +15,7 @@ import {
 } from '@skerry/replica';
 import { isSystemKey, type ListEntry } from '@skerry/protocol';
 import { accessPrefix, readRecord, schemaPrefix, type RoleRecord, type AccessAction } from '@skerry/node';
-import { prefixOfCurrent, readSchema } from '@skerry/node/delivery';
+import { readSchema } from '@skerry/node/delivery';
 import { conflictBody, entryBody } from '../http/bodies.ts';
 
 /**
@@ -160,7 +166,7 @@ function* systemLines(
     if (rule.keys.every((pattern) => pattern.startsWith(prefix))) yield { skerry: 'changeRule', rule };
   // The other schema records belong to rollouts, which a backup omits.
   for (const { key, value } of storedEntries(view, partition, recordsUnder('schema', prefix))) {
-    const about = prefixOfCurrent(key);
+    const about = schemaPrefixOf(key);
     if (about !== null && value !== null)
       yield { skerry: 'schemaRecord', prefix: about, valueBase64: Buffer.from(value).toString('base64') };
   }

@@ -3,19 +3,11 @@ import {
   decodeSchemaRecord,
   encryptionOf,
   KeyPatterns,
-  parseRecordKey,
   prefixSchemaName,
   type SchemaRecord,
 } from '@skerry/delivery-records';
 import type { EncryptionFormat } from '@skerry/protocol';
-import { schemaRecordsPrefix } from '../record-access/schema-changes.ts';
 import type { Schema } from './schema.ts';
-
-/** The prefix whose record in force has this key, or null for any other key. */
-export function prefixOfCurrent(key: string): string | null {
-  const record = key.startsWith(schemaRecordsPrefix) ? parseRecordKey(key) : null;
-  return record?.name === '' ? record.prefix : null;
-}
 
 /** The schemas of one record. They match only keys under the record's prefix. */
 export class PrefixSchemas {

@@ -1,9 +1,9 @@
 import { compareText, equalBytes } from '@skerry/base';
-import { KeyPatterns, prefixesAbove } from '@skerry/delivery-records';
+import { KeyPatterns, prefixesAbove, schemaPrefixOf } from '@skerry/delivery-records';
 import { valueFormats } from '@skerry/protocol';
 import { z } from 'zod';
 import { parseJson, schemaPrefix, type RuleChange } from '../../../callers/records.ts';
-import { byName, prefixOfCurrent, PrefixSchemas } from './prefix-schemas.ts';
+import { byName, PrefixSchemas } from './prefix-schemas.ts';
 import type { Schema } from './schema.ts';
 
 export type SchemaRecord = Omit<Schema, 'name' | 'prefix'>;
@@ -71,7 +71,7 @@ export class SchemaTable {
 
   /** True if this change of a schema record has reached the table. Only the record in force ever does, so others need no wait. */
   reflects({ key, value }: RuleChange): boolean {
-    const prefix = prefixOfCurrent(key);
+    const prefix = schemaPrefixOf(key);
     if (prefix === null) return true;
     const known = this.#records.get(prefix)?.value;
     return value === null ? known === undefined : known !== undefined && equalBytes(known, value);
@@ -80,7 +80,7 @@ export class SchemaTable {
   /** Applies changes of the records under `schemaPrefix`, and of the records in force of prefixes. */
   apply(changes: readonly RuleChange[]): void {
     for (const change of changes) {
-      const prefix = prefixOfCurrent(change.key);
+      const prefix = schemaPrefixOf(change.key);
       if (prefix === null) this.#applySchema(change);
       else this.#applyRecord(prefix, change.value);
       this.version++;
