@@ -1,3 +1,4 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
@@ -23,10 +24,10 @@ test('a killed agent and a hotfix on which the command exits show in the status 
   };
   await run('kv', 'set', 'web/page', 'hello');
   await run('kv', 'set', 'api/app.env', 'MODE=good');
-  const [killed, stopped] = [agent('web/', 'web-1'), agent('web/', 'web-2')];
+  const [killed, stopped] = [agent('web/', 'web-1'), agent('web/', 'web-2'), agent('web/', 'web-4')];
   const command = ['sh', '-c', 'test "$MODE" = good && exec sleep 600'];
   const service = agent('api/', 'api-1', '--env-from', 'app.env', '--min-healthy', '1s', '--', ...command);
-  await expect.poll(() => run('rollout', 'status', 'web/'), patiently).toMatch(/healthy +2 /);
+  await expect.poll(() => run('rollout', 'status', 'web/'), patiently).toMatch(/healthy +3 /);
   await expect.poll(() => run('rollout', 'status', 'api/'), patiently).toMatch(/healthy +1 /);
 
   await killed.kill();
@@ -37,6 +38,12 @@ test('a killed agent and a hotfix on which the command exits show in the status 
   await expect
     .poll(metrics, patiently)
     .toEqual(['skerry_instances_start_failed{prefix="api/"', 'skerry_instances_vanished{prefix="web/"']);
+
+  const files = join(directory, 'files');
+  mkdirSync(files);
+  writeFileSync(join(files, 'next'), 'new');
+  const applied = await run('apply', files, '--prefix', 'web/', '--stages', '1', '--bake', '1ms');
+  expect(applied).toContain('warning: 1 vanished instance may keep the old values');
 
   agent('web/', 'web-3');
   await run('kv', 'set', 'api/app.env', 'MODE=good');

@@ -60,7 +60,8 @@ export function outcomeLines(outcome: RolloutOutcome): string[] {
   return lines;
 }
 
-function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed, stopped }: RolloutOutcome): string[] {
+function proofLines(outcome: RolloutOutcome): string[] {
+  const { leftOut, untested, gaps, unchecked, unconfirmed, stopped } = outcome;
   const unused = untested.filter((key) => !gaps.keys.includes(key));
   return [
     ...listLine('left out as unreachable', leftOut),
@@ -69,7 +70,14 @@ function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed, stopped }
     ...listLine('no health check', unchecked),
     ...listLine('health not confirmed, because they run 0.4', unconfirmed),
     ...gapLines(gaps),
+    ...vanishedLines(outcome),
   ];
+}
+
+function vanishedLines({ vanished, prefix }: RolloutOutcome): string[] {
+  if (vanished === undefined) return [];
+  const subject = countOf(vanished.count, 'vanished instance');
+  return [`warning: ${subject} may keep the old values; see skerry rollout status ${shellWord(prefix)}`];
 }
 
 function aftermathLines({ returning, stuck, unknown, stopped }: RolloutOutcome): string[] {

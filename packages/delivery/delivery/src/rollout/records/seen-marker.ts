@@ -19,11 +19,11 @@ export async function rememberInstances(store: RolloutStore): Promise<void> {
   }
 }
 
-/** Deletes the record, and the stop notices from which a controller would write it again. */
+/** Deletes the record, the stop notices from which a controller would write it again, and the records of vanished instances. */
 export async function forgetInstances(db: Store, prefix: string, options: CallOptions): Promise<void> {
   const keys = rolloutKeys(prefix);
   const call = { ...options, regions: 1 };
-  for (const under of [keys.stopped(''), keys.seen]) {
+  for (const under of [keys.stopped(''), keys.departures(''), keys.seen]) {
     for (let after: string | null = ''; after !== null;) {
       const page: Page = inTime(await db.list(under, { ...call, keysOnly: true, after }), prefix);
       for (const response of await Promise.all(page.entries.map(({ key }) => db.delete(key, call))))

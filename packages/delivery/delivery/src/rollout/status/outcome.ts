@@ -1,5 +1,5 @@
 import { SkerryError } from '@skerry/client';
-import { servingRegion, type InstanceReport } from '@skerry/delivery-records';
+import { servingRegion, type InstanceReport, type Trouble } from '@skerry/delivery-records';
 import { backlogOf, isSwitching, noBacklog, type Backlog } from '../decisions/backlog.ts';
 import { cleanUp } from '../ending/cleanup.ts';
 import type { StartRecord } from '../records/formats.ts';
@@ -7,7 +7,7 @@ import { isReachable, situationOf, type Member, type Reachable, type Situation }
 import { noProof, type Proof } from '../fleet/promotion-evidence.ts';
 import { RolloutRefusal } from '../records/reasons.ts';
 import type { RolloutRecords } from '../records/records.ts';
-import { reachableOf, summaryOf, type RolloutSummary } from './status.ts';
+import { reachableOf, summaryOf, troubleOf, type RolloutSummary } from './status.ts';
 import { sleep, type RolloutStore } from '../records/store.ts';
 
 /** What became of the selected instances after an abort, by name. */
@@ -24,7 +24,7 @@ export interface Aftermath {
   readonly cutOff: readonly string[];
 }
 
-export interface RolloutOutcome extends RolloutSummary, Proof, Aftermath {
+export interface RolloutOutcome extends RolloutSummary, Proof, Aftermath, Pick<Trouble, 'vanished'> {
   readonly prefix: string;
   /** The number of instances that were selected, including those that stopped, and the number of other registered instances. */
   readonly selected: number;
@@ -74,8 +74,10 @@ export async function conclude(store: RolloutStore, start: StartRecord, ending: 
   const isOther = ({ process, name }: InstanceReport): boolean => !selected.has(process) && !departed.has(name);
   const leftOut = new Set(start.stages.flatMap((_, index) => records.stage(id, index + 1)?.leftOut ?? []));
   const isAborted = summary.state === 'aborted';
+  const { vanished } = troubleOf(records, reachable);
   return {
     ...summary,
+    ...(vanished && !isAborted && { vanished }),
     ...(isAborted && summary.reason !== 'untested'
       ? noProof
       : (ending.proof ?? { ...noProof, untested: summary.untested })),

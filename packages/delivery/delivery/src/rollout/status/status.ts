@@ -171,7 +171,7 @@ export function statusOf(records: RolloutRecords, input: StatusInput): RolloutSt
   };
 }
 
-function troubleOf({ prefix, stored, reports }: RolloutRecords, reachable: Reachable): Trouble {
+export function troubleOf({ prefix, stored, reports }: RolloutRecords, reachable: Reachable): Trouble {
   const [under, trouble] = [recordKey('report', prefix), new TroubleRecords()];
   for (const [key, { value }] of stored) if (key.startsWith(under)) trouble.take(key.slice(under.length), value);
   return trouble.read({
