@@ -12,6 +12,7 @@ import { cacheDirectory } from './process.mjs';
  * @property {string} package
  * @property {boolean} [isReleaseOnly] Only `npm run test:release` needs it, so CI does not install it.
  * @property {boolean} [isService] Installing the package would enable a service.
+ * @property {boolean} [isSecondBuild] The tests need this conda-forge build in addition to the system's program of that name.
  * @property {string} [variable] An environment variable that names another build of the program.
  */
 
@@ -61,6 +62,7 @@ export const systemPrograms = [
   { name: 'docker-compose', tests: 'the Compose files', source: 'conda-forge', package: 'docker-compose' },
   { name: 'actionlint', tests: "the example's workflow", source: 'conda-forge', package: 'actionlint' },
   { name: 'shellcheck', tests: "the example's workflow", source: 'conda-forge', package: 'shellcheck' },
+  { name: 'git', tests: 'reftable repositories', source: 'conda-forge', package: 'git>=2.45', isSecondBuild: true },
   { name: 'age', tests: 'secrets', source: 'conda-forge', package: 'age' },
   { name: 'sops', tests: 'secrets', source: 'conda-forge', package: 'go-sops' },
   { name: nodejsProgram(nodejsOfCi), tests: 'the restart with a smaller heap', source: 'Node.js', package: nodejsOfCi },
@@ -96,12 +98,19 @@ export function extendPath() {
 
 /** @param {readonly SystemProgram[]} programs */
 export function missingPrograms(programs) {
-  return programs.filter(({ name, variable }) => !isOnPath(name) && !(variable && process.env[variable]));
+  return programs.filter(({ name, variable, isSecondBuild }) => {
+    const prefix = isSecondBuild === true ? localPrefixes['conda-forge'] : '';
+    return !isOnPath(name, prefix) && !(variable && process.env[variable]);
+  });
 }
 
-/** @param {string} program */
-export function isOnPath(program) {
+/**
+ * @param {string} program
+ * @param {string} [prefix] Only the directories that start with it count.
+ */
+export function isOnPath(program, prefix = '') {
   return (process.env['PATH'] ?? '').split(delimiter).some((directory) => {
+    if (!directory.startsWith(prefix)) return false;
     try {
       accessSync(join(directory, program), constants.X_OK);
       return true;
