@@ -74,7 +74,7 @@ export interface InstanceStatus {
   readonly reason: string | null;
   /**
    * A notice for operators that is not a failure: the instance holds values that its region lacks, or has repaired this
-   * version, or delays a switch.
+   * version, or delays a switch, or runs `initial`.
    */
   readonly note: string | null;
   /** Why a switch that is due has not begun. This and the following fields appear only with a budget. */
@@ -186,6 +186,11 @@ export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
    * Skerry. Without `memory`, they stay until a node that is not behind has returned a state that is not empty.
    */
   readonly initial?: ReadonlyMap<string, Uint8Array> | undefined;
+  /**
+   * Describes `initial`, such as `the cache of Monday`. Until Skerry confirms or replaces those values, the status names them
+   * and the cause in its `note`, and is unhealthy if Skerry refuses the instance.
+   */
+  readonly initialName?: string | undefined;
   /**
    * The {@link PrefixVersion.memory} that was saved with `initial`. It keeps the instance from going back to older values after a
    * restart. Pass it even if the values are lost or damaged.

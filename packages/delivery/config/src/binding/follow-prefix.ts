@@ -8,6 +8,7 @@ import type {
   PrefixFollower,
 } from '../instance-types.ts';
 import { Instance } from '../instance/instance.ts';
+import { readFailureOf } from '../state/initial-version.ts';
 import { Layers } from '../values/layers.ts';
 import { decodeMemory, savedKeyVersion, withTypes } from '../values/memory.ts';
 import { PrefixVersions } from './prefix-versions.ts';
@@ -110,13 +111,12 @@ class Follower implements PrefixFollower {
 
   #stepsOf(versions: PrefixVersions): Steps<Secrets> {
     const options = this.#options;
-    const { prefix, command, check, activate, restarts, keep, verify, verifyIntervalMs, onStatus } = options;
+    const { command, check, activate, restarts, keep, verify, verifyIntervalMs, onStatus } = options;
     const limits = restartLimitsOf(options);
     let activeSecrets = noSecrets;
     return {
       check: async (version, known, signal) => {
-        if (command !== undefined && version.entries.size === 0)
-          throw new Error(`there are no keys under ${prefix}, so the command is not started`);
+        if (command !== undefined && version.entries.size === 0) throw new Error(this.#noKeys());
         const secrets = await versions.decrypt(version, known, signal);
         const converted = versions.convert(version, secrets);
         await check?.(converted, signal);
@@ -143,9 +143,17 @@ class Follower implements PrefixFollower {
       verifyIntervalMs,
       isCheckFinal: () => false,
       isStopAlwaysClean: false,
+      initialName: options.initialName,
       onStatus: (status) => onStatus?.(this.#withWrongCluster(status)),
       onProblem: (problem) => this.#tell(problem),
     };
+  }
+
+  #noKeys(): string {
+    const { prefix, initial } = this.#options;
+    const hasOther = (initial?.size ?? 0) > 0 || this.#instance.status.version !== null;
+    const effect = hasOther ? 'and a command never gets an empty version' : 'so the command is not started';
+    return `there are no keys under ${prefix}, ${effect}`;
   }
 
   /** The instance stays registered during its last health check, because the result decides how the registration ends. */
@@ -209,6 +217,7 @@ class Follower implements PrefixFollower {
     // Each retry may name another endpoint of the same wrong cluster.
     if (cause.code === 'WRONG_CLUSTER' && this.#wrongCluster !== null) return;
     this.#tell({ kind: 'unreachable', ...cause });
+    this.#instance.noteReadFailure(readFailureOf(cause));
     if (cause.code === 'WRONG_CLUSTER') this.#setWrongCluster(cause.message);
   }
 
@@ -226,6 +235,7 @@ class Follower implements PrefixFollower {
 
   #noteBehind(message: string | null): void {
     if (message !== null && message !== this.#behindMessage) this.#tell({ kind: 'behind', message });
+    if (message !== null) this.#instance.noteReadFailure({ cause: message, refusal: null });
     this.#behindMessage = message;
   }
 

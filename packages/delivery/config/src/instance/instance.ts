@@ -6,6 +6,7 @@ import { Bake } from '../state/bake.ts';
 import { Candidates } from '../values/candidates.ts';
 import { DamageWatch } from '../state/damage-watch.ts';
 import { Health } from '../state/health.ts';
+import { initialUseOf, noResponse, type ReadFailure } from '../state/initial-version.ts';
 import {
   activeOf,
   announcedOf,
@@ -51,6 +52,9 @@ export class Instance<T> {
   /** The latest state of the stored keys. Null until it has arrived, as is the goal. */
   #stored: Layered | null = null;
   #goal: Goal | null = null;
+  /** The version of an earlier process. Once Skerry has the same values, their version takes its place in the state. */
+  #initial: Version | undefined;
+  #readFailure = noResponse;
   /** The bake of the latest trial. It outlasts the trial, because the report names a candidate until the application has left it. */
   #bake: Bake | null = null;
   /** The loop that runs the steps. Null while no step is due. */
@@ -117,8 +121,15 @@ export class Instance<T> {
 
   /** Offers the last good stored version of an earlier process. */
   seed(version: Version, value: T): void {
+    this.#initial = version;
     this.#apply({ kind: 'seeded', target: { version, value } });
     this.#update();
+  }
+
+  /** Records why no stored values have arrived, for the status. */
+  noteReadFailure(readFailure: ReadFailure): void {
+    this.#readFailure = readFailure;
+    if (this.#goal === null && this.#steps.initialName !== undefined) this.#publish();
   }
 
   /** Takes each state of the stored keys. Resolves when no step is left to run. */
@@ -304,8 +315,20 @@ export class Instance<T> {
       problem: this.failure ?? this.#health.reason,
       isConfirmed: isLoaded && hasStarted && this.#health.passedMs !== null,
       note: this.#stored?.gap ?? restart?.note ?? this.#damage.noteOn(version?.digest ?? null),
+      initial: version === this.#initial ? this.#initialUse() : undefined,
       flags: restart?.flags,
     };
+  }
+
+  #initialUse(): Facts['initial'] {
+    const { initialName } = this.#steps;
+    if (initialName === undefined) return undefined;
+    return initialUseOf(initialName, {
+      stored: this.#goal?.hidden ?? this.#goal?.wanted ?? null,
+      readFailure: this.#readFailure,
+      retries: this.#retries,
+      failedStart: this.#state.refusal,
+    });
   }
 
   #update(): void {

@@ -29,6 +29,8 @@ export interface Steps<T> extends VerifyOptions {
   readonly isCheckFinal: (error: unknown) => boolean;
   /** Only the application itself closes the instance, so a stop is clean whatever the health checks say. */
   readonly isStopAlwaysClean: boolean;
+  /** Describes the version of an earlier process in the status. */
+  readonly initialName?: string | undefined;
   readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
   readonly onProblem: (problem: InstanceProblem) => void;
 }

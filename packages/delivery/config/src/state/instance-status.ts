@@ -1,5 +1,6 @@
 import type { FailureMark, HarmMark, InstanceReport, WaitCause, WaitReason } from '@skerry/delivery-records';
 import type { Bake } from './bake.ts';
+import type { InitialUse } from './initial-version.ts';
 import type { InstanceStatus } from '../instance-types.ts';
 import type { Refusal, Start } from './start.ts';
 import type { Version } from '../values/version.ts';
@@ -20,6 +21,8 @@ export interface Facts {
   /** The application has loaded the version that it should keep, and a check has passed since. */
   readonly isConfirmed: boolean;
   readonly note: string | null;
+  /** Present while the application runs the version of an earlier process, which Skerry has not confirmed. */
+  readonly initial?: InitialUse | undefined;
   /** Present if the instance has a budget. */
   readonly flags?: RestartFacts['flags'] | undefined;
 }
@@ -36,8 +39,10 @@ export interface RestartFacts {
 const reasonLengthMax = 400;
 
 export function statusOf(facts: Facts): InstanceStatus {
-  const { version, bake, isTrialOpen, unpromoted, problem, isConfirmed } = facts;
-  const note = facts.note ?? (version?.pending === true ? 'running writes that are not committed yet' : null);
+  const { version, bake, isTrialOpen, unpromoted, isConfirmed, initial } = facts;
+  const problem = facts.problem ?? initial?.refusal ?? null;
+  const remark = facts.note ?? (version?.pending === true ? 'running writes that are not committed yet' : null);
+  const note = initial === undefined ? remark : [initial.note, remark].filter((one) => one !== null).join('; ');
   const rollout = unpromoted ?? version?.rollout ?? null;
   const own = bake?.trial.id === unpromoted ? bake : null;
   // A controller takes an unhealthy report about its candidate as a failure, so no other problem may cause one.
@@ -63,7 +68,10 @@ type Evidence = Pick<
 
 export function evidenceOf(facts: Facts, nowMs: number): Evidence {
   const { version, rollout, state, reason, note } = statusOf(facts);
-  const status = { version, rollout, state, reason: reason ?? note, ...facts.flags };
+  // A report has no note, so its reason also names the saved version.
+  const hasBoth = facts.initial !== undefined && reason !== null;
+  const remark = hasBoth ? shorten(`${shorten(reason, reasonLengthMax / 2)}; ${note}`) : (reason ?? note);
+  const status = { version, rollout, state, reason: remark, ...facts.flags };
   if (rollout === null) return status;
   const bake = facts.bake?.trial.id === rollout ? facts.bake : null;
   const runs = (bake?.effect ?? facts.version?.effect)?.encoded;
@@ -111,6 +119,6 @@ export function waitNoteOf(waiting: Obstacle, { refusal, mark, harm }: Objection
   return mark === null ? note : `${note}, which did not start on ${mark.name}: ${mark.reason}`;
 }
 
-export function shorten(reason: string): string {
-  return reason.length > reasonLengthMax ? `${reason.slice(0, reasonLengthMax)}…` : reason;
+export function shorten(reason: string, lengthMax: number = reasonLengthMax): string {
+  return reason.length > lengthMax ? `${reason.slice(0, lengthMax)}…` : reason;
 }
