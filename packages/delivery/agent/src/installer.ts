@@ -7,6 +7,7 @@ import { needsHome, prefixesOf } from './layers.ts';
 import type { Log } from './log.ts';
 import { filesOf, isDecryptedAlike, type Content } from './recorded-secrets.ts';
 import type { Reloader } from './reloader.ts';
+import { describeSaved } from './saved-version.ts';
 import { secretWarnings } from './secret-warnings.ts';
 import type { CachedVersion, VersionCache } from './version-cache.ts';
 import type { Origin, VersionedDirectory } from './versioned-directory.ts';
@@ -39,7 +40,7 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
 }
 
 /** The state that an earlier agent process left on the disk. `initial` is absent if its files are damaged beyond repair. */
-export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'initialPlaintext' | 'memory'>;
+export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'initialName' | 'initialPlaintext' | 'memory'>;
 
 const otherFlags = 'it was written with other flags for decryption';
 
@@ -93,10 +94,16 @@ export class Installer {
     const foreign = this.#foreignSource(record);
     const memory = (foreign === null && record.memory) || undefined;
     const isAlike = isDecryptedAlike(record, decrypts);
+    const initialName = describeSaved('on disk', this.#savedMsOf(record));
     let problem = foreign === null ? otherFlags : `it holds ${foreign}`;
     try {
       if (foreign === null && isAlike)
-        return { initial: await directory.readStored(), initialPlaintext: directory.readPlaintext(), memory };
+        return {
+          initial: await directory.readStored(),
+          initialName,
+          initialPlaintext: directory.readPlaintext(),
+          memory,
+        };
     } catch (error) {
       problem = (error as Error).message;
       await this.#requireReload();
@@ -107,7 +114,7 @@ export class Installer {
         // The activation has to decrypt a file, which fails for as long as a key service is down. The link must not
         // stay on a candidate meanwhile.
         if (initialPlaintext.size < (record.secrets?.files.length ?? 0)) await this.#returnToRecorded();
-        return { initial, initialPlaintext, memory };
+        return { initial, initialName, initialPlaintext, memory };
       }
     }
     log('problem', `cannot start from the version on disk: ${problem}`, { kind: 'initial' });
@@ -295,8 +302,19 @@ export class Installer {
     const memory = origin.memory || undefined;
     if ([...values.keys()].some((name) => decryptedName(name, formats) !== decryptedName(name, decrypts)))
       return { ...refuse(otherFlags), memory };
-    log('cache', `found a stored version in the cache ${cache.path}`);
-    return { initial: values, memory };
+    log('cache', `found ${describeSaved(`in the cache ${cache.path}`, cache.savedMs)}`);
+    return { initial: values, initialName: describeSaved('from the cache', cache.savedMs), memory };
+  }
+
+  /** A record that was made from the cache is newer than its values, so a cache of the same values has the true time. */
+  #savedMsOf({ memory }: Origin): number | null {
+    const { cache } = this.#options;
+    try {
+      if (memory !== '' && cache?.read()?.memory === memory) return cache.savedMs;
+    } catch {
+      // The next good version replaces a cache that cannot be used.
+    }
+    return this.#directory.recordSavedMs;
   }
 
   /** Describes the source of saved values if this agent follows another one, and otherwise returns null. */

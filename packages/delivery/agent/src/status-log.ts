@@ -18,7 +18,8 @@ export class StatusLog {
     if (hasSlot !== this.#hasSlot)
       this.#log('slot', hasSlot ? 'took a slot to restart' : 'released the slot', { hasSlot });
     this.#hasSlot = hasSlot;
-    const remark = reason ?? note ?? (starting === true ? 'a start or restart is in progress' : null);
+    const remarks = [reason, note].filter((one) => one !== null).join('; ');
+    const remark = remarks || (starting === true ? 'a start or restart is in progress' : null);
     const line = `${describeVersion(status)}: ${state}${remark === null ? '' : `: ${remark}`}`;
     if (line !== this.#lastLine && (version !== null || reason !== null)) this.#log('state', line, status);
     this.#lastLine = line;

@@ -58,6 +58,11 @@ export class RecordFile {
     return this.#saved?.record ?? null;
   }
 
+  /** When that record was written, or null if its file is missing. */
+  get savedMs(): number | null {
+    return (this.#saved && lstatOrNull(this.#saved.path)?.mtimeMs) ?? null;
+  }
+
   /** A damaged record counts as missing, so that the agent still starts. */
   load(): void {
     const mirror = this.#read(mirrorName, (content) => content);

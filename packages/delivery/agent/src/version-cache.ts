@@ -79,6 +79,11 @@ export class VersionCache {
     this.#releaseLock = null;
   }
 
+  /** When the file was written, or null if there is none. */
+  get savedMs(): number | null {
+    return lstatOrNull(this.path)?.mtimeMs ?? null;
+  }
+
   /** Returns null if there is no file, and throws if the file cannot be used. */
   read(): CachedVersion | null {
     let descriptor: number;

@@ -98,6 +98,10 @@ export class VersionedDirectory {
     return this.#records.record;
   }
 
+  get recordSavedMs(): number | null {
+    return this.#records.savedMs;
+  }
+
   /** The name of the version that the link selects now. */
   get current(): string | null {
     return this.layout.linked();
