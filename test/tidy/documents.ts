@@ -14,7 +14,7 @@ const terminal: Terminal = {
   interrupted: new AbortController().signal,
   trapAllSignals: () => {},
   divertSignals: () => {},
-  ignoreOutputErrors: () => {},
+  useOutputAsLog: () => {},
   ask: () => Promise.resolve(null),
   input: async function* () {},
 };

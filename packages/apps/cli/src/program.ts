@@ -323,7 +323,9 @@ export async function main(): Promise<void> {
     process.exitCode = args[0] === 'server' ? (await import('@skerry/server')).exitCodes.config : exitCode.failure;
     return;
   }
-  const code = await runCli(args, processTerminal());
+  const terminal = processTerminal();
+  const code = await runCli(args, terminal);
+  await terminal.close();
   process.exitCode = code;
   if (code >= nodeExitCodeMin) process.exit();
 }

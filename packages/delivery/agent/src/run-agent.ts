@@ -53,6 +53,8 @@ export interface AgentOptions
   readonly onceTimeoutMs: number | null;
   /** Connects with this home region, and only to this cluster. Null selects the default. */
   readonly connect: (home: string | null, cluster: string | null) => Promise<Client>;
+  /** The descriptors above standard error that the process has inherited. The command gets them. */
+  readonly descriptors: readonly number[];
   readonly signal: AbortSignal;
 }
 
@@ -97,7 +99,9 @@ export async function runAgent(options: AgentOptions): Promise<number> {
   let cache: VersionCache | undefined;
   try {
     if (options.cacheDir !== undefined) cache = await VersionCache.open(options.cacheDir, options);
-    return await new Agent(directory, { ...options, cache }).run();
+    const stopped = new AbortController();
+    const signal = AbortSignal.any([options.signal, stopped.signal]);
+    return await new Agent(directory, { ...options, cache, signal }, () => stopped.abort()).run();
   } finally {
     cache?.close();
     directory.close();
@@ -128,7 +132,8 @@ class Agent {
    */
   readonly #problems = new Map<InstanceProblem['kind'], InstanceProblem>();
 
-  constructor(directory: VersionedDirectory, options: AgentOptions) {
+  /** `stop` aborts the signal of `options`. */
+  constructor(directory: VersionedDirectory, options: AgentOptions, stop: () => void) {
     this.#directory = directory;
     this.#options = options;
     const { reload: command } = options;
@@ -142,6 +147,7 @@ class Agent {
         ...options,
         directory,
         reloader,
+        stop,
         awaitSignals: () => this.#awaitSignals(),
         onExit: ({ reason }) => void (options.signal.aborted || this.#follower?.exited(reason)),
       });
@@ -186,6 +192,8 @@ class Agent {
     }
     const { signal: ended } = this.#commandEnded;
     if (ended.aborted) return this.#conclude(String(ended.reason));
+    const failure = this.#supervision?.failedStop ?? null;
+    if (failure !== null) return this.#logExit(failure.status, failure.reason);
     log('stopped', 'stopped');
     return exitCode.valid;
   }
@@ -194,7 +202,13 @@ class Agent {
   #conclude(reason: string): number {
     const isRefused = this.#problems.has('check') || this.#problems.has('activate');
     const ownCode = isRefused ? exitCode.refused : this.#isDenied ? exitCode.failure : exitCode.timeout;
-    const code = this.#supervision?.supervisor.lastExit?.status ?? ownCode;
+    const status = this.#supervision?.supervisor.lastExit?.status;
+    // The follower knows only that no values have arrived in time.
+    const denial = status === undefined && !isRefused && this.#isDenied ? this.#problems.get('unreachable') : undefined;
+    return this.#logExit(status ?? ownCode, denial?.message ?? reason);
+  }
+
+  #logExit(code: number, reason: string): number {
     this.#options.log('stopped', `stopped with exit code ${code}: ${reason}`, { code, reason });
     return code;
   }

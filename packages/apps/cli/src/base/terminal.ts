@@ -1,5 +1,6 @@
 import { once, setMaxListeners } from 'node:events';
-import { exitCode } from '@skerry/processes';
+import { exitCode, inheritedDescriptors } from '@skerry/processes';
+import { restoreBlockingOutput, SharedLog } from './shared-log.ts';
 
 /** A command's access to its process: standard streams, environment and signals. Tests pass a fake. */
 export interface Terminal {
@@ -28,11 +29,19 @@ export interface Terminal {
   trapAllSignals(): void;
   /** Passes these signals to `onSignal`. They then neither abort `interrupted` nor have their default effect. */
   divertSignals(signals: readonly NodeJS.Signals[], onSignal: (signal: NodeJS.Signals) => void): void;
-  /** Drops output that cannot be written, for example to a full disk, instead of exiting. */
-  ignoreOutputErrors(): void;
+  /**
+   * From now on, `out` and `err` take whole lines of a log. They drop lines that a stalled reader or a full disk does not
+   * accept, instead of waiting or exiting. `onRecovered` is called when a stream works again.
+   */
+  useOutputAsLog(onRecovered: (dropped: number, reason: string) => void): void;
+  /** The descriptors above standard error that the process has inherited. Listed only if the arguments have a `--`. */
+  readonly descriptors?: readonly number[];
 }
 
-export function processTerminal(): Terminal {
+/** Call `close` before the process exits. */
+export function processTerminal(): Terminal & { close(): Promise<void> } {
+  // This comes first, because Node.js opens further descriptors for the standard streams.
+  const descriptors = process.argv.includes('--') ? inheritedDescriptors() : [];
   const abort = new AbortController();
   // An import has many concurrent calls, and each adds a listener.
   setMaxListeners(0, abort.signal);
@@ -44,10 +53,9 @@ export function processTerminal(): Terminal {
   // EPIPE, as in `skerry kv ls | head`, means that the reader has exited. That is not a failure.
   const { stdout, stderr } = process;
   let outClosed = false;
-  let ignoresOutputErrors = false;
+  let logs: { readonly out: SharedLog; readonly err: SharedLog } | null = null;
   stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') {
-      if (ignoresOutputErrors) return;
       // For example, the output is redirected to a full disk. Exit, because all further output would be lost too.
       stderr.write(`skerry: cannot write standard output: ${error.message}\n`);
       process.exit(exitCode.failure);
@@ -65,7 +73,8 @@ export function processTerminal(): Terminal {
   };
   return {
     out: (data) => {
-      if (!outClosed) stdout.write(data);
+      if (logs !== null) logs.out.write(Buffer.from(data).toString());
+      else if (!outClosed) stdout.write(data);
     },
     outDrained: async () => {
       if (stdout.writableNeedDrain && !outClosed) await once(stdout, 'drain', { signal: abort.signal }).catch(() => {});
@@ -74,7 +83,7 @@ export function processTerminal(): Terminal {
       return outClosed;
     },
     err: (text) => {
-      stderr.write(text);
+      (logs?.err ?? stderr).write(text);
     },
     errIsTty: stderr.isTTY === true,
     get errSize() {
@@ -109,8 +118,13 @@ export function processTerminal(): Terminal {
     divertSignals: (signals, onSignal) => {
       for (const signal of signals) process.on(signal, () => onSignal(signal)).off(signal, interrupt);
     },
-    ignoreOutputErrors: () => {
-      ignoresOutputErrors = true;
+    useOutputAsLog: (onRecovered) => {
+      restoreBlockingOutput();
+      logs = { out: new SharedLog(1, onRecovered), err: new SharedLog(2, onRecovered) };
+    },
+    descriptors,
+    close: async () => {
+      await Promise.all([logs?.out.close(), logs?.err.close()]);
     },
   };
 }

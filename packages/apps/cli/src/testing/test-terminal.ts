@@ -53,7 +53,7 @@ export function testTerminal(options: TestTerminalOptions = {}): TestTerminal {
     interrupted: abort.signal,
     trapAllSignals: () => {},
     divertSignals: () => {},
-    ignoreOutputErrors: () => {},
+    useOutputAsLog: () => {},
     printed,
     errors: () => err,
     interrupt: () => {

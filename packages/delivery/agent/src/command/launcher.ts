@@ -1,12 +1,12 @@
-import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CommandTree, send, identityOf } from '@skerry/processes';
 import type { Log } from '../log.ts';
 import type { Environment } from './environment.ts';
 import { ProcessRecord, type CommandIdentity } from './process-record.ts';
+import { spawnCommand, type Ending } from './spawn-command.ts';
+import { readdress } from './systemd.ts';
 
 export interface CommandOptions {
   /** The program and its arguments. */
@@ -14,6 +14,11 @@ export interface CommandOptions {
   readonly stopSignal: NodeJS.Signals;
   /** Processes that still run this long after the stop signal are killed. */
   readonly stopTimeoutMs: number;
+}
+
+interface LauncherOptions extends CommandOptions {
+  /** The descriptors that the command gets in addition to its standard streams. */
+  readonly descriptors?: readonly number[];
 }
 
 /** How the command ended. */
@@ -45,12 +50,12 @@ const killWaitMs = 5_000;
  * Ctrl-C or a signal to the agent's group reaches it only through the agent.
  */
 export class Launcher {
-  readonly #options: CommandOptions;
+  readonly #options: LauncherOptions;
   readonly #record: ProcessRecord;
   readonly #log: Log;
   #hasWarned = false;
 
-  constructor(options: CommandOptions, stateDirectory: string, log: Log) {
+  constructor(options: LauncherOptions, stateDirectory: string, log: Log) {
     this.#options = options;
     this.#record = new ProcessRecord(stateDirectory);
     this.#log = log;
@@ -75,31 +80,29 @@ export class Launcher {
 
   /** Resolves with a {@link CommandExit} if the program cannot be run. */
   async start(env: Environment): Promise<CommandProcess | CommandExit> {
-    const [file = '', ...args] = this.#options.words;
+    const { words, descriptors = [] } = this.#options;
     const mark = randomBytes(16).toString('hex');
     // The mark is recorded first, because the agent can be killed at any time.
     this.#updateRecord(() => this.#record.write({ mark, root: null }));
+    const invocation = readdress({ words, env: { ...env, [markName]: mark } });
+    for (const warning of invocation.warnings) this.#log('problem', `warning: ${warning}`, { kind: 'environment' });
     try {
-      const child = spawn(file, args, { env: { ...env, [markName]: mark }, stdio: 'inherit', detached: true });
-      const { pid } = child;
-      if (pid === undefined) throw ((await once(child, 'error')) as [Error])[0];
+      const { pid, ended } = await spawnCommand(invocation, descriptors);
       const identity = { mark, root: identityOf(pid) };
       this.#updateRecord(() => this.#record.write(identity));
       const tree = treeOf(identity);
       let isRunning = true;
-      const exited = new Promise<CommandExit>((resolve) => {
-        child.once('exit', (code, signal) => {
-          isRunning = false;
-          // The group's ID is certain only now. Once the group is empty, the system may reuse it.
-          tree.scan(pid);
-          resolve(exitOf(code, signal));
-        });
+      const exited = ended.then((ending) => {
+        isRunning = false;
+        // The group's ID is certain only now. Once the group is empty, the system may reuse it.
+        tree.scan(pid);
+        return exitOf(ending);
       });
-      // Until the agent has seen the exit, the process is at least a zombie, so its ID is not reused.
+      // Until just before the agent sees the exit, the process is at least a zombie, so its ID is not reused.
       const signal = (name: NodeJS.Signals): void => void (isRunning && send(pid, name));
       return { pid, exited, signal, stop: () => this.#stop(tree, isRunning ? { pid, exited } : null) };
     } catch (error) {
-      return failureOf(file, error as NodeJS.ErrnoException);
+      return failureOf(words[0] ?? '', error as NodeJS.ErrnoException);
     }
   }
 
@@ -188,9 +191,11 @@ function describeProcesses(pids: readonly number[]): string {
   return `${pids.length === 1 ? 'process' : 'processes'} ${pids.join(', ')}`;
 }
 
-function exitOf(code: number | null, signal: NodeJS.Signals | null): CommandExit {
-  if (signal === null) return { status: code ?? 1, reason: `the command exited with ${code}` };
-  return { status: 128 + constants.signals[signal], reason: `the command was killed by ${signal}` };
+function exitOf(ending: Ending): CommandExit {
+  if ('code' in ending) return { status: ending.code, reason: `the command exited with ${ending.code}` };
+  const { signal } = ending;
+  const name = Object.entries(constants.signals).find(([, number]) => number === signal)?.[0] ?? `signal ${signal}`;
+  return { status: 128 + signal, reason: `the command was killed by ${name}` };
 }
 
 /** Only the error's code is used, because its message can quote the environment. */

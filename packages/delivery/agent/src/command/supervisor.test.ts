@@ -177,13 +177,13 @@ test('an agent that is stopped during a restart does not start the command again
   expect(await bench.events()).toEqual(['install', 'stop 1']);
 });
 
-test('a signal reaches only a command that is running', async () => {
+test('a signal reaches a command that is running or stopping, and no other', async () => {
   const bench = await started();
   bench.supervisor.forward('SIGHUP');
   bench.onStop = () => bench.supervisor.forward('SIGUSR1');
   await bench.supervisor.stop();
   bench.supervisor.forward('SIGUSR2');
-  expect(await bench.events()).toEqual(['SIGHUP 1', 'stop 1']);
+  expect(await bench.events()).toEqual(['SIGHUP 1', 'stop 1', 'SIGUSR1 1']);
 });
 
 test('the command inherits neither credentials nor keys, but the variables that sh dropped', () => {

@@ -38,6 +38,8 @@ export class Supervisor {
   starts = 0;
   /** How the latest start ended by itself. Null while it runs, and if the supervisor stopped it. */
   lastExit: CommandExit | null = null;
+  /** How the latest start ended after the supervisor had begun to stop it. */
+  stopExit: CommandExit | null = null;
   readonly #options: SupervisorOptions;
   readonly #inputs = new WeakMap<Content, CommandInput>();
   #run: Run | null = null;
@@ -50,6 +52,11 @@ export class Supervisor {
 
   get isRunning(): boolean {
     return this.#run?.state === 'running';
+  }
+
+  /** The command has received its stop signal, and some of its processes have not exited yet. */
+  get isStopping(): boolean {
+    return this.#run?.state === 'stopping';
   }
 
   /** Throws if the command must not start with this version. */
@@ -91,7 +98,7 @@ export class Supervisor {
   }
 
   forward(signal: NodeJS.Signals): void {
-    if (this.#run?.state === 'running') return this.#run.process.signal(signal);
+    if (this.isRunning || this.isStopping) return this.#run?.process.signal(signal);
     this.#options.log('problem', `ignoring ${signal}, because the command is not running`, { kind: 'signal' });
   }
 
@@ -111,7 +118,7 @@ export class Supervisor {
 
   async #start(input: CommandInput): Promise<void> {
     const { launcher, inherited, log } = this.#options;
-    this.lastExit = null;
+    this.lastExit = this.stopExit = null;
     const process = await launcher.start({ ...inherited, ...Object.fromEntries(input.variables) });
     if ('status' in process) {
       this.lastExit = process;
@@ -138,6 +145,7 @@ export class Supervisor {
   async #onExit(run: Run, exit: CommandExit): Promise<void> {
     const { log, awaitSignals, onExit } = this.#options;
     log('command', exit.reason, { action: 'exited', pid: run.process.pid, status: exit.status });
+    if (run.state === 'stopping') this.stopExit = exit;
     if (run.state !== 'running') return;
     run.state = 'exited';
     this.lastExit = exit;

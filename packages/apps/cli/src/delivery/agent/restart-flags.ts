@@ -31,7 +31,7 @@ export function withRestartFlags(command: Command): Command {
       "add this dotenv file of the version to the command's environment; repeatable",
       parseFiles,
     )
-    .option('--stop-signal <signal>', 'signal that stops the command (default: TERM)', parseSignal)
+    .option('--stop-signal <signal>', 'signal that stops the command, and also the agent (default: TERM)', parseSignal)
     .option('--stop-timeout <ms>', 'kill the command and its descendants after this time (default: 30s)', parseTimeout)
     .option(
       '--max-unavailable <count>',

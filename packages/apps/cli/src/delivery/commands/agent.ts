@@ -87,11 +87,11 @@ In a pattern of --executable, * matches within one segment of a file's path, and
 --check, --reload and --health run in /bin/sh. SKERRY_DIR is the new version for --check, and --dir for the others. The
 token needs the actions read, watch and report on the whole prefix.
 
-A command after -- runs without a shell, with the agent's standard streams and environment, but without Skerry's
+A command after -- runs without a shell, with the agent's descriptors and environment, but without Skerry's
 credentials and the SOPS_AGE_ variables. --env-from names files after layers and decryption, and a later
 file wins. A changed environment restarts the command. A change of other files runs --reload, with the command's process
-ID in SKERRY_COMMAND_PID, or restarts the command if there is no --reload. The agent forwards HUP, USR1 and USR2, and logs
-to standard error.
+ID in SKERRY_COMMAND_PID, or restarts the command if there is no --reload. The agent logs to standard error. TERM,
+INT, QUIT and --stop-signal stop both. HUP, USR1, USR2 and other signals, such as TTIN, go to the command.
 
 With a command or --max-unavailable, a healthy instance waits for a slot before it restarts. It returns from a stored
 version that does not start, and the other instances then try that version one at a time.
@@ -163,7 +163,12 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
   if (flags.once === true) resolveSettings(flags, terminal.env);
   else requireValidSettings(flags, terminal.env);
   terminal.trapAllSignals();
-  terminal.ignoreOutputErrors();
+  // Standard output belongs to the command.
+  const write = (line: string): void => (words.length > 0 ? terminal.err(line) : terminal.out(line));
+  const log = logTo(write, resolveOutput(flags, terminal.env));
+  terminal.useOutputAsLog((dropped, reason) =>
+    log('problem', `dropped ${dropped} log lines: ${reason}`, { kind: 'log', dropped }),
+  );
   const ended = new AbortController();
   const connectClient = async (home: string | null, cluster: string | null): Promise<Client> => {
     // The files are read again, because a certificate or the settings may have been replaced.
@@ -172,8 +177,6 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
     const { endpoints, ...route } = routeOf(settings);
     return connect(endpoints, ended.signal, { ...settings.credentials, ...route });
   };
-  // Standard output belongs to the command.
-  const write = (line: string): void => (words.length > 0 ? terminal.err(line) : terminal.out(line));
   return runAgent({
     ...restartOptions,
     prefix: flags.prefix,
@@ -201,7 +204,8 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
     onceTimeoutMs: flags.once === true ? (flags.timeout ?? waitMsDefault) : null,
     connect: connectClient,
     env: terminal.env,
-    log: logTo(write, resolveOutput(flags, terminal.env)),
+    descriptors: terminal.descriptors ?? [],
+    log,
     signal: terminal.interrupted,
     divertSignals: (signals, onSignal) => terminal.divertSignals(signals, onSignal),
   }).finally(() => ended.abort());
