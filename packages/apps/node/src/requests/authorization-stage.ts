@@ -48,7 +48,8 @@ export class AuthorizationStage {
     if (caller === null) return dispatch(open, { request, responseFilter: null });
     if (rules?.freshness.isStarting === true && request.id !== undefined) return this.#afterStartup(open, rules);
     const verdict = checkAccess(request, { caller, isNative: isConnection }, access);
-    if ('answer' in verdict) dispatch(open, verdict);
+    if ('answer' in verdict)
+      dispatch(open, { answer: rules?.namingRule(verdict.answer, request.operation, caller) ?? verdict.answer });
     else if (validation?.appliesTo(open, request) === true)
       validation.validate(open, request, this.#afterValidation(open, verdict, nowMs));
     else if ('queries' in verdict || awaitingAuthorization?.blocks(request) === true || this.#meetsRules(open, nowMs))

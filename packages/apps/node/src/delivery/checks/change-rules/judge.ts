@@ -64,6 +64,16 @@ export async function judge(operation: Operation, targets: readonly Target[], so
   return 'reason' in result ? protectedBy(protection, result) : { kind: 'promotion', compares: result };
 }
 
+/** The refusal of a frozen key, or of a protected key outside of a promotion. It needs no read. */
+export function directRefusal(targets: readonly Target[], table: RuleTable): ErrorAnswer | null {
+  const written = coveredIn(
+    table,
+    targets.flatMap((one) => (one.kind === 'keys' ? one.interval : [])),
+  );
+  const direct = targets.some(({ kind }) => kind === 'promotion') ? undefined : strictest(written);
+  return freezeRefusal(written) ?? (direct === undefined ? null : protectedBy(direct, directWrite(direct.rule)));
+}
+
 export function isQuorumless(operation: Operation): boolean {
   return 'consistent' in operation && !operation.consistent;
 }

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { changeRuleLimits, changeRulesPrefix, isRuleRefusal } from '@skerry/delivery-records';
-import type { ClientRequest, NodeAnswer } from '@skerry/replica';
+import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
 import { keysNamedBy } from '../../../callers/named-keys.ts';
 import { refusalOfWrite, type RetryContext } from '../retry-refusal.ts';
 import { ruleWriteOf } from '../record-access/rule-changes.ts';
@@ -8,7 +8,7 @@ import type { Caller } from '../../../callers/table.ts';
 import { pollUntil } from '../../../runtime/poll.ts';
 import { inForceMsMax } from '../schemas/schema-table.ts';
 import type { RuleFreshness } from './freshness.ts';
-import { isQuorumless, judge, type Verdict } from './judge.ts';
+import { directRefusal, isQuorumless, judge, type Verdict } from './judge.ts';
 import { ReadFailure, RecordReader } from './record-reader.ts';
 import type { ErrorAnswer } from './refusals.ts';
 import type { RuleTable } from './rule-table.ts';
@@ -82,6 +82,15 @@ export class RuleStage {
     }
     if (verdict?.kind !== 'error' || !isRuleRefusal(verdict.code)) return verdict;
     return refusalOfWrite({ ...request, timeoutMs: context.leftMs() }, verdict, { ...context, region: this.#region });
+  }
+
+  /**
+   * A caller that may write only with a bypass should learn of the rule that it would skip, like any writer. Returns the rule's refusal in
+   * place of that of the role, and any other response unchanged.
+   */
+  namingRule(answer: Answer, operation: Operation, caller: Caller): Answer {
+    if (answer.kind !== 'error' || answer.details?.action !== 'bypass' || 'bypass' in operation) return answer;
+    return directRefusal(targetsOf(operation, caller), this.#table) ?? answer;
   }
 
   /** Resolves when this node enforces the rule that the operation has changed. Null if it does already. */
