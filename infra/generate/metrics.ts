@@ -15,7 +15,7 @@ Each node serves Prometheus metrics at \`/metrics\` on its admin port; see the [
 The [agent](agent.md) serves its metrics on \`--metrics-port\`.
 
 Every series of a node has the labels \`region\` and \`node\`, and \`skerry_partition_*\` series also have \`partition\`. Names ending in \`_total\` are counters,
-names ending in \`_duration_seconds\` are histograms, and the rest are gauges. A counter with additional labels appears after its first event.
+names ending in \`_duration_seconds\` are histograms, and the rest are gauges unless noted. A counter with additional labels appears after its first event.
 
 The standard prom-client metrics for CPU, memory, file descriptors and garbage collection are named \`skerry_process_*\` and \`skerry_nodejs_*\`.
 
@@ -24,5 +24,5 @@ ${sections.join('\n')}`;
 
 /** Formats the names of labels, metrics and settings as code. */
 function asMarkdown(help: string): string {
-  return help.replaceAll(/\w+[_.]\w+|(?<=, by )\w+/g, '`$&`');
+  return help.replaceAll(/`[^`]*`|\w+[_.]\w+|(?<=, by )\w+/g, (name) => (name.startsWith('`') ? name : `\`${name}\``));
 }
