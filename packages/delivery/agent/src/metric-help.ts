@@ -6,7 +6,7 @@ export const agentMetricHelp = {
   agent_last_contact_timestamp_seconds: 'Unix time of the last contact with Skerry. Absent before the first.',
   agent_repairs_total: 'Times that the agent found its files deleted or changed, and began to restore them.',
   agent_waiting:
-    '1 while a switch waits, by reason: `slot`, `start` (for the running start to end), `failure` (the version did not start on an instance) or `quorum`. Only with a budget.',
+    '1 while a switch waits, by reason: `slot` (also for another instance to test a reload), `start` (for the running start to end), `failure` (the version has failed on an instance) or `quorum`. Only with a budget.',
   agent_slot_held: '1 while the instance holds a slot to restart, otherwise 0. Only with a budget.',
   agent_start_failures_total:
     'Times that a stored version did not start, and the agent returned from it. Only with a budget.',
