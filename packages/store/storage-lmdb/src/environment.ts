@@ -90,20 +90,22 @@ export async function commitGroup(environment: Environment, group: readonly Enco
   if (group.every((batch) => batch.keys.length === 0)) return;
   try {
     await environment.batch(() => {
-      for (const { keys, values } of group) {
-        for (let i = 0; i < keys.length; i++) {
-          const key = keys[i] as Uint8Array;
-          const value = values[i] as Uint8Array | null;
-          if (value === null) void environment.remove(key);
-          else void environment.put(key, value);
-        }
-      }
+      for (const batch of group) enqueue(environment, batch);
     });
   } catch (error) {
     // lmdb-js rejects each write with a generic error. Shortly afterwards, it rejects the shared promise `commitError`
     // with the real cause. Without this await, that would be an unhandled rejection.
     await (error as { readonly commitError?: Promise<never> }).commitError;
     throw error;
+  }
+}
+
+function enqueue(environment: Environment, { keys, values }: EncodedBatch): void {
+  for (let i = 0; i < keys.length; i++) {
+    const key = keys[i] as Uint8Array;
+    const value = values[i] as Uint8Array | null;
+    if (value === null) void environment.remove(key);
+    else void environment.put(key, value);
   }
 }
 

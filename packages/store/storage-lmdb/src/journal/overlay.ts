@@ -95,12 +95,7 @@ export class Overlay {
     const full = this.#files.slice(1).flatMap(({ layers }) => layers);
     return {
       file: oldest.file,
-      *keys() {
-        for (const layer of oldest.layers) {
-          const newer = full.slice(0, full.indexOf(layer));
-          for (const key of layer.keys()) if (!isInAny(newer, key)) yield key;
-        }
-      },
+      keys: () => latestKeysOf(oldest.layers, full),
       write: (key) => ({ key, value: find(oldest.layers, key) ?? null }),
     };
   }
@@ -159,6 +154,17 @@ export class Overlay {
 
 function memoryOf({ buffer, byteOffset, length }: Uint8Array): Memory {
   return { bytes: new Uint8Array(buffer, byteOffset, length), buffer, byteOffset };
+}
+
+/**
+ * Yields the keys of `layers` that no newer layer of `all` has. As a closure, V8 would optimize this again for each checkpoint,
+ * which takes longer than running it.
+ */
+function* latestKeysOf(layers: readonly Layer[], all: readonly Layer[]): Generator<string, void, undefined> {
+  for (const layer of layers) {
+    const newer = all.slice(0, all.indexOf(layer));
+    for (const key of layer.keys()) if (!isInAny(newer, key)) yield key;
+  }
 }
 
 function isInAny(layers: readonly Layer[], key: string): boolean {
