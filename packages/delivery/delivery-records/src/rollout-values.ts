@@ -162,7 +162,6 @@ export const readHarmMark: RecordReader<HarmMark> = readerOf<HarmMark>({
   region: text,
   keyVersion: textOrNull,
   afterMs: amount,
-  hasExited: flag,
 });
 export const readStopNotice: RecordReader<StopNotice> = readerOf<StopNotice>({
   name: text,

@@ -328,6 +328,7 @@ export interface FailureMark {
 /**
  * A stored version has started on an instance that was healthy before, and the instance has become unhealthy since. While a whole budget
  * of these marks exists, no healthy instance switches to that version (I32). Only instances of 0.6 read `failures`.
+ * A process that ends leaves its mark on a longer lease, and the next process with the same name takes it over.
  */
 export interface HarmMark extends FailureMark {
   /** The region that holds the lease. The mark is ignored while that region is down. */
@@ -336,8 +337,6 @@ export interface HarmMark extends FailureMark {
   readonly keyVersion: string | null;
   /** How long after its switch the application failed. */
   readonly afterMs: number;
-  /** The command has exited, which ends the instance too. The mark then stays until it expires, or the instance's next process takes it over. */
-  readonly hasExited: boolean;
 }
 
 /**

@@ -61,9 +61,9 @@ export class LeasedRecords {
     }
   }
 
-  /** Stores a record that outlasts the process, on a lease that is not renewed. This is tried once, and only while the instance is registered. */
+  /** Stores a record that outlasts the process, on a lease that is not renewed. This is tried once, in the region of the latest registration. */
   leaveBehind(ttlMs: number, recordOf: (session: Session) => NewRecord): void {
-    const { session } = this;
+    const session = this.#session;
     if (session === null) return;
     const { key, value } = recordOf(session);
     const over = new AbortController();
@@ -83,11 +83,15 @@ export class LeasedRecords {
   drop({ lease }: Leased): void {
     const revoking = revokeWithin(lease, this.#runtime, farewellMs).then((isRevoked) => {
       this.#farewells.delete(revoking);
-      if (isRevoked) return;
-      this.#orphans = [...this.#orphans, lease.key].slice(-orphansMax);
-      this.#deleteOrphans();
+      if (!isRevoked) this.remove([lease.key]);
     });
     this.#farewells.add(revoking);
+  }
+
+  /** Deletes records whose leases the instance cannot revoke. A delete that fails is repeated in the next registration. */
+  remove(keys: readonly string[]): void {
+    this.#orphans = [...this.#orphans, ...keys].slice(-orphansMax);
+    this.#deleteOrphans();
   }
 
   /**

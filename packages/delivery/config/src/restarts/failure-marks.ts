@@ -131,19 +131,14 @@ export class FailureMarks {
     void records.maintain(null, write, own.stop.signal).then(() => earlier?.stop.abort());
   }
 
-  /**
-   * Removes all failure marks of a version that has started here, which ends the wait of the other instances. A start disproves no harm,
-   * so a harm mark is removed only if `adopt` returns true for it.
-   */
-  clear(digest: string, adopt: (mark: Uint8Array | null) => boolean): void {
+  /** Removes all failure marks of a version that has started here, which ends the wait of the other instances. A start disproves no harm mark. */
+  clear(digest: string): void {
     const { keys, records } = this.#owner;
     this.#clearing.abort();
     this.#clearing = new AbortController();
     const clear: Attempt<void> = async (session, signal) => {
       const marks = await session.list(keys.mark(digest, ''), { signal });
-      const [latest, ...others] = marks.filter(
-        ({ key, value }) => !key.startsWith(keys.harm(digest, '')) || adopt(value),
-      );
+      const [latest, ...others] = marks.filter(({ key }) => !key.startsWith(keys.harm(digest, '')));
       // An instance whose watched mark disappears watches the latest one next, so that one goes last.
       await Promise.all(others.map(({ key }) => session.delete(key)));
       if (latest !== undefined) await session.delete(latest.key);

@@ -7,9 +7,12 @@ import type { Health } from '../state/health.ts';
 import type { Version } from '../values/version.ts';
 import { passed } from '../timing.ts';
 
-/** The stored version has made the instance unhealthy, and the instance has not recovered. */
-interface Harm extends Pick<HarmMark, 'reason' | 'afterMs'> {
+interface Failure extends Pick<HarmMark, 'reason' | 'afterMs'> {
   readonly digest: string;
+}
+
+/** The stored version has made the instance unhealthy, and the instance has not recovered. */
+interface Harm extends Failure {
   /** Removes the mark. */
   readonly stop: AbortController;
   /** The application has been switched or restarted since it failed, so the failure may only have yet to recur. */
@@ -18,6 +21,9 @@ interface Harm extends Pick<HarmMark, 'reason' | 'afterMs'> {
   passingSinceMs: number | null;
 }
 
+/** How long a mark outlasts the exit of the command, and a stop of the instance, in multiples of `patienceMs`. */
+const exitPatiences = 10;
+const stopPatiences = 2;
 /** With this many failures in a mark, an instance of 0.6 makes its longest pause between tries. */
 const failuresForLongestPause = 6;
 /** A lagging watch can contradict a write, so a mark is restored at most this often. */
@@ -28,6 +34,7 @@ export class OwnHarm {
   readonly #owner: Claimant;
   /** The versions to which the instance switched while it was healthy, with their key versions at that time. Only these can be blamed. */
   readonly #suspects = new Map<string, string | null>();
+  readonly #closed = new AbortController();
   #stored: string | null = null;
   #switchedMs = 0;
   #harm: Harm | null = null;
@@ -41,7 +48,7 @@ export class OwnHarm {
     this.#stored = stored;
     for (const digest of this.#suspects.keys())
       if (digest !== stored && digest !== wanted) this.#suspects.delete(digest);
-    if (this.#harm?.digest !== stored) this.close();
+    if (this.#harm?.digest !== stored) this.#unmark();
   }
 
   /** `isSuspect` is true if the version is new to the instance, and the instance was healthy until now. */
@@ -61,29 +68,44 @@ export class OwnHarm {
     }
     harm.passingSinceMs = hasMissed ? null : (harm.passingSinceMs ?? nowMs);
     if (harm.passingSinceMs === null || nowMs - harm.passingSinceMs < this.#owner.budget.minHealthyMs) return;
-    if (!harm.hasSwitched || this.#runMs >= Math.min(2 * harm.afterMs, this.#memoryMs)) this.close();
+    if (!harm.hasSwitched || this.#runMs >= Math.min(2 * harm.afterMs, this.#limitMs(exitPatiences))) this.#unmark();
   }
 
-  /** The command has exited for good. The instance ends with it, so its mark gets a lease that needs no renewal. */
+  /** The command has exited for good, and the instance ends with it. */
   onExit(digest: string, reason: string): void {
-    if (!this.#isBlamed(digest)) return;
-    const { keys, records } = this.#owner;
-    records.leaveBehind(this.#memoryMs, (session) => ({
-      key: keys.harm(digest, session.nextId()),
-      value: this.#valueOf(session, { digest, reason, afterMs: this.#runMs }, true),
-    }));
+    if (this.#isBlamed(digest)) this.#leave({ digest, reason, afterMs: this.#runMs }, exitPatiences);
   }
 
-  /** Takes over a mark that an earlier process of this instance left at its exit, and returns true if the record is such a mark. */
-  adopt(digest: string, record: Uint8Array | null): boolean {
-    const mark = readHarmMark(record);
-    if (mark?.hasExited !== true || mark.name !== this.#owner.name || digest !== this.#stored) return false;
-    this.#suspects.set(digest, mark.keyVersion);
-    if (this.#harm === null) this.#mark(digest, mark).hasSwitched = true;
-    return true;
+  /** Takes over the marks that earlier processes of this instance have left for the stored version, which it runs again. */
+  inherit(digest: string): void {
+    const { name, keys, records } = this.#owner;
+    const inherit: Attempt<void> = async (session, signal) => {
+      const entries = await session.list(keys.harm(digest, ''), { signal });
+      const own = entries.filter(({ value }) => readHarmMark(value)?.name === name);
+      const mark = readHarmMark(own[0]?.value ?? null);
+      if (mark === null || signal.aborted || digest !== this.#stored || this.#harm !== null) return;
+      this.#suspects.set(digest, mark.keyVersion);
+      this.#mark(digest, mark, own).hasSwitched = true;
+    };
+    void records.insist(inherit, this.#closed.signal);
   }
 
+  /** A supervisor may stop the instance because it is unhealthy, so a mark stays for long enough to reach the next process. */
   close(): void {
+    this.#closed.abort();
+    if (this.#harm !== null) this.#leave(this.#harm, stopPatiences);
+  }
+
+  #leave(failure: Failure, patiences: number): void {
+    const { keys, records } = this.#owner;
+    records.leaveBehind(this.#limitMs(patiences), (session) => ({
+      key: keys.harm(failure.digest, session.nextId()),
+      value: this.#valueOf(session, failure),
+    }));
+    this.#unmark();
+  }
+
+  #unmark(): void {
     this.#harm?.stop.abort();
     this.#harm = null;
   }
@@ -96,18 +118,19 @@ export class OwnHarm {
     return Math.round(this.#owner.runtime.nowMs() - this.#switchedMs);
   }
 
-  /** How long a failure counts at most once the process that failed is gone. */
-  get #memoryMs(): number {
-    return Math.max(reportLeaseMs, Math.min(10 * this.#owner.budget.patienceMs, reportLeaseMsMax));
+  #limitMs(patiences: number): number {
+    return Math.max(reportLeaseMs, Math.min(patiences * this.#owner.budget.patienceMs, reportLeaseMsMax));
   }
 
-  #mark(digest: string, { reason, afterMs }: Pick<Harm, 'reason' | 'afterMs'>): Harm {
+  /** The `replaced` marks are deleted once this one is stored. */
+  #mark(digest: string, { reason, afterMs }: Omit<Failure, 'digest'>, replaced: { readonly key: string }[] = []): Harm {
     const { keys, records } = this.#owner;
     const stop = new AbortController();
     const harm: Harm = { digest, reason, afterMs, stop, hasSwitched: false, passingSinceMs: null };
     const write: Attempt<Leased> = async (session, signal) => {
-      const value = this.#valueOf(session, harm, false);
+      const value = this.#valueOf(session, harm);
       const record = await records.create(session, { key: keys.harm(digest, session.nextId()), value }, signal);
+      records.remove(replaced.splice(0).map(({ key }) => key));
       void this.#restore(record, value, AbortSignal.any([signal, record.lease.lost]));
       return record;
     };
@@ -128,7 +151,7 @@ export class OwnHarm {
     await records.insist(restore, stop);
   }
 
-  #valueOf({ region }: Session, harm: Pick<Harm, 'digest' | 'reason' | 'afterMs'>, hasExited: boolean): HarmMark {
+  #valueOf({ region }: Session, harm: Failure): HarmMark {
     const { name, budget } = this.#owner;
     return {
       name,
@@ -138,7 +161,6 @@ export class OwnHarm {
       region,
       keyVersion: this.#suspects.get(harm.digest) ?? null,
       afterMs: harm.afterMs,
-      hasExited,
     };
   }
 }

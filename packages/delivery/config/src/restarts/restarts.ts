@@ -137,6 +137,7 @@ export class Restarts<T> {
     const { state, apply } = this.#owner;
     if (goal === null || state().lifecycle !== 'open') return;
     const { digest } = goal.hidden ?? goal.wanted;
+    if (this.#forced === undefined && state().good?.version.digest === digest) this.#ownHarm.inherit(digest);
     this.#forced = this.#forced === undefined || this.#forced === digest ? digest : null;
     apply({ kind: 'storedSeen', digest });
     const { application, good, refusal } = state();
@@ -259,8 +260,7 @@ export class Restarts<T> {
 
   #onStarted(digest: string): void {
     if (this.#isTestingReload) this.#survivals.announce(digest);
-    if (!mayRunCandidate(this.#owner.state().application))
-      this.#marks.clear(digest, (mark) => this.#ownHarm.adopt(digest, mark));
+    if (!mayRunCandidate(this.#owner.state().application)) this.#marks.clear(digest);
   }
 
   /** Returns why the switch must wait, or null if it may begin. */
