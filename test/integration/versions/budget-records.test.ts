@@ -1,9 +1,11 @@
 // The fixture `format-9-budget`: the reports of two instances with a budget. A stored version has crashed on one of them, and the other is trying it.
+// The fixture `format-9-harm`: the records of a tested reload, and of a version that has failed after its start.
 // Instances of different releases share a budget through these names and values.
 import { utf8Encode } from '@skerry/base';
 import {
   isLeasedReport,
   readFailureMark,
+  readHarmMark,
   readInstanceReport,
   readSlotClaim,
   recordKey,
@@ -12,13 +14,21 @@ import {
 import { expect, test } from 'vitest';
 import { readJson } from './folders.ts';
 
-test('the queue, claims, failure marks and reports of version 0.6 keep their names and their meaning', () => {
-  const keys = rolloutKeys('app/');
-  const records = Object.entries(readJson<Record<string, string>>('format-9-budget', 'records.json')).map(
-    ([name, value]) => ({ name, key: recordKey('report', 'app/', name), value: utf8Encode(value) }),
-  );
+const keys = rolloutKeys('app/');
+
+function readFixture(fixture: string) {
+  const records = Object.entries(readJson<Record<string, string>>(fixture, 'records.json')).map(([name, value]) => ({
+    name,
+    key: recordKey('report', 'app/', name),
+    value: utf8Encode(value),
+  }));
   const under = (prefix: string): Uint8Array[] =>
     records.filter(({ key }) => key.startsWith(prefix)).map(({ value }) => value);
+  return { records, under };
+}
+
+test('the queue, claims, failure marks and reports of version 0.6 keep their names and their meaning', () => {
+  const { records, under } = readFixture('format-9-budget');
   const claims = under(keys.claim('')).map((value) => readSlotClaim(value));
   const { version = '', region = '' } = claims[0] ?? {};
 
@@ -32,4 +42,22 @@ test('the queue, claims, failure marks and reports of version 0.6 keep their nam
   expect(records.filter(({ key }) => !isLeasedReport(key)).map(({ name }) => name)).toEqual(['seen']);
   // The cleanup of 0.5 deletes any other report whose name has a second segment.
   expect(records.filter(({ name }) => name.includes('/') && !name.startsWith('instance/'))).toEqual([]);
+});
+
+test('the harm marks and the records of reloads of version 0.7 keep their names and their meaning', () => {
+  const { records, under } = readFixture('format-9-harm');
+  const claims = under(keys.reloadClaim('')).map((value) => readSlotClaim(value));
+  const reports = under(keys.report('')).map((value) => readInstanceReport(value));
+  const harmful = '062ae6f7e7d7f9f6';
+
+  expect(claims).toMatchObject([{ held: false }, { held: true }]);
+  expect(under(keys.claim(''))).toEqual([]);
+  expect(under(keys.survival(claims[0]?.version ?? '', ''))).toHaveLength(1);
+  expect(under(keys.harm(harmful, '')).map((value) => readHarmMark(value))).toMatchObject([
+    { name: 'web-2', region: 'r1', afterMs: 4_001 },
+  ]);
+  // An instance of 0.6 reads a harm mark as a failure mark.
+  expect(under(keys.mark(harmful, '')).map((value) => readFailureMark(value))).toMatchObject([{ failures: 6 }]);
+  expect(reports).toMatchObject([{ state: 'healthy', waiting: 'failure', waitCause: 'harm' }]);
+  expect(records.filter(({ key }) => !isLeasedReport(key))).toEqual([]);
 });

@@ -113,6 +113,18 @@ describe('a stored version that fails after its start', () => {
     expect(scene.startsOf('v2')).toHaveLength(2);
   });
 
+  it('stays held back when a supervisor restarts the unhealthy agent, until that agent is gone for good', async () => {
+    const scene = await Scene.start([1, 1, 1]);
+    const first = await harmFirst(scene);
+    await scene.finish(first.follower.close());
+    const next = await scene.join({ instance: first.name, saved: 'v2' });
+    next.isSick = true;
+    await scene.cluster.run(reportLeaseMs + 2_000);
+    const waiting = assertPresent(waitingFor(scene, 'harm')[0], 'a server still waits');
+    await scene.finish(next.follower.close());
+    await scene.until(() => waiting.env === 'v2', reportLeaseMs + 2_000);
+  });
+
   it('is held back by commands that exit, also when their agents start again', async () => {
     const scene = await Scene.start([1, 1, 1, 1], { patienceMs: 1_500 });
     await scene.write('lateExit');
