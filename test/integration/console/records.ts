@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import type { Commit } from '@skerry/delivery';
-import { recordKey, rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
+import { isInstanceReport, recordKey, rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import { encodeRecord } from '../../../packages/delivery/delivery/src/record.ts';
 import { putRecords } from '../../support/reports.ts';
 
@@ -25,6 +25,19 @@ export async function putReports(
     return { set: rolloutKeys(prefix).report(report.process), value: JSON.stringify(report) };
   });
   await putRecords(db, writes);
+}
+
+/** Deletes the reports under `under` as a clean stop does, so that the node does not record their instances as vanished. */
+export async function stopInstances(db: Client, under: string): Promise<void> {
+  const reports: string[] = [];
+  for await (const { key } of db.entries(under, { keysOnly: true })) if (isInstanceReport(key)) reports.push(key);
+  const notices = reports.map((key) => key.replace('\0instance/', '\0stopped/'));
+  for (let at = 0; at < notices.length; at += 250)
+    await db.txn({ then: notices.slice(at, at + 250).map((key) => ({ set: key, value: '{}' })) });
+  for (const keys of [reports, notices]) {
+    await db.replicated({ regions: 'reachable' });
+    while (keys.length > 0) await db.txn({ then: keys.splice(0, 250).map((key) => ({ delete: key })) });
+  }
 }
 
 /** A commit whose hash repeats `digits`. */

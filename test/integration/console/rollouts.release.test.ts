@@ -11,7 +11,7 @@ import { ErrorNode } from '../errors/node.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { failureReason, forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
 import { setSchema } from './keys.ts';
-import { commitOf, createToken, forEachPrefix, putApplied, putEnded, putReports } from './records.ts';
+import { commitOf, createToken, forEachPrefix, putApplied, putEnded, putReports, stopInstances } from './records.ts';
 
 const accessToken = 'a-token-that-is-long-enough-for-everybody';
 const patiently = { timeout: 20_000 };
@@ -47,9 +47,7 @@ async function signInWith(name: string, rules: Readonly<Record<string, readonly 
 
 /** Stores reports until the test ends. */
 async function report(...[client, prefix, reports]: Parameters<typeof putReports>): Promise<void> {
-  onTestFinished(async () => {
-    for await (const { key } of db.entries(rolloutKeys(prefix).report(''))) await db.delete(key);
-  });
+  onTestFinished(() => stopInstances(db, rolloutKeys(prefix).report('')));
   await putReports(client, prefix, reports);
   await client.replicated({ regions: 'all' });
 }
@@ -120,6 +118,7 @@ describe.skipIf(chromiumPath === null)(
       const ten = Array.from({ length: 10 }, () => ({ hasCheck: true }));
       const [first, second] = [commitOf('5e1f0c7a', 'Add the export jobs'), commitOf('b82d49e3', 'Raise the timeouts')];
       onTestFinished(async () => {
+        await stopInstances(db, recordsUnder('report', ''));
         for (const kind of ['apply', 'report', 'rollout'] as const) {
           const keys: string[] = [];
           for await (const { key } of db.entries(recordsUnder(kind, ''), { keysOnly: true })) keys.push(key);

@@ -3,7 +3,7 @@ import { rolloutKeys } from '@skerry/delivery-records';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import { inspect, takeScreenshot } from './browser.ts';
-import { commitOf, putApplied, putReports } from './records.ts';
+import { commitOf, putApplied, putReports, stopInstances } from './records.ts';
 
 const markup = '<img src=x onerror="window.injected=1">';
 
@@ -21,7 +21,7 @@ export async function checkRules(page: Page, db: Client, address: string): Promi
   for (const rule of rules) await db.setChangeRule(rule, { regions: 'all' });
   onTestFinished(async () => {
     for (const { kind, name } of rules) await db.deleteChangeRule({ kind, name });
-    for (const process of ['p0', 'p1']) await db.delete(rolloutKeys(prefix).report(process));
+    await stopInstances(db, rolloutKeys(prefix).report(''));
   });
   const button = (name: string) => page.getByRole('button', { name, exact: true });
   const dialog = page.getByRole('dialog', { name: 'This change needs a bypass' });
