@@ -1,6 +1,8 @@
 import { plan, type PlantedBug } from './lib/bug.ts';
 
 const claims = 'packages/delivery/config/src/restarts/slot-claim.ts';
+const admission = 'packages/delivery/config/src/restarts/admission.ts';
+const ownHarm = 'packages/delivery/config/src/restarts/own-harm.ts';
 const restarts = 'packages/delivery/config/src/restarts/restarts.ts';
 
 /** Too many applications that restart at a time, and stages that do not wait for them (I32). */
@@ -34,6 +36,18 @@ export const restartBugs: readonly PlantedBug[] = [
     what: 'The instances try a version with a failure mark one right after the other.',
     edits: [{ file: claims, find: 'tryBackoffMs(budget, mark.failures)', replace: '0 * tryBackoffMs(budget, 1)' }],
     caughtBy: plan('restarts-2026'),
+  },
+  {
+    name: 'harm-is-not-marked',
+    what: 'A version that makes instances unhealthy after their start reaches all instances.',
+    edits: [{ file: ownHarm, find: 'if (reason !== null) this.#mark(', replace: "if (reason === '') this.#mark(" }],
+    caughtBy: plan('restarts-3001'),
+  },
+  {
+    name: 'reload-is-not-tested',
+    what: 'All instances reload their commands at the same time.',
+    edits: [{ file: admission, find: "isKnown ? 'now' : 'reload'", replace: "isKnown ? 'now' : 'now'" }],
+    caughtBy: plan('restarts-3001'),
   },
   {
     name: 'stage-counts-wait-for-slot',

@@ -36,7 +36,7 @@ export interface InstanceShape {
   /** The options of an agent whose switches restart its application. */
   readonly restarts?: Pick<
     FollowPrefixOptions,
-    'startTimeoutMs' | 'maxUnavailable' | 'minHealthyMs' | 'patienceMs' | 'command'
+    'startTimeoutMs' | 'maxUnavailable' | 'minHealthyMs' | 'patienceMs' | 'command' | 'restarts'
   >;
   /** If true, the agent's steps take time, so that a crash can happen between any two of their effects. */
   readonly hasSlowSteps?: boolean;

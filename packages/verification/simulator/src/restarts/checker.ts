@@ -6,6 +6,7 @@ import { below, valuesText, type Values } from '../fleet/values.ts';
 import type { World } from '../world.ts';
 import type { Application } from './application.ts';
 import { Contacts, graceMs } from './contacts.ts';
+import { HarmChecker } from './harm-checker.ts';
 import { prefix, type Server } from './server.ts';
 
 const keys = rolloutKeys(prefix);
@@ -34,6 +35,7 @@ interface BadWrite {
 /** Checks I32, and the part of I23 that concerns slots, by the starts and stops of the applications. */
 export class RestartChecker {
   readonly contacts: Contacts;
+  readonly harm: HarmChecker;
   /** The value of `app` in the rollout that is open, or null. */
   candidate: string | null = null;
   readonly #fleet: Fleet;
@@ -46,6 +48,7 @@ export class RestartChecker {
 
   constructor(fleet: Fleet, patienceMs: number) {
     this.contacts = new Contacts(fleet.system, patienceMs);
+    this.harm = new HarmChecker(fleet, this.contacts);
     this.#fleet = fleet;
     this.#backoffMs = patienceMs / 3;
   }
@@ -63,13 +66,15 @@ export class RestartChecker {
     return application === restart.previous || !application.hasStarted(this.#nowMs);
   }
 
-  switching(server: Server, { values, rollout = null }: Version): void {
+  switching(server: Server, { values, rollout = null }: Version, isReload: boolean): void {
     const { host, application: previous, condemned, isGone } = server;
     if (isGone) return;
     if (rollout !== null && (condemned.get(rollout) ?? Infinity) < this.#nowMs && values.get('app') === this.candidate)
       this.#fleet.violate('I23', `${host.name} starts ${valuesText(values)} after it has seen its abort or failure`);
-    if (host.maxUnavailable === null || previous === null) return;
-    if (!previous.isHealthy(this.#nowMs)) return this.#continue(server, values);
+    if (host.maxUnavailable === null) return;
+    this.harm.switching(server, values, isReload);
+    if (previous === null) return;
+    if (isReload || !previous.isHealthy(this.#nowMs)) return this.#continue(server, values);
     const restart = { server, budget: host.maxUnavailable, startMs: this.#nowMs, previous, values, failedMs: Infinity };
     this.#requireCapacity(restart);
     if (rollout === null) this.#requireCaution(restart);
@@ -100,7 +105,7 @@ export class RestartChecker {
     return worlds.some((world) => storedText(world) !== own);
   }
 
-  /** A switch of an unhealthy application needs no slot, but the return from a failed start keeps the one that it has. */
+  /** A reload and a switch of an unhealthy application need no slot, but the return from a failed start keeps the one that it has. */
   #continue(server: Server, values: Values): void {
     const restart = this.#restarts.get(server);
     if (restart === undefined) return;

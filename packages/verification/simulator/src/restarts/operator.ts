@@ -15,10 +15,10 @@ import {
 import { startWallMs } from '@skerry/testing/internal';
 import type { Fleet } from '../fleet/fleet.ts';
 import { commit, filesOf, storedValues, valuesText, type Values } from '../fleet/values.ts';
-import type { Quality } from './application.ts';
+import { agentTiming, type Quality } from './application.ts';
 import type { RestartChecker } from './checker.ts';
 import type { RestartChange } from './plan.ts';
-import { prefix } from './server.ts';
+import { prefix, type Server } from './server.ts';
 import type { Supervisor } from './supervisor.ts';
 
 const badQualities = ['hang', 'crash', 'flaky'] as const;
@@ -26,6 +26,12 @@ const badQualities = ['hang', 'crash', 'flaky'] as const;
 const stageTiming = { bakeMs: 400, deadlineMs: 2_000 };
 /** An application that is down fails its health checks within this time, and a fix reaches it within this time again. */
 const fixMsMax = 1_500;
+/** How long a version that fails late stays stored, for each instance. That is enough for a restart. */
+const lateTurnMs = 2_000;
+/** One instance claims a reload and survives it, and the others follow within this time. */
+const reloadMsMax = agentTiming.minHealthyMs + 2_000;
+/** How long each instance may take while a sick one keeps trying the same version. */
+const sickTurnMsMax = 8_000;
 
 interface Parts {
   readonly fleet: Fleet;
@@ -34,13 +40,22 @@ interface Parts {
   readonly isCalm: boolean;
 }
 
-/** Changes the keys `app`, `pool` and `secret`, each time through a random region. */
+interface Expectation {
+  readonly isLate: (server: Server) => boolean;
+  readonly msMax: number;
+  /** Describes a server that is late, after its name. */
+  readonly what: string;
+}
+
+/** Changes the keys `app`, `page`, `pool` and `secret`, each time through a random region. */
 export class Operator {
   readonly clients: Client[] = [];
   readonly #parts: Parts;
   readonly #random: SeededRandom;
   readonly #options: RolloutOptions;
   #count = 0;
+  /** A reload has been made, so each later change also replaces `page`, which may be bad. */
+  #hasPage = false;
 
   constructor(parts: Parts, random: SeededRandom) {
     const { queue } = parts.fleet.system;
@@ -63,6 +78,9 @@ export class Operator {
 
   /**
    * - `write`, `badWrite`, `pickyWrite`: a direct write, which starts on all instances, on none, or on every second one.
+   * - `lateWrite`: a direct write that starts everywhere and fails a moment later, followed by its fix.
+   * - `sickWrite`: a good direct write, while one instance is unhealthy for a reason of its own.
+   * - `reload`, `badReload`: a direct write that only reloads the commands, which survive it or exit.
    * - `rollout`, `badRollout`: a rollout of a change that starts on all instances, or on none.
    * - `gatedRollout`: the gate fails a rollout that has reached all instances, which must then return.
    * - `hotfixedRollout`: another key changes during a rollout. `undoneRollout`: an undo follows the promotion.
@@ -75,6 +93,9 @@ export class Operator {
     checker.changing();
     if (change === 'write' || change === 'pickyWrite') return this.#write(db, change === 'write' ? 'good' : 'picky');
     if (change === 'badWrite') return this.#write(db, randomPick(random, badQualities));
+    if (change === 'lateWrite') return this.#writeLate(db);
+    if (change === 'sickWrite') return this.#writeWhileSick(db);
+    if (change === 'reload' || change === 'badReload') return this.#reload(db, change === 'reload' ? 'good' : 'crash');
     if (change === 'revocation') return this.#revoke(db);
     try {
       await this.#roll(db, change);
@@ -91,14 +112,71 @@ export class Operator {
     return `${++this.#count}.${quality}`;
   }
 
+  get #goodPage(): { readonly page?: string } {
+    return this.#hasPage ? { page: '0.good' } : {};
+  }
+
   /** Every write carries the current secret, because an earlier write of it may have been lost. */
   async #write(db: Client, quality: Quality): Promise<void> {
     const { fleet, checker, supervisor } = this.#parts;
     const app = this.#app(quality);
-    const values = new Map(Object.entries({ app, secret: String(supervisor.secretMin) }));
+    const values = new Map(Object.entries({ app, ...this.#goodPage, secret: String(supervisor.secretMin) }));
     if (badQualities.some((bad) => bad === quality)) checker.changing(app);
     fleet.system.trace.line(`operator writes ${valuesText(values)}`);
     await commit(db, prefix, values);
+  }
+
+  async #writeLate(db: Client): Promise<void> {
+    const { fleet, checker, supervisor } = this.#parts;
+    const { queue, sometimes } = fleet.system;
+    checker.harm.lateWriteMs = queue.nowMs;
+    await this.#write(db, randomPick(this.#random, ['late', 'late', 'dying']));
+    await fleet.sleep((supervisor.servers.length + 1) * lateTurnMs);
+    if (supervisor.servers.some(({ status }) => status.waitCause === 'harm')) sometimes.saw('harmful write held back');
+    const harmed = supervisor.servers.filter(({ application }) => (application?.harmedMs ?? Infinity) < queue.nowMs);
+    await this.#write(db, 'good');
+    const isLate = (server: Server): boolean => !server.isGone && !server.application?.isViable;
+    await this.#requireAll(harmed, { isLate, msMax: fixMsMax, what: 'is harmed, and waits with the fix' });
+  }
+
+  async #writeWhileSick(db: Client): Promise<void> {
+    const { fleet, supervisor } = this.#parts;
+    const { host } = randomPick(this.#random, supervisor.servers);
+    const others = supervisor.servers.filter((server) => server.host !== host);
+    fleet.system.trace.line(`fault: ${host.name} is sick`);
+    host.isSick = true;
+    try {
+      await fleet.sleep(fixMsMax);
+      await this.#write(db, 'good');
+      const app = `${this.#count}.good`;
+      const isLate = ({ application, isGone }: Server): boolean => !isGone && application?.values.get('app') !== app;
+      const msMax = others.length * sickTurnMsMax;
+      if (await this.#requireAll(others, { isLate, msMax, what: `lacks ${app}, because ${host.name} is sick` }))
+        fleet.system.sometimes.saw('good write passed a sick instance');
+    } finally {
+      host.isSick = false;
+    }
+  }
+
+  async #reload(db: Client, quality: Quality): Promise<void> {
+    const { fleet, supervisor } = this.#parts;
+    const page = this.#app(quality);
+    this.#hasPage = true;
+    fleet.system.trace.line(`operator writes page=${page}`);
+    await commit(db, prefix, new Map([['page', page]]));
+    if (quality !== 'good') return;
+    const commands = supervisor.servers.filter(({ host }) => host.hasCommand);
+    const isLate = ({ application }: Server): boolean => application?.values.get('page') !== page;
+    await this.#requireAll(commands, { isLate, msMax: reloadMsMax, what: `has not reloaded ${page}` });
+  }
+
+  /** Waits until no server is late, and returns false if one still is after `msMax`. In a calm run, that is a violation. */
+  async #requireAll(servers: readonly Server[], { isLate, msMax, what }: Expectation): Promise<boolean> {
+    const { fleet, isCalm } = this.#parts;
+    await fleet.until(() => !servers.some(isLate), msMax);
+    const late = servers.find(isLate);
+    if (late !== undefined && isCalm) fleet.violate('liveness', `${late.host.name} ${what}`);
+    return late === undefined;
   }
 
   async #revoke(db: Client): Promise<void> {
@@ -120,7 +198,10 @@ export class Operator {
     const hasGate = change === 'gatedRollout';
     const stages = hasGate ? [all] : randomPick<Stage[]>(random, [[one], [all], [one, all]]);
     const settings = { ...stageTiming, stages, tolerate: { count: 0 }, hasGate, hold: false };
-    const planned = await planOf(db, new Map([...(await storedValues(db, prefix)), ['app', app]]));
+    const planned = await planOf(
+      db,
+      new Map([...(await storedValues(db, prefix)), ...Object.entries({ app, ...this.#goodPage })]),
+    );
     checker.candidate = app;
     const id = await startRollout(db, planned, { ...this.#options, settings, drift: 'overwrite', abortOpen: true });
     trace.line(`operator rolls out ${app} as ${id} in ${JSON.stringify(stages)}`);

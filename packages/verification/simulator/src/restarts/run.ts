@@ -17,6 +17,8 @@ const reasonsEveryMs = 1_000;
 const restartMsMax = 5_000;
 /** After the last fault, claims must expire and agents must register again. */
 const recoveryMsMax = 45_000;
+/** These changes are judged by their effect on a fleet that is at rest. For example, a start that fails leads to a return, which delays a fix. */
+const needsRest: ReadonlySet<RestartChange> = new Set(['revocation', 'lateWrite', 'sickWrite', 'reload', 'badReload']);
 
 /** The `--restarts` workload: a few changes to applications that restart, after which all of them must run the stored values. */
 export class RestartsRun implements Workload {
@@ -66,11 +68,13 @@ export class RestartsRun implements Workload {
   async #make(change: RestartChange): Promise<void> {
     const [fleet, random, { isCalm, disturbances }] = [this.#fleet, this.#random, this.#plan];
     if (!isCalm && randomChance(random, 0.7)) this.#supervisor.arm(randomPick(random, disturbances));
-    // A start that fails leads to a return, which delays a fix.
-    if (change === 'revocation') await fleet.until(() => this.#difference() === null, this.#fleetMsMax);
-    if (change === 'revocation' && this.#difference() !== null) return;
+    if (needsRest.has(change)) await fleet.until(() => this.#difference() === null, this.#fleetMsMax);
+    if (needsRest.has(change) && this.#difference() !== null) return;
     await fleet.attempt(this.#operator.make(change));
-    if (randomChance(random, 0.3)) await fleet.sleep(randomInt(random, 0, 3_000));
+    // An instance that is about to fail, or has yet to recover, would fail a rollout.
+    if (change === 'lateWrite' || change === 'sickWrite')
+      await fleet.until(() => this.#difference() === null, this.#fleetMsMax);
+    else if (randomChance(random, 0.3)) await fleet.sleep(randomInt(random, 0, 3_000));
     else await fleet.until(() => this.#difference() === null, randomInt(random, 5_000, 10_000));
   }
 
@@ -82,7 +86,8 @@ export class RestartsRun implements Workload {
     if (/\.(hang|crash|flaky)/.test(stored().join())) await this.#requireHeldBack();
     // The last change stays if it is good, so that a lost wake-up is not hidden by a further one.
     const isGood = stored().every(
-      (text) => text.includes('.good') && text.endsWith(`secret=${this.#supervisor.secretMin}`),
+      (text) =>
+        /app=\d+\.good/.test(text) && !text.includes('.crash') && text.endsWith(`secret=${this.#supervisor.secretMin}`),
     );
     if (!isGood) await this.#operator.make('write');
     await this.#converge();

@@ -8,8 +8,9 @@ import {
   type InstanceShape,
   type Version,
 } from '../fleet/instance.ts';
+import { textOf, valuesText, type Values } from '../fleet/values.ts';
 import type { World } from '../world.ts';
-import { agentTiming, Application, bootMsMax, qualityOf, stopMsMax } from './application.ts';
+import { agentTiming, Application, bootMsMax, lateMs, qualityOf, stopMsMax } from './application.ts';
 import type { RestartingShape } from './plan.ts';
 
 export const prefix = 'server/';
@@ -20,8 +21,9 @@ export interface Site {
   readonly fleet: Fleet;
   readonly patienceMs: number;
   readonly secretMin: () => number;
-  /** Called before the agent stops its application, or starts it for the first time. */
-  readonly onSwitch: (server: Server, next: Version) => void;
+  /** Called before the agent stops or reloads its application, or starts it for the first time. */
+  readonly onSwitch: (server: Server, next: Version, isReload: boolean) => void;
+  readonly onStart: (server: Server, application: Application) => void;
   /** Called when the agent exits by itself. */
   readonly onExit: (server: Server) => void;
 }
@@ -32,9 +34,11 @@ export interface Host extends RestartingShape {
   readonly world: World;
   readonly isPicky: boolean;
   readonly disk: InstanceDisk;
+  /** No application serves on the host, whatever its values. */
+  isSick: boolean;
 }
 
-/** A server whose agent restarts its application for each version. The application ends with the agent. */
+/** A server whose agent restarts its application for each version, or reloads a command if only `page` has changed. The application ends with the agent. */
 export class Server implements InstanceHooks {
   readonly host: Host;
   readonly instance: Instance;
@@ -43,6 +47,8 @@ export class Server implements InstanceHooks {
   application: Application | null = null;
   /** How often the agent has started the application. */
   starts = 0;
+  /** The agent has ended by itself. */
+  hasExited = false;
   /** The rollouts whose abort or failure the agent has received, with the time. */
   readonly condemned: Map<string, number> = new Map();
   readonly #site: Site;
@@ -91,20 +97,25 @@ export class Server implements InstanceHooks {
   }
 
   async activate(version: Version): Promise<void> {
-    const [{ onSwitch, secretMin }, random, { instance, host }] = [this.#site, this.#random, this];
+    const [{ onSwitch, onStart }, random, { instance, host }] = [this.#site, this.#random, this];
     const { values } = version;
-    onSwitch(this, version);
+    const isReload = this.#isReload(values);
+    onSwitch(this, version, isReload);
     if (this.application !== null) {
       this.application.isStopped = true;
-      await instance.process.sleep(randomInt(random, 1, stopMsMax));
+      if (!isReload) await instance.process.sleep(randomInt(random, 1, stopMsMax));
     }
-    const bootMs = randomInt(random, 50, bootMsMax);
+    const loadMs = randomInt(random, 50, bootMsMax);
+    const bootMs = isReload ? 0 : loadMs;
+    const secretMin = (): number => (host.isSick ? Infinity : this.#site.secretMin());
     const application = new Application({ values, startMs: this.#nowMs, bootMs, isPicky: host.isPicky, secretMin });
     this.application = application;
     this.starts++;
-    instance.trace('starts its application');
-    if (!host.hasCommand || qualityOf(values) !== 'crash') return;
-    instance.process.runtime.setTimer(bootMs, () => application.isStopped || instance.follower.exited('exit status 1'));
+    onStart(this, application);
+    instance.trace(isReload ? 'reloads its application' : 'starts its application');
+    if (host.hasCommand && qualityOf(values) === 'crash') this.#exitAfter(application, loadMs);
+    if (host.hasCommand && qualityOf(values) === 'dying')
+      this.#exitAfter(application, bootMs + agentTiming.healthIntervalMs + lateMs);
   }
 
   onMove(): void {
@@ -115,11 +126,30 @@ export class Server implements InstanceHooks {
     if (!this.condemned.has(id)) this.condemned.set(id, this.#nowMs);
   }
 
+  #isReload(values: Values): boolean {
+    const { application, host } = this;
+    if (!host.hasCommand || application === null || application.isStopped) return false;
+    const withoutPage = (all: Values): string => valuesText(new Map([...all].filter(([key]) => key !== 'page')));
+    return (
+      values.get('page') !== application.values.get('page') && withoutPage(values) === withoutPage(application.values)
+    );
+  }
+
+  #exitAfter(application: Application, delayMs: number): void {
+    this.instance.process.runtime.setTimer(delayMs, () => {
+      if (application.isStopped) return;
+      application.isStopped = true;
+      application.noteFailure(this.#nowMs);
+      this.instance.follower.exited('exit status 1');
+    });
+  }
+
   #shape(): InstanceShape {
     const [{ name, world, maxUnavailable, hasCommand, mayFailOver }, { patienceMs, onExit }] = [this.host, this.#site];
-    const { healthIntervalMs, startTimeoutMs, minHealthyMs } = agentTiming;
+    const { healthIntervalMs, healthMisses, startTimeoutMs, minHealthyMs } = agentTiming;
     const onEnd = (reason: string): void => {
       this.instance.trace(`exits: ${reason}`);
+      this.hasExited = true;
       onExit(this);
     };
     return {
@@ -129,9 +159,10 @@ export class Server implements InstanceHooks {
       layers: [],
       isBinding: false,
       failover: mayFailOver && failoverTiming,
-      checks: { healthIntervalMs, healthMisses: 2 },
+      checks: { healthIntervalMs, healthMisses },
       restarts: {
         startTimeoutMs,
+        restarts: ({ values }) => !this.#isReload(new Map([...values].map(([key, value]) => [key, textOf(value)]))),
         ...(maxUnavailable !== null && { maxUnavailable, minHealthyMs, patienceMs }),
         ...(hasCommand && { command: { waitMs: 5_000, stopTimeoutMs: stopMsMax, onEnd } }),
       },

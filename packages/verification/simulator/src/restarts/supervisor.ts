@@ -34,12 +34,13 @@ export class Supervisor {
       fleet,
       patienceMs: plan.patienceMs,
       secretMin: () => this.secretMin,
-      onSwitch: (server, next) => {
+      onSwitch: (server, next, isReload) => {
         // An eviction can free a slot between two periodic samples.
         checker.contacts.sample(this.servers);
-        checker.switching(server, next);
-        if (checker.isRestarting(server)) this.#trigger(server);
+        checker.switching(server, next, isReload);
+        if (isReload || checker.isRestarting(server)) this.#trigger(server);
       },
+      onStart: (server, application) => checker.harm.started(server, application),
       onExit: (server) => this.#track(this.#replace(server, 'stop')),
     };
   }
@@ -53,7 +54,14 @@ export class Supervisor {
     const { fleet, plan } = this.#parts;
     for (const [index, shape] of plan.instances.entries()) {
       const world = fleet.system.worlds[shape.home] as World;
-      const host = { ...shape, name: `server-${index + 1}`, world, isPicky: index % 2 === 1, disk: { saved: null } };
+      const host = {
+        ...shape,
+        name: `server-${index + 1}`,
+        world,
+        isPicky: index % 2 === 1,
+        isSick: false,
+        disk: { saved: null },
+      };
       fleet.system.trace.line(`${host.name} lives in ${world.region}: ${JSON.stringify(shape)}`);
       this.#launch(host);
     }
