@@ -35,9 +35,9 @@ describe('a stored version that fails after its start', () => {
     ['a command', {}],
     ['no command', { command: undefined, maxUnavailable: 1 }],
   ])('reaches two of four servers with %s, and its fix reaches those at once', async (_, options) => {
-    const scene = await Scene.start([1, 1, 2, 2], options);
+    const scene = await Scene.start([1, 1, 1, 1], options);
     await scene.write('lateHang');
-    await scene.cluster.run(12_000);
+    await scene.cluster.run(8_000);
     expect(scene.startsOf('lateHang')).toHaveLength(2);
     expect(waitingFor(scene, 'harm')).toHaveLength(2);
     for (const { follower } of waitingFor(scene, 'harm'))
