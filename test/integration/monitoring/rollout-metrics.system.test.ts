@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
-import { rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
+import { reportLeaseMs, rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
@@ -96,8 +96,11 @@ test('the metrics count a version that did not start, and an instance whose repo
   const keys = rolloutKeys('lost/');
   const series = async (): Promise<unknown> =>
     (await scrape()).match(/(?<=^skerry_instances_)(start_failed|vanished)(?=\{prefix="lost\/".* 1$)/gm);
-  await put(keys.mark('v', '999998:p:1'), { name: 'p', reason: 'exited with 1', failures: 1 });
-  await put(keys.harm('v', 'q:1'), { name: 'q', reason: 'unhealthy', failures: 1 });
+  // A harm mark is no failed start, so it must not count.
+  for (const key of [keys.mark('v', '999998:p:1'), keys.harm('v', 'q:1')]) {
+    const { id } = await db.lease(reportLeaseMs, { key });
+    await db.set(key, JSON.stringify({ name: key, reason: 'exited with 1', failures: 1 }), { lease: id });
+  }
   // The node starts to watch the reports within a second of the finalization. It shows that by deleting an expired record.
   await report('lost/', 'killed', { hasCheck: true });
   await put(keys.departures('north'), { vanished: { count: 1, oldestMs: 1, latest: [] } });

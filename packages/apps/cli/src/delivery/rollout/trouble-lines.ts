@@ -9,7 +9,10 @@ export function timeText(timeMs: number): string {
 }
 
 /** One complete line for each kind of trouble that the prefix has. */
-export function troubleLines(row: Trouble & { readonly prefix: string }, { withAdvice = false } = {}): string[] {
+export function troubleLines(
+  row: Trouble & { readonly prefix: string },
+  { withAdvice = false }: { readonly withAdvice?: boolean } = {},
+): string[] {
   return troubleNotes(row, timeText).map(
     ({ title, text, advice }) => `${title}: ${visible(`${row.prefix}: ${text}`)}\n${withAdvice ? `${advice}\n` : ''}`,
   );

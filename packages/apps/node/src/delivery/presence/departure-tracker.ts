@@ -1,12 +1,5 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import {
-  departuresName,
-  parseRecordKey,
-  readInstanceReport,
-  recordsUnder,
-  rolloutKeys,
-  timeOfVersion,
-} from '@skerry/delivery-records';
+import { parseRecordKey, readInstanceReport, recordsUnder, rolloutKeys, timeOfVersion } from '@skerry/delivery-records';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { RequestOwner } from '../../requests/open-request.ts';
 import type { Log } from '../../runtime/log.ts';
