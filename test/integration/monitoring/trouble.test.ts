@@ -1,11 +1,19 @@
 import { followPrefix, type FollowPrefixOptions } from '@skerry/config';
-import { readOverview, rolloutStatus } from '@skerry/delivery';
+import { plan, promoteRollout, readOverview, rolloutStatus, startRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
 import { prefixesText } from '../../../packages/apps/cli/src/delivery/rollout/delivery-status.ts';
 import { startCli } from '../../../packages/apps/cli/src/testing/test-cli.ts';
 
 const prefix = 'shop/';
+const settings = {
+  stages: [{ count: 1 }],
+  bakeMs: 1,
+  deadlineMs: 60_000,
+  tolerate: { count: 0 },
+  hasGate: false,
+  hold: true,
+};
 
 /** A cluster whose nodes record vanished instances, as servers do. Its instances are unhealthy on the value `bad`. */
 async function startScene(options: Parameters<typeof startCli>[0] = {}) {
@@ -136,15 +144,20 @@ test('a hotfix that does not start shows with its message throughout the retries
 test.each([
   [true, /changed shop\/app: hotfix$/m],
   [false, /shop\/app was written; the history does not have this change$/m],
-])('the latest write stands next to unhealthy instances, with history: %s', async (history, change) => {
+])('a hotfix after a rollout is named next to the unhealthy instances, with history: %s', async (history, change) => {
   const { cli, cluster, db, start, status } = await startScene({ history });
   await start('web-1');
-  await db.set(`${prefix}other`, '1', { message: 'pipeline' });
+  const wallClock = (): number => cluster.wallMs;
+  const planned = await plan(db, new Map([['other', Buffer.from('1')]]), { prefix });
+  await cluster.finish(startRollout(db, planned, { settings, message: 'pipeline', wallClock }));
+  await cluster.finish(promoteRollout(db, prefix, { force: true, wallClock }));
   expect((await cli.line('rollout status shop/')).out).not.toContain('Latest change');
-  await cluster.advance(1_000);
+  await cluster.advance(6_000);
   await db.set(`${prefix}app`, 'bad', { message: 'hotfix' });
   await cluster.advance(10_000);
-  for (const text of [await status(), (await cli.line('rollout status shop/')).out]) {
+  const { out } = await cli.line('rollout status shop/');
+  expect(out).toMatch(/: pipeline\n.*^The keys have changed since this rollout/ms);
+  for (const text of [await status(), out]) {
     expect(text).toMatch(/unhealthy.*\nLatest change: shop\/: /i);
     expect(text).toMatch(change);
   }

@@ -131,10 +131,19 @@ async function list(session: Session, call: Call): Promise<ExitCode> {
   for (const prefix of [...new Set([...(await rolloutPrefixes(db, options)), ...expecting])].sort()) {
     const { summaries, open, headcount, backlog, ...rest } = await rolloutStatus(db, prefix, options);
     const { regions: _regions, ...trouble } = rest;
-    const { unhealthyInstances: unhealthy = [], unknown = 0 } = overviews.get(prefix) ?? {};
+    const { unhealthyInstances: unhealthy = [], unknown = 0, latestChange } = overviews.get(prefix) ?? {};
     const [summary = null] = summaries;
     const unattended = open?.unattended === true;
-    rows.push({ ...trouble, summary, unattended, headcount, unhealthy, unknown, backlog });
+    rows.push({
+      ...trouble,
+      summary,
+      unattended,
+      headcount,
+      unhealthy,
+      unknown,
+      backlog,
+      ...(latestChange && { latestChange }),
+    });
   }
   const missing = rows.flatMap((row) => [missingLine(row.prefix, row.headcount), ...troubleLines(row)]).join('');
   if (session.output !== 'json') session.terminal.out(summariesText(rows) + missing);
@@ -144,7 +153,8 @@ async function list(session: Session, call: Call): Promise<ExitCode> {
 
 async function status(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
   const { db } = session;
-  const found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
+  const query = { ...options, showSecrets: flags.showSecrets === true, withLatestChange: true };
+  const found = await rolloutStatus(db, prefix, query);
   session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
   if (looksUnused(found)) await suggestPrefix(session, { prefix, options });
   return exitCode.valid;

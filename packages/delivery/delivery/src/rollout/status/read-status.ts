@@ -61,7 +61,7 @@ async function readStated(store: RolloutStore, known?: Stated): Promise<Stated> 
 export async function rolloutStatus(
   db: RolloutClient,
   prefix: string,
-  options: StatusOptions = {},
+  options: StatusOptions & { readonly withLatestChange?: boolean } = {},
 ): Promise<RolloutStatus> {
   const store = new RolloutStore(db, prefix, options);
   const [records, regions, { minInstances }] = await Promise.all([store.read(), store.regions(), readStated(store)]);
@@ -69,6 +69,7 @@ export async function rolloutStatus(
   const nowMs = store.attribution().timeMs;
   const showSecrets = options.showSecrets === true;
   const status = statusOf(records, { ...context, regions, minInstances, nowMs, showSecrets });
+  if (options.withLatestChange !== true) return status;
   const reports = hasTrouble(status) ? records.instances : records.instances.filter(isUnhealthy);
   if (reports.length === 0 && !hasTrouble(status)) return status;
   const latestChange = await readLatestChange(db, { prefix, reports, call: callOptionsOf(options) });

@@ -141,7 +141,7 @@ export interface RolloutStatus extends Trouble {
   readonly regions: readonly RegionInstances[];
   readonly headcount: Headcount;
   readonly backlog: Backlog;
-  /** `rolloutStatus` adds it if instances are unhealthy or in other trouble. */
+  /** With the option `withLatestChange`, `rolloutStatus` adds it if instances are unhealthy or in other trouble. */
   readonly latestChange?: LatestChange;
 }
 
