@@ -23,7 +23,7 @@ The wording of \`detail\` can change between releases. A program should read the
 | \`route\` | \`NOT_FOUND\` | The path, if the HTTP API has no such route |
 | \`rule\`, \`key\`, \`message\` | \`PROTECTED\`, \`FROZEN\` | The name of the rule, the key that it covers, and its message |
 | \`untilMs\` | \`FROZEN\` | The end of the freeze, in milliseconds since the Unix epoch |
-| \`reason\` | \`PROTECTED\` | \`direct\` for a write without a rollout; \`not-a-promotion\`, \`too-early\` or \`failed\` for a promotion; \`evidence\` for a delete of a rollout's abort, promotion or failure |
+| \`reason\` | \`PROTECTED\` | \`direct\` for a write without a rollout; \`not-a-promotion\`, \`too-early\` or \`failed\` for a promotion; \`stages\` or \`skipped-stage\` for a rollout without the fixed stages; \`evidence\` for a delete of a rollout's abort, promotion or failure |
 | \`remainingMs\` | \`PROTECTED\` | With \`too-early\`: how much longer the rollout must last |
 
 ## Indefinite errors

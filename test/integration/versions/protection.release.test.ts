@@ -1,7 +1,11 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { whyNoBuilds } from '../../support/harness/builds.ts';
+import { startCli } from '../../support/harness/cli.ts';
 import { outputOf } from '../../support/harness/program.ts';
-import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode } from './service.ts';
+import type { Region } from '../../support/harness/region.ts';
+import { binsOf, earlierVersions, expectLoads, jsonOf, patience, Service, startNode, type Version } from './service.ts';
 
 // Skipped where the releases cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
@@ -41,24 +45,32 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
       expect(await outputOf(service.run('0.5', 'rollout status shop/'))).toContain('launch');
       await expectLoads(instances, ['1', '2', '3', '4', '3']);
     });
+  },
+);
 
-    test('fixed stages bind a command of 0.6, which cannot drop them, and a node of 0.6 does not get them', async () => {
-      const protect = 'protect set shop --keys shop/**';
-      const fixed = `${protect} --stages 1 --min-bake 1s`;
-      const old = await Service.in(await startNode('0.6'));
-      expect((await old.run('0.7', fixed).ended).stderr).toContain('UPGRADE_FIRST');
+// Skipped where the release cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds('0.6') !== null)(
+  'a node of 0.6 gets no fixed stages, and a command of 0.6 must obey them and cannot drop them (skipped without the git history)',
+  async () => {
+    const binOf = await binsOf(['0.6', '0.7']);
+    const run = (version: Version, region: Region, line: string) =>
+      startCli(line.split(' '), {
+        bin: binOf(version),
+        cwd: region.folder,
+        env: { SKERRY_ENDPOINTS: region.nodes[0]?.clientUrl ?? '' },
+      }).ended;
+    const protect = 'protect set shop --keys shop/**';
+    const fixed = `${protect} --stages 1 --min-bake 1s`;
+    expect((await run('0.7', await startNode('0.6'), fixed)).stderr).toContain('runs Skerry 0.6');
 
-      const region = await startNode('0.7');
-      const service = await Service.in(region);
-      const instances = [await service.binding('0.6')];
-      await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
-      await outputOf(service.run('0.7', fixed));
-      expect((await service.run('0.6', protect).ended).stderr).toContain('would drop');
-      expect(await service.apply('0.6', '2', '100%').ended).toMatchObject({
-        stderr: expect.stringContaining('stages that begin with 1 (not 100%)'),
-      });
-      expect(await jsonOf(service.apply('0.6', '3', '1'))).toMatchObject({ rollout: { state: 'promoted' } });
-      await expectLoads(instances, ['1', '3']);
-    });
+    const region = await startNode('0.7');
+    await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
+    expect(await run('0.7', region, fixed)).toMatchObject({ code: 0 });
+    expect((await run('0.6', region, protect)).stderr).toContain('would drop');
+    mkdirSync(join(region.folder, 'config'));
+    writeFileSync(join(region.folder, 'config', 'app'), '1');
+    const apply = (stages: string) => run('0.6', region, `apply config --prefix shop/ --stages ${stages}`);
+    expect(await apply('100%')).toMatchObject({ code: 2, stderr: expect.stringContaining('begin with 1 (not 100%)') });
+    expect(await apply('1')).toMatchObject({ code: 0 });
   },
 );

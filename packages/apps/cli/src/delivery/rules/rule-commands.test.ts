@@ -16,7 +16,9 @@ test('a rule is set, listed and deleted, and each change names the regions that 
     err: expect.stringMatching(/^Warning: not confirmed by region-2\. /),
   });
   await cli.line('freeze set prod --keys prod/** --until 1h');
-  expect((await cli.line('protect ls')).out).toMatch(/^NAME.*\nprod +1m30s +prod\/\*\* +prod\/\*\/kill +a\\u001bb\n$/);
+  expect((await cli.line('protect ls')).out).toMatch(
+    /^NAME.*\nprod +1m30s +- +- +prod\/\*\* +prod\/\*\/kill +a\\u001bb\n$/,
+  );
   expect(JSON.parse((await cli.line('protect rm prod -o json')).out)).toMatchObject({
     name: 'prod',
     confirmed: ['region-1'],
@@ -24,6 +26,17 @@ test('a rule is set, listed and deleted, and each change names the regions that 
   });
   expect(await cli.db.changeRules()).toMatchObject([{ kind: 'freeze' }]);
   expect(await cli.line('protect rm prod')).toMatchObject({ code: 2, err: expect.stringContaining('protect ls') });
+});
+
+test('a protection shows its stages and bake time, and stages without a bake time get a warning', async () => {
+  const cli = await startCli();
+  await cli.db.set('a', '');
+  expect(await cli.line('protect set p --keys a --stages 01,25.0% --min-bake 90s')).toMatchObject({
+    out: expect.stringContaining('a rollout that begins with the stages 1,25% and bakes for at least 1m30s\n'),
+    err: '',
+  });
+  expect((await cli.line('protect ls')).out).toMatch(/\np +0s +1,25% +1m30s +a /);
+  expect((await cli.line('protect set q --keys a --stages 1')).err).toContain('without --min-bake');
 });
 
 test('the times of a freeze are shown in UTC, and a time without a zone is explained', async () => {
@@ -47,6 +60,8 @@ test('the times of a freeze are shown in UTC, and a time without a zone is expla
 test.each([
   ['protect set p --keys prod/', "use 'prod/**'"],
   ['protect set p --keys prod/** --min-rollout 120', 'with a unit'],
+  ['protect set p --keys prod/** --min-bake 60', 'with a unit'],
+  ['protect set p --keys prod/** --stages 50%,25%', 'larger than the one before'],
   ['protect set p/q --keys prod/**', 'the name of a protection'],
   ['freeze set f --keys prod/**', '--until'],
   ['freeze set f --keys prod/** --until 2026-11-30T00:00Z', 'in the past'],
