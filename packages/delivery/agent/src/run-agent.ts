@@ -34,7 +34,7 @@ export interface RestartOptions {
 
 export interface AgentOptions
   extends
-    Omit<InstallerOptions, 'reloader' | 'onRepair' | 'decrypts' | 'output' | 'hasBudget'>,
+    Omit<InstallerOptions, 'reloader' | 'onRepair' | 'decrypts' | 'output' | 'hasBudget' | 'command'>,
     Omit<DirectoryOptions, 'onCleanupError' | 'decrypts'>,
     DecryptionOptions,
     RestartOptions,
