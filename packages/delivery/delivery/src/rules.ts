@@ -101,4 +101,4 @@ export function coverText({ rule, keys: [first, ...others] }: PlanRule): string 
     : `${subject} protected ${by}`;
 }
 
-export { utcText };
+export { utcText } from '@skerry/delivery-records';
