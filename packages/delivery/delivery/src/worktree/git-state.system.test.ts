@@ -39,7 +39,7 @@ function unfinished(operation: string): string[] {
 
 describe('an unfinished operation', () => {
   const reftableDirectory = (process.env['PATH'] ?? '').split(delimiter).find((directory) => {
-    const { stdout, stderr } = spawnSync(join(directory, 'git'), ['clone', '-h']);
+    const { stdout, stderr } = spawnSync(join(directory, 'git'), ['clone', '-h'], { encoding: 'utf8' });
     return `${stdout}${stderr}`.includes('ref-format');
   });
 
