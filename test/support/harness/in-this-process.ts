@@ -3,6 +3,7 @@ import { loadConfig, startServer, type RunningServer } from '@skerry/server';
 import { logTo } from '../../../packages/apps/node/src/testing/logs.ts';
 import { skerryBin } from './cli.ts';
 import type { NodeRun, NodeStart } from './node.ts';
+import { inProcessSettings, type Settings } from './settings.ts';
 
 /**
  * The launcher for a `Region` or `Cluster` whose test is not about processes. It runs this build's nodes in the test's process,
@@ -23,7 +24,8 @@ export function inThisProcess(start: NodeStart): NodeRun {
     write(`${message}\n`);
     end(exitCode);
   };
-  const config = loadConfig({ file: JSON.parse(readFileSync(start.configFile, 'utf8')), environment: start.env });
+  const settings = JSON.parse(readFileSync(start.configFile, 'utf8')) as Settings;
+  const config = loadConfig({ file: { ...inProcessSettings, ...settings }, environment: start.env });
   const started = startServer(
     config,
     { onFatal: ({ message, exitCode }) => fail(message, exitCode), order: args.length > 0 ? 'newRegion' : null },

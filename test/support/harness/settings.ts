@@ -18,6 +18,12 @@ export interface Peer {
 
 export const portsPerNode = 3;
 
+/**
+ * The defaults of a node that runs in the test's process. Each node would start a thread for its watchdog, which could only kill
+ * the test. Nodes in their own processes keep the watchdog.
+ */
+export const inProcessSettings: Settings = { applyCpuMsMax: 0 };
+
 /** Assigns a node its data directory below `directory`, and free ports unless they are given. */
 export async function placeNode(name: string, directory: string, ports?: readonly number[]): Promise<NodePlace> {
   return { name, dataFolder: join(directory, name), ports: ports ?? (await freePorts(portsPerNode)) };

@@ -1,5 +1,6 @@
 import { readinessOf, untilReady, type Readiness } from '../../../../../test/support/harness/readiness.ts';
 import {
+  inProcessSettings,
   nodeSettings,
   placeNode,
   type NodePlace,
@@ -169,7 +170,7 @@ export class TestRegion {
   #configOf(name: string, options: Settings): ServerConfig {
     const members = this.nodes.map(({ name: node, ports }) => ({ node, peerUrl: `ws://127.0.0.1:${ports[1]}` }));
     const usual = { ...nodeSettings(this.node(name), members), region: 'region-1', cluster: 'test' };
-    return loadConfig({ file: { ...usual, ...this.#options, ...options } });
+    return loadConfig({ file: { ...inProcessSettings, ...usual, ...this.#options, ...options } });
   }
 
   async #start(
