@@ -1,4 +1,4 @@
-"""A server that reads only its environment, and appends what happens to it to a file.
+"""A server that reads its environment, and appends what happens to it to a file.
 
 usage: restarting.py NAME PORT RECORDS
 """
@@ -24,7 +24,8 @@ def record(event, **fields):
 
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
-        self.send_response(200 if os.path.exists(env.get("DATABASE", "/")) else 503)
+        is_worn = time.monotonic() - up_time > float(env.get("HEALTHY_SECONDS", "inf"))
+        self.send_response(200 if os.path.exists(env.get("DATABASE", "/")) and not is_worn else 503)
         self.end_headers()
         self.wfile.write(name.encode())
         if self.path == "/exit":
@@ -57,10 +58,15 @@ signal.pthread_sigmask(signal.SIG_BLOCK, handled)
 if "DESCENDANT" in env:
     start_stubborn_descendant()
 server = HTTPServer(("127.0.0.1", int(port)), Handler)
+up_time = time.monotonic()
 record("up")
 print("serving", flush=True)
 threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
 while (received := signal.sigwait(handled)) not in stops:
     record("signal", signal=signal.Signals(received).name)
+    if "RELOADED_NUMBER" in env:
+        # The server crashes if that file holds anything but a number.
+        with open(os.path.join(env["SKERRY_DIR"], env["RELOADED_NUMBER"])) as file:
+            int(file.read())
 record("down", signal=signal.Signals(received).name)
 server.shutdown()
