@@ -16,7 +16,7 @@ const textOf = ({ values }: PrefixVersion, key: string): string =>
 
 /**
  * A supervised server that reads the key `env` when it starts, and responds after `startMs`. It exits during its start if the value
- * begins with `crash`, and never responds while the fleet lists the value as broken. After its start, it hangs on `lateHang`, and exits on `lateExit`.
+ * begins with `crash`, and never responds while the fleet lists the value as broken. After its start, `lateHang` makes it stop responding, and `lateExit` makes it exit.
  * It reloads the key `page`, and exits a moment later if that value is `crash`.
  */
 export class Server {
