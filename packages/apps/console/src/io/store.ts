@@ -29,6 +29,11 @@ export class Store<T> {
 /** Returns the store's current value, and re-renders the component when it changes. */
 export function useStore<T>(store: Store<T>): T {
   const [, redraw] = useState({});
-  useEffect(() => store.listen(() => redraw({})), [store]);
-  return store.value;
+  const { value } = store;
+  useEffect(() => {
+    // An effect runs only after the next paint, and the value may have changed since the render.
+    if (!Object.is(store.value, value)) redraw({});
+    return store.listen(() => redraw({}));
+  }, [store]);
+  return value;
 }
