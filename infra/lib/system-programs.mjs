@@ -38,7 +38,13 @@ export const systemPrograms = [
   { name: 'mkfs.ext4', tests: 'power cuts', source: 'Debian', package: 'e2fsprogs' },
   { name: 'xfs_io', tests: 'power cuts', source: 'Debian', package: 'xfsprogs' },
   { name: 'ip', tests: 'network namespaces', source: 'Debian', package: 'iproute2' },
-  { name: 'chromium', tests: 'the console', source: 'Debian', package: 'chromium', variable: 'SKERRY_CHROMIUM' },
+  {
+    name: 'chromium-headless-shell',
+    tests: 'the console',
+    source: 'Debian',
+    package: 'chromium-headless-shell',
+    variable: 'SKERRY_CHROMIUM',
+  },
   { name: 'systemd-analyze', tests: 'the systemd unit', source: 'Debian', package: 'systemd' },
   { name: 'tini', tests: "the image's init process", source: 'Debian', package: 'tini' },
   {

@@ -2,8 +2,12 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { chromium, type Browser } from 'playwright-core';
 
-/** null: there is none on PATH. `SKERRY_CHROMIUM` names another one. */
-export const chromiumPath: string | null = process.env['SKERRY_CHROMIUM'] ?? find('chromium') ?? find('google-chrome');
+/**
+ * Null if there is no Chromium on PATH. `SKERRY_CHROMIUM` names another one. The headless shell comes first, because the full
+ * browser also runs its own user interface, which doubles the CPU time.
+ */
+export const chromiumPath: string | null =
+  process.env['SKERRY_CHROMIUM'] ?? find('chromium-headless-shell') ?? find('chromium') ?? find('google-chrome');
 
 function find(program: string): string | null {
   const files = (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, program));
