@@ -5,6 +5,7 @@ import { exceptionsOf, safeguardsIn, type Safeguard, type SchemaSafeguard } from
 
 /** For example `2027-01-04T00:00:00Z`. */
 export function utcText(timeMs: number): string {
+  // oxlint-disable-next-line no-restricted-globals -- this formats a given time, and reads no clock
   return new Date(timeMs).toISOString().replace('.000Z', 'Z');
 }
 

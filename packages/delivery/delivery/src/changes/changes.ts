@@ -160,7 +160,7 @@ class ChangeReader {
     const settledMs = Math.max(position?.settledMs ?? 0, hasCaughtUp ? reachedMs : 0);
     return {
       from: position,
-      gap: hasLate ? lateLine() : trimmedLine(pending.filter((event) => 'record' in event)),
+      gap: hasLate ? lateLine() : trimmedLine(pending.filter((event): event is DescribedEvent => 'record' in event)),
       pending,
       positionAfter: (count) => positionBefore(pending.slice(count), { events, possibleAborts, settledMs }),
     };

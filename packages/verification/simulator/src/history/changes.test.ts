@@ -7,7 +7,7 @@ import {
   type ChangeLine,
   type FollowChangesOptions,
 } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/delivery-records';
+import { rolloutKeys, ruleLogEntriesMax } from '@skerry/delivery-records';
 import { proxyOf } from '@skerry/testing/internal';
 import { expect, it } from 'vitest';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
@@ -152,6 +152,64 @@ it('the writes and rollouts of a region that was cut off are listed once, althou
   );
 });
 
+it('resumed after every line, it lists each lost write and each change of a rule once', async () => {
+  const cluster = new ScriptedCluster(2, { ...options, partitionCount: 2 });
+  const [near, far] = await cluster.clients([1, 2]);
+  const consumer = new Consumer(cluster, near);
+  const rule = { kind: 'protection', name: 'p', keys: ['app/x'] } as const;
+  const loseInFar = async (keys: readonly string[]): Promise<void> => {
+    cluster.set(2, 'cut');
+    for (const [at, db] of [far, near].entries()) {
+      await cluster.run(100);
+      for (const key of keys) await cluster.finish(db.set(key, `${at}`));
+      await cluster.finish(db.setChangeRule({ ...rule, minRolloutMs: 10 * keys.length - at }));
+    }
+    cluster.set(2, 'heal');
+    await cluster.finish(far.replicated({ regions: 'all' }));
+    await cluster.finish(near.replicated({ regions: 'all' }));
+  };
+  await loseInFar(['app/before']);
+  expect(await consumer.drain()).toEqual([]);
+  const keys = ['app/a', 'app/b', 'app/c', 'app/d'];
+  await loseInFar([...keys, 'other']);
+  const lines = await consumer.drain();
+  expect(lines.flatMap(({ lost }) => lost?.key ?? []).sort()).toEqual([...keys, 'protection:p']);
+  expect(lines.flatMap(({ rules, lost, region }) => (rules && !lost ? region : []))).toEqual([far.home, near.home]);
+});
+
+it('a gap takes the place of the changes of rules that are no longer kept', async () => {
+  const cluster = new ScriptedCluster(1, { ...options, partitionCount: 1 });
+  const [db] = await cluster.clients([1]);
+  const set = (at: number) => db.setChangeRule({ kind: 'protection', name: `p${at}`, keys: ['app/x'] });
+  await cluster.finish(Promise.all(Array.from({ length: ruleLogEntriesMax + 2 }, (_, at) => set(at))));
+  await cluster.run(200);
+  const lines = await cluster.finish(readChanges(db, 'app/', { since: 0 }));
+  expect(lines.filter(({ rules }) => rules !== undefined)).toHaveLength(ruleLogEntriesMax);
+  expect(lines.flatMap(({ gap }) => gap?.detail ?? [])).toEqual([expect.stringContaining('changes of rules until')]);
+});
+
+it('writes with the same author and message are separate lines if time or a promotion lies between them', async () => {
+  const cluster = new ScriptedCluster(2, options);
+  const [near, far] = await cluster.clients([1, 2]);
+  const write = (db: Client, key: string) => cluster.finish(db.set(key, '', { message: 'same' }));
+  for (const key of ['app/a', 'app/b']) await write(near, key);
+  await cluster.run(1_000);
+  for (const name of ['summary', 'promotion'] as const) await cluster.finish(record(near, name, 'r'));
+  await write(near, 'app/c');
+  // These writes arrive together.
+  cluster.set(2, 'cut');
+  for (const key of ['app/d', 'app/e']) {
+    await write(far, key);
+    setClocks(cluster, 1, 30_000);
+    setClocks(cluster, 2, 30_000);
+  }
+  cluster.set(2, 'heal');
+  await cluster.finish(far.replicated({ regions: 'all' }));
+  const lines = await cluster.finish(readChanges(near, 'app/', { since: 0 }));
+  const groups = lines.flatMap(({ kind, keys }) => (kind === 'write' ? keys.join() : []));
+  expect(groups.sort()).toEqual(['app/a,app/b', 'app/c', 'app/d', 'app/e']);
+});
+
 it('a gap takes the place of the writes that were trimmed, not recorded, or too many', async () => {
   const cluster = new ScriptedCluster(1, { ...options, partitionCount: 1, limits: { historyBytesMax: 4_000 } });
   const [db] = await cluster.clients([1]);
@@ -187,7 +245,7 @@ it('the requests grow linearly with the targets, and those of an idle follower d
   const cluster = new ScriptedCluster(1, options);
   const [db] = await cluster.clients([1]);
   let count = 0;
-  const counted = (['get', 'list', 'history', 'historyStatus', 'regions'] as const).map((name) => [
+  const counted = (['get', 'list', 'conflicts', 'history', 'historyStatus', 'regions'] as const).map((name) => [
     name,
     (...words: unknown[]): unknown => (count++, Reflect.apply(db[name], db, words)),
   ]);
@@ -213,9 +271,9 @@ it('the requests grow linearly with the targets, and those of an idle follower d
     await cluster.run(3_000);
     stop.abort();
     await expect(cluster.finish(following)).rejects.toMatchObject({ code: 'ABORTED' });
-    costs.push({ first: caughtUp - before - to, isIdleCheap: count - caughtUp <= 6 });
+    costs.push({ first: caughtUp - before - to, isIdleCheap: count - caughtUp <= 12 });
   }
-  expect(costs).toEqual(Array.from({ length: 3 }, () => ({ first: 6, isIdleCheap: true })));
+  expect(costs).toEqual(Array.from({ length: 3 }, () => ({ first: 8, isIdleCheap: true })));
 });
 
 it('a prefix that has had more rollouts than it keeps gets a gap', async () => {
