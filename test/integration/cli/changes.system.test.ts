@@ -83,6 +83,7 @@ test('the person on call finds a hotfix, its author and its values from the vers
   ).toEqual([
     '',
     expect.stringContaining(String.raw` changed shop/web/app (bypass: incident 4711): hot\nfix`),
+    expect.stringContaining(' set the freeze sale on shop/cart/**: no changes until 2100-01-01T00:00:00Z'),
     'pipeline changed shop/web/app, shop/web/secret/db: 1a2b3c4 first',
     'pipeline changed shop/web/app: second',
     'pipeline deleted shop/web/app: later',

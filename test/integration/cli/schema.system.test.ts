@@ -1,6 +1,10 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { TestTerminalOptions } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 const json = '{\n  "properties": { "timeoutMs": { "type": "integer" } }\n}\n';
@@ -123,4 +127,33 @@ test('a schema cannot be set before the cluster is finalized', async () => {
     code: 2,
     err: expect.stringMatching(/UPGRADE_FIRST.*skerry upgrade finalize/),
   });
+});
+
+test('HTTP names what a change of a rule or schema weakens, and a reader finds each change of its own keys', async () => {
+  const put = async (path: string, body: object) => (await secure.http(`PUT /v1/${path}`, { body })).body;
+  const warning = (text: string) => ({ warnings: expect.arrayContaining([expect.stringContaining(text)]) });
+  const [keys, untilMs] = [['web/**/*.yaml', 'billing/**'], Date.now() + 3_600_000];
+  expect(await put('rules/freeze/web', { keys, untilMs })).toMatchObject(warning("add 'web/*.yaml'"));
+  expect(await put('rules/freeze/web', { keys, untilMs: untilMs - 1 })).toMatchObject(warning('this shortens'));
+  expect((await secure.http('DELETE /v1/rules/freeze/web')).body).toMatchObject(warning('this ends the freeze web'));
+  expect(await put('schemas/web', { keys, secret: true })).toMatchObject(warning('matches no stored key'));
+  expect((await run('schema set web --keys web/**')).err).toMatch(/no longer hidden.*\n.*no longer covers 'billing/);
+  expect((await run('schema rm web')).err).toBe('Warning: this ends the schema web on web/**\n');
+  const directory = createTestDirectory('schema-changes');
+  onTestFinished(() => removeTestDirectory(directory));
+  mkdirSync(join(directory, 'files'));
+  writeFileSync(join(directory, 'files/a.json'), '{}');
+  const manifest = join(directory, 'skerry.yaml');
+  writeFileSync(manifest, "schemas: { '**/*.json': {} }\ntargets: [{ prefix: web/, from: [files/] }]\n");
+  expect(await run(`apply --file ${manifest} --yes`)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("add '*.json'"),
+  });
+
+  const token = await secure.token('reader', [{ prefix: 'web/', allow: ['read'] }]);
+  const read = async (): Promise<string[]> =>
+    (await run('changes web/', { token })).out.split('\n').filter((line) => /the (?:freeze|schema) web/.test(line));
+  await until('all changes are recorded', async () => (await read()).length === 7);
+  expect((await read()).join('\n')).not.toMatch(/billing|no author/);
+  expect((await run('changes billing/', { token })).out).not.toContain('billing');
 });

@@ -15,6 +15,8 @@ export interface ApiRequest {
   readonly timeoutMs?: number;
   /** True for a request that changes nothing, even if it is a POST. */
   readonly isQuery?: boolean;
+  /** Leaves the response's warnings to the caller, instead of printing them. */
+  readonly isQuiet?: boolean;
 }
 
 /** The fields that any response may have. A proxy's response has none. */
@@ -62,7 +64,7 @@ export function settingsOf(context: CliContext, flags: ConnectionFlags): Setting
 export async function callApi<Body>(
   { endpoints, credentials }: Api,
   { terminal }: Pick<CliContext, 'terminal'>,
-  { method = 'GET', path, body, timeoutMs = timeoutMsDefault, isQuery = method === 'GET' }: ApiRequest,
+  { method = 'GET', path, body, timeoutMs = timeoutMsDefault, isQuery = method === 'GET', isQuiet = false }: ApiRequest,
 ): Promise<Body> {
   const accessToken = await currentToken(credentials.accessToken);
   const problems: string[] = [];
@@ -96,7 +98,7 @@ export async function callApi<Body>(
         mayHaveChanged,
       );
     const answer = (await response.json()) as Body & CommonResponseFields;
-    for (const warning of answer.warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
+    if (!isQuiet) for (const warning of answer.warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
     return answer;
   }
   const effect = mayHaveChanged ? 'the change may have been applied' : 'nothing was changed';

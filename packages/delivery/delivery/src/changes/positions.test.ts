@@ -80,7 +80,12 @@ test('a position names a limited number of events, and notices one that arrives 
 
 test('a cursor is refused for another prefix, cluster, region or life, and if it is damaged', () => {
   const origin = { cluster: 'main', region: 'north', life: 7 };
-  const cursor: Cursor = { origin, history: [[0, 5]], rollouts: { settledMs: 1, count: 0, listed: [], unlisted: [] } };
+  const cursor: Cursor = {
+    origin,
+    history: [[0, 5]],
+    rollouts: { settledMs: 1, count: 0, listed: [], unlisted: [] },
+    ledger: [[0, 3] as const],
+  };
   const text = encodeCursor(cursor, 'prod/');
   expect(text).toMatch(/^\w[\w.-]+$/);
   expect(decodeCursor(text, 'prod/')).toEqual(cursor);

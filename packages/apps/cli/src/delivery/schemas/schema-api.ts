@@ -46,11 +46,11 @@ export class SchemaApi {
     options: { readonly allowExisting: boolean },
   ): Promise<HttpSchemaResponse> {
     const path = `${pathOf(name)}?allowExisting=${options.allowExisting}`;
-    return this.#call({ method: 'PUT', path, body, timeoutMs: checkTimeoutMs });
+    return this.#call({ method: 'PUT', path, body, timeoutMs: checkTimeoutMs, isQuiet: true });
   }
 
   delete(name: string): Promise<HttpSchemaResponse> {
-    return this.#call({ method: 'DELETE', path: pathOf(name) });
+    return this.#call({ method: 'DELETE', path: pathOf(name), isQuiet: true });
   }
 
   /** Checks the stored values against one schema, or against all. */
