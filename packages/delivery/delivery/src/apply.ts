@@ -1,4 +1,5 @@
 import type { CallOptions, Response, TxnCompare, TxnResponse } from '@skerry/client';
+import { withBypassFallback } from './bypass-fallback.ts';
 import {
   changeSetOf,
   keysPerTransaction,
@@ -71,11 +72,12 @@ export function partsOf(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOpt
 }
 
 /**
- * Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix. It first aborts an open
+ * Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix, or a bypass. It first aborts an open
  * rollout that has failed, is unattended and past its deadline, or was reverted by `head`. It refuses if another one is open.
  * Protected keys need `startRollout` instead, or the option `bypass`.
  */
-export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
+export async function apply(client: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
+  const db = withBypassFallback(client, options.bypass);
   const parts = prepare(db, plan, options);
   const restores = restoredKeys(plan, options);
   const { unchanged, aborted } = await makeWay(db, plan.prefix, { ...options, restores });

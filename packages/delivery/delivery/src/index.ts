@@ -1,4 +1,5 @@
 export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './apply.ts';
+export { withBypassFallback } from './bypass-fallback.ts';
 export { changeSetOf, transactionOf, type ChangeSet, type Decisions, type Origin } from './change-set.ts';
 export { followChanges, readChanges, type FollowChangesOptions, type ReadChangesOptions } from './changes/changes.ts';
 export { changeText, type ChangeGap, type ChangeLine, type ChangeLineKind } from './changes/lines.ts';

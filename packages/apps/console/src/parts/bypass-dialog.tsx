@@ -68,6 +68,7 @@ function Question({ refusal, settle }: BypassRequest): JSX.Element {
 }
 
 function causeText({ code, details: { rule, key, untilMs, remainingMs } }: SkerryError): string {
+  if (code === 'FORBIDDEN') return 'Your role allows this change only with a bypass.';
   const subject = key ?? 'these keys';
   if (code === 'FROZEN') return `The freeze ${rule} allows no change of ${subject} until ${timeText(Number(untilMs))}.`;
   if (remainingMs === undefined) return `The protection ${rule} lets only a rollout change ${subject}.`;

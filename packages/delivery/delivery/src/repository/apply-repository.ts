@@ -1,4 +1,5 @@
 import { forEachLimited } from '@skerry/base';
+import { withBypassFallback } from '../bypass-fallback.ts';
 import { sharedSignal } from '../node-modules.ts';
 import { resultOf, TargetApplier, type Run } from './apply-target.ts';
 import { commitText, modificationText } from './checkout.ts';
@@ -16,10 +17,11 @@ const heldBackReasons: ReadonlySet<string | null> = new Set(['earlier-held', 'ea
  * a file is invalid, a safeguard refuses, a right is missing, or a newer commit was applied.
  */
 export async function applyRepository(
-  db: RepositoryClient,
+  client: RepositoryClient,
   plan: RepositoryPlan,
   options: RepositoryApplyOptions = {},
 ): Promise<TargetResult[]> {
+  const db = withBypassFallback(client, options.bypass);
   const commit = plan.commit ?? undefined;
   const message =
     options.message ??

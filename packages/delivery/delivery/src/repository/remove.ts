@@ -1,16 +1,21 @@
-import type { CallOptions } from '@skerry/client';
+import type { CallOptions, Response, TxnAction, TxnResponse } from '@skerry/client';
 import { schemaKeys } from '@skerry/delivery-records';
 import { apply, forget, type ApplyOptions, type ApplyResult } from '../apply.ts';
+import { withBypassFallback } from '../bypass-fallback.ts';
 import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
+import { applyRecordKey } from '../record.ts';
 import { dropValues } from '../rollout/ending/cleanup.ts';
+import { requireNoRollout } from '../rollout/records/guard.ts';
 import { headcountOf } from '../rollout/decisions/headcount.ts';
 import { listText, RolloutRefusal } from '../rollout/records/reasons.ts';
+import { forgetInstances } from '../rollout/records/seen-marker.ts';
 import { RolloutStore } from '../rollout/records/store.ts';
 import { readOutsiders } from '../rollout/fleet/read-instances.ts';
 import { catchUpWithRegions, unreachableText } from '../rollout/records/unreachable.ts';
-import { callOptionsOf } from '../store.ts';
+import { bypassFor } from '../rules.ts';
+import { bypassOptionOf, callOptionsOf, explainForbidden } from '../store.ts';
 import { hidePrivateKeys } from '../worktree/generated.ts';
 import { commitText, readCheckout } from './checkout.ts';
 import { hasOtherManifest } from './foreign-values.ts';
@@ -135,25 +140,32 @@ export function requireUnused({ plan: { prefix }, instances, unreachable, hasHad
     );
 }
 
-/** Deletes the recorded keys and the schemas of a prefix, and then its record. Running it again completes an interrupted removal. It refuses while instances are registered. */
+/** Deletes the recorded keys of a prefix, and then its schemas and its record. Running it again completes an interrupted removal. It refuses while instances are registered. */
 export async function removePrefix(
-  db: RepositoryClient,
+  client: RepositoryClient,
   { plan: planned }: Removal,
   options: RemoveOptions = {},
 ): Promise<ApplyResult> {
+  const db = withBypassFallback(client, options.bypass);
+  const { schemas, ...keys } = planned;
   const { prefix } = planned;
   // An instance may have started since the plan.
   if (options.force !== true) requireUnused({ plan: planned, ...(await readUsers(db, planned, options)) });
-  const result = await apply(db, planned, { ...options, allowMassDelete: true });
-  if (!result.valid) return result;
   const store = new RolloutStore(db, prefix, options);
+  const bypass = bypassOptionOf({ bypass: bypassFor(planned, options) });
+  // This branch never runs. It refuses a token that could delete the keys, but not the schemas.
+  if (schemas !== undefined)
+    await store
+      .write({ else: lastDeletes(prefix) }, bypass)
+      .catch((error: unknown) => explainForbidden(error, 'write', prefix));
+  const result = await apply(db, keys, { ...options, allowMassDelete: true });
+  if (!result.valid) return result;
   await dropValues(store);
-  if (planned.schemas !== undefined) {
-    const { candidate, replaced } = schemaKeys(prefix);
-    await store.write({ then: [{ delete: candidate }, { delete: replaced }] });
-  }
-  const response = await forget(db, prefix, options);
-  if (response === null || response.valid) return result;
+  const response: Response | TxnResponse | null =
+    schemas === undefined
+      ? await forget(db, prefix, options)
+      : await forgetWithSchemas(db, prefix, { ...callOptionsOf(options), ...bypass });
+  if (response === null || response.valid) return schemas === undefined ? result : { ...result, outcome: 'applied' };
   const { timeout, outcome = 'undecided', ticket, replicatedTo } = response;
   return {
     ...result,
@@ -163,4 +175,17 @@ export async function removePrefix(
     ...(ticket !== undefined && { ticket }),
     ...(replicatedTo && { replicatedTo }),
   };
+}
+
+/** Like {@link forget}, but it also deletes the schemas. */
+async function forgetWithSchemas(db: RepositoryClient, prefix: string, options: CallOptions): Promise<TxnResponse> {
+  await requireNoRollout(db, prefix, options);
+  await forgetInstances(db, prefix, callOptionsOf(options));
+  return db.txn({ then: lastDeletes(prefix) }, options);
+}
+
+/** The action `bypass` allows deleting schemas only in one transaction with the apply record. */
+function lastDeletes(prefix: string): TxnAction[] {
+  const { current, candidate, replaced } = schemaKeys(prefix);
+  return [current, candidate, replaced, applyRecordKey(prefix)].map((key) => ({ delete: key }));
 }

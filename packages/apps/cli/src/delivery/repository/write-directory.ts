@@ -3,6 +3,7 @@ import {
   bypassFor,
   forget,
   prepare,
+  withBypassFallback,
   type ApplyOptions,
   type ApplyResult,
   type Plan,
@@ -68,8 +69,9 @@ export async function applyDirectory(
   printPlan(session, plan, flags);
   const settings = settingsFor(plan, flags);
   const isStaged = settings !== null && changesKeys(plan, drift);
-  if (isStaged) return applyInStages(session, plan, { flags, json, options: { ...options, settings } });
-  return applyPlan(session, plan, { flags, json, unreachable, options });
+  const writer = { ...session, db: withBypassFallback(session.db, flags.bypass) };
+  if (isStaged) return applyInStages(writer, plan, { flags, json, options: { ...options, settings } });
+  return applyPlan(writer, plan, { flags, json, unreachable, options });
 }
 
 export function printPlan({ terminal, output }: Session, plan: Plan, flags: WriteFlags & OutputOptions): void {

@@ -11,6 +11,7 @@ import {
 } from '@skerry/client';
 import { prefixProblem, recordKey, timeOfVersion } from '@skerry/delivery-records';
 import type { RegionStatus } from '@skerry/protocol';
+import { withBypassFallback } from '../../bypass-fallback.ts';
 import { DeliveryError } from '../../errors.ts';
 import { limitsOf } from '../../store.ts';
 import { controllerKeys, type ControllerKeys } from './formats.ts';
@@ -68,7 +69,7 @@ export class RolloutStore {
     const problem = prefixProblem(prefix);
     if (problem !== null) throw new DeliveryError('BAD_PREFIX', `the prefix ${problem}`);
     const { blocking = true, timeoutMs, signal, confirmMs } = options;
-    this.db = db;
+    this.db = withBypassFallback(db, options.bypass);
     this.prefix = prefix;
     this.keys = controllerKeys(prefix);
     this.options = options;
