@@ -32,6 +32,11 @@ interface NodeVersions {
   readonly upgrade?: UpgradeStatus | null;
 }
 
+interface Finalization extends UpgradeStatus {
+  /** The roles that gain rights. Only the response to the request that raises the version has them. */
+  readonly warnings?: readonly string[];
+}
+
 type Member = RegionUpgrade['nodes'][number];
 
 interface Survey {
@@ -48,6 +53,7 @@ export function upgradeCommand(context: CliContext): Command {
     `
 An upgraded cluster keeps its cluster version and its features, so any node can be downgraded, until you finalize the
 upgrade. Finalizing enables the features of the new release, and cannot be undone. A new cluster needs no command.
+The command names the roles that gain rights.
 
 Examples:
   skerry upgrade status
@@ -77,18 +83,20 @@ function finalizeCommand(context: CliContext): Command {
   return onAdminSession(context, command, async (session, connection) => {
     const { status: before, source, hasOldNode } = await survey(session, connection);
     if (hasOldNode && before.state !== 'finalized') throw refusal(before.obstacles.join(', '));
-    const call = async (body?: object): Promise<UpgradeStatus> =>
-      (await requestAdmin({ ...source, ...(body && { body }) }, connection)).json() as Promise<UpgradeStatus>;
+    const call = async (body?: object): Promise<Finalization> =>
+      (await requestAdmin({ ...source, ...(body && { body }) }, connection)).json() as Promise<Finalization>;
     let status = await call({ finalize: true }).catch((error: unknown) => {
       if (!(error instanceof AdminRefusal)) throw error;
       throw error.problem.code === 'UPGRADE_FIRST' ? refusal(error.problem.detail ?? '') : error;
     });
+    const { terminal, output } = session;
+    const { warnings } = status;
+    for (const warning of warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
     for (let waitedMs = 0; behindIn(status).length > 0 && waitedMs < spreadMsMax; waitedMs += pollEveryMs) {
       await delay(pollEveryMs, undefined, { signal: connection.signal });
       status = await call().catch(() => status);
     }
-    const { terminal, output } = session;
-    terminal.out(output === 'json' ? formatJson(status) : summaryOf(status));
+    terminal.out(output === 'json' ? formatJson({ ...status, ...(warnings && { warnings }) }) : summaryOf(status));
     return exitCode.valid;
   });
 }

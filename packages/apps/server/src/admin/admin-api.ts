@@ -5,7 +5,15 @@ import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import { z } from 'zod';
-import type { NodeAccess, NotReadyReason, TurnLoop, ReplicaLike, OpenRequests, Rights } from '@skerry/node';
+import {
+  bypassWarnings,
+  type NodeAccess,
+  type NotReadyReason,
+  type TurnLoop,
+  type ReplicaLike,
+  type OpenRequests,
+  type Rights,
+} from '@skerry/node';
 import { auditRoutes, markAudited } from '../http/audit-routes.ts';
 import { callerOf, requireOperate, rightsOf } from '../http/callers.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -287,7 +295,6 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     const body = readJson(request.headers['content-type'], request.body, regionSchema);
     if ('first' in body) {
-      markAudited(request.raw);
       const reason = notReadyReason();
       if (reason !== null) throw new HttpError(reason.code, reason.detail);
       started()?.loop.declareFirstRegion();
@@ -331,7 +338,7 @@ function addHistoryRoutes(app: FastifyInstance, { requests, started, notReadyRea
   });
 }
 
-function addUpgradeRoutes(app: FastifyInstance, { requests, started, notReadyReason }: AdminApiOptions): void {
+function addUpgradeRoutes(app: FastifyInstance, { requests, access, started, notReadyReason }: AdminApiOptions): void {
   const status = (): UpgradeStatus => {
     const replica = started()?.replica;
     if (replica === undefined) throw new HttpError('NO_LEADER', notReadyReason()?.detail ?? 'the node is starting');
@@ -341,8 +348,11 @@ function addUpgradeRoutes(app: FastifyInstance, { requests, started, notReadyRea
   app.post('/admin/upgrade', async (request) => {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     readJson(request.headers['content-type'], request.body, upgradeSchema);
+    const warnings = access.clusterVersion() < 7 ? bypassWarnings(access.roles()) : [];
+    // They are logged first, because a finalization can take effect although its request has timed out.
+    access.warn(warnings);
     await administer(requests, request, { operation: { kind: 'finalizeUpgrade' }, timeoutMs: timeout });
-    return status();
+    return { ...status(), ...(warnings.length > 0 && { warnings }) };
   });
 }
 
