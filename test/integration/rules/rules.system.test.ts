@@ -91,7 +91,9 @@ describe('a rule', () => {
     expect(await admin.changeRules()).toMatchObject([rule, { name: 'prod' }, { name: 'slow' }]);
     expect(await admin.deleteChangeRule(rule)).toMatchObject({ valid: true });
     const refused = { rule: 'audited', refused: expect.any(String) };
-    expect(audited('set a freeze')).toMatchObject([refused, refused, refused, refused, { settings: rule }]);
+    expect(audited('tried to set a freeze')).toMatchObject([refused, refused, refused, refused]);
+    expect(audited('set a freeze')).toMatchObject([{ settings: rule }]);
+    expect(audited('tried to delete a protection')).toMatchObject([{ ...refused, rule: 'prod' }]);
     expect(audited('deleted a freeze')).toEqual([expect.not.objectContaining({ refused: expect.anything() })]);
   });
 

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { earlierVerdicts, plan } from '@skerry/delivery';
 import { describe, expect, test } from 'vitest';
-import { outputIn } from '../../support/harness/in-process.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { outputIn, skerry } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { deliveryRegion } from './delivery.ts';
@@ -42,7 +43,21 @@ describe.each(['0.6'])('the change rules, bypass rights and dotenv schemas of %s
     await db.deleteChangeRule({ kind: 'protection', name: 'more' });
     const status: unknown = JSON.parse(await run(region, 'upgrade status -o json'));
     expect(status).toMatchObject({ state: 'waiting', clusterVersion: release });
-    await run(region, 'upgrade finalize');
+
+    const accessToken = (await run(region, 'access token create bob --role more')).trim();
+    const bypassOnly = await region.client(region.nodes, { accessToken });
+    const write = (): Promise<unknown> => bypassOnly.set('more/key', 'A=1', { bypass: 'incident' });
+    await expect(write()).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
+    const finalize = (): Promise<CommandResult> =>
+      skerry(region.nodes[0]?.clientUrl ?? '', ['upgrade', 'finalize', '--access-token', bootstrapToken]);
+    expect(await finalize()).toMatchObject({
+      code: 0,
+      err: expect.stringMatching(
+        /^Warning: .* the role more gains rights .* change the keys under "more\/" with a bypass/m,
+      ),
+    });
+    expect(await write()).toMatchObject({ valid: true });
+    expect(await finalize()).toMatchObject({ code: 0, err: '' });
     await expectEnforced(region);
   });
 

@@ -31,10 +31,10 @@ function containing(text: string): unknown {
 
 describe('the audit log', () => {
   test.each([
-    ['PUT /v1/access/roles/x', 'set a role', { rules }],
-    ['DELETE /v1/access/roles/app', 'deleted a role', undefined],
-    ['POST /v1/access/tokens', 'made a token', { name: 'x', roles: ['app'], endMs: null }],
-    ['DELETE /v1/access/tokens/app', 'deleted a token', undefined],
+    ['PUT /v1/access/roles/x', 'tried to set a role', { rules }],
+    ['DELETE /v1/access/roles/app', 'tried to delete a role', undefined],
+    ['POST /v1/access/tokens', 'tried to make a token', { name: 'x', roles: ['app'], endMs: null }],
+    ['DELETE /v1/access/tokens/app', 'tried to delete a token', undefined],
     ['POST /admin/members', 'changeMembers', { remove: ['a'] }],
     ['POST /admin/regions', 'changeRegions', { evict: 'south' }],
     ['POST /admin/transfer', 'transferLeadership', {}],
@@ -66,6 +66,7 @@ describe('the audit log', () => {
     ['GET /admin/backup?prefix=p', 'backup', undefined],
     ['POST /chaos/heal', 'POST /chaos/heal', {}],
     ['POST /admin/transfer', 'transferLeadership', { to: 'a' }],
+    ['POST /admin/regions', 'changeRegions', { first: true }],
     ['PUT /v1/access/roles/new', 'set a role', { rules }],
   ])('has one line for a successful %s', async (request, what, body) => {
     const port = request.includes('/v1/') ? 'client' : 'admin';

@@ -219,7 +219,12 @@ describe('a transaction that changes the schemas of a prefix', () => {
 
   it('is audited with the changes of the branch that ran, and when it is refused', async () => {
     expect(await audited(pipeline, txn([candidate, drop], [replaced]))).toMatchObject([
-      { who: expect.stringContaining('pipeline'), what: 'set the schemas of a prefix', prefix, record: 'candidate' },
+      {
+        who: expect.stringContaining('pipeline'),
+        what: 'stored the candidate schemas of a rollout',
+        prefix,
+        record: 'candidate',
+      },
       { what: 'deleted the schemas of a prefix', prefix, record: 'current' },
     ]);
     expect(await audited(pipeline, txn([], [current(prefix, next)]))).toEqual([]);
