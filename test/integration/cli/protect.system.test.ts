@@ -205,6 +205,9 @@ test.skipIf(!hasCommand('curl') || !hasCommand('jq'))(
       return shell;
     };
 
+    // The script begins at a whole second, and would post the changes of rules that the test before made in it.
+    const nextSecondMs = 1_000 * (Math.floor(Date.now() / 1_000) + 1);
+    await expect.poll(() => Date.now(), patience).toBeGreaterThanOrEqual(nextSecondMs);
     const first = run('');
     await first.prints('waiting for changes');
     await db.set('prod/new/kill-switch.json', 'secret', { message: '<!channel> "$(touch hacked)" \\n & more' });
