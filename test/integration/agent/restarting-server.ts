@@ -7,7 +7,8 @@ import type { Program } from '../../support/harness/program.ts';
 import { endProcessesIn } from '../../support/leftover-processes.ts';
 
 /** The interpreter itself, because `python3` on the path may be a shell script. It is empty without Python. */
-const python = spawnSync('python3', ['-c', 'import sys; print(sys.executable)']).stdout?.toString().trim() ?? '';
+export const python: string =
+  spawnSync('python3', ['-c', 'import sys; print(sys.executable)']).stdout?.toString().trim() ?? '';
 export const hasPython: boolean = python !== '';
 
 /** A line that `applications/restarting.py` has written. */

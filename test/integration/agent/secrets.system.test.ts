@@ -85,6 +85,7 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
     const afterReboot = '--dir empty --env-from app.env --env-from db.env --timeout 100ms'.split(' ');
     const offline = agentIn(root, [...flags, ...afterReboot, ...command], { SKERRY_ENDPOINTS: await deadEndpoint() });
     await offline.prints('started with 500 hunter2');
+    await offline.prints("old at the agent's start), because ");
     offline.signal('SIGTERM');
     const { stdout, stderr } = await offline.ended;
     expect(stdout).toBe('started with 500 hunter2\n');

@@ -7,6 +7,7 @@ import {
   renameSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -45,6 +46,11 @@ class CachingHost {
     return this.host.start({ ...options, cache: this.#cache });
   }
 
+  /** Starts another agent without a reboot. */
+  restart(): Promise<Inheritance> {
+    return this.host.start({ cache: this.#cache ?? undefined });
+  }
+
   /** The files after a reboot, or the log if the agent has no version. */
   async afterReboot(options: HostOptions = {}): Promise<Texts | string> {
     const { initial } = await this.reboot(options);
@@ -72,6 +78,14 @@ test('the cache holds the last version that was kept, and neither a candidate no
   expect(readFileSync(caching.file, 'latin1')).not.toMatch(/only-[AC]/);
   expect(await caching.afterReboot()).toEqual(B);
   expect([caching.directory, caching.file].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600]);
+});
+
+test('a version from the cache has the age of the cache, also after it was recorded in --dir', async () => {
+  const caching = await cachingA({}, memoryOf('one'));
+  const savedAt = new Date(Date.now() - 3.5 * 86_400_000);
+  utimesSync(caching.file, savedAt, savedAt);
+  expect((await caching.reboot()).initialName).toMatch(/^the version from the cache .* 3 days old/);
+  expect((await caching.restart()).initialName).toMatch(/^the version on disk .* 3 days old/);
 });
 
 test('the files in --dir take precedence over an older cache', async () => {

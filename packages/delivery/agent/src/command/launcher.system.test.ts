@@ -56,3 +56,14 @@ test('a program that cannot be run has the status that a shell gives it', async 
   expect(await launcherOf(['no such program'], directory).start(env)).toMatchObject({ status: 127 });
   expect(await launcherOf([join(directory, 'command.json')], directory).start(env)).toMatchObject({ status: 126 });
 });
+
+// Only Linux has real-time signals, and shows the status of a zombie.
+test.skipIf(process.platform !== 'linux')('a death by a real-time signal is no success', async () => {
+  const running = (await launcherOf(['sh', '-c', 'kill -40 $$'], stateDirectory()).start(env)) as CommandProcess;
+  expect(await running.exited).toEqual({ status: 168, reason: 'the command was killed by signal 40' });
+});
+
+test('an environment that is too large fails the start, and its reason quotes no value', async () => {
+  const exit = await launcherOf(['true'], stateDirectory()).start({ ...env, LARGE: 'x'.repeat(4_000_000) });
+  expect(exit).toEqual({ status: 126, reason: expect.stringMatching(/too large; deliver large values as files$/) });
+});
