@@ -29,6 +29,7 @@ const app = 'prod/shop/app.yaml';
 const unmatchedWarning = /^Warning: .* matches no stored key.*\n/gm;
 const page = readFileSync(join(repository, 'docs', 'protect.md'), 'utf8')
   .replaceAll(/(--min-rollout|at least) 2m/g, '$1 1s')
+  .replaceAll(/(--min-bake|bakes for at least) 1m/g, '$1 10ms')
   .replaceAll(unmatchedWarning, '')
   .replace('bake: 1m', 'bake: 10ms')
   .replaceAll('region-1, region-2', 'region-1')
@@ -138,6 +139,8 @@ test('a freeze that begins during a rollout aborts it, and the next apply after 
 
   await cli('freeze rm incident');
   await healthy();
+  const unstaged = await cli(`${apply} --stages 100% --bake 1ms`, { as: 'PIPELINE' });
+  expect([...reasonOf(unstaged), unstaged.err]).toEqual([2, 'protected', expect.stringContaining('begin with 1,25%')]);
   expect(endsOf(await cli(apply, { as: 'PIPELINE' }))).toEqual(['promoted']);
   expect((await db.get(app)).value).toBe('timeoutMs: 900\n');
 });
@@ -174,7 +177,9 @@ test('the other commands that change protected keys need a bypass, which the pip
     code: 0,
     out: expect.stringMatching(/^restored 1 key;.*restored 1 protection\n$/s),
   });
-  expect(await db.changeRules()).toMatchObject([{ name: 'prod', minRolloutMs: 1_000 }]);
+  expect(await db.changeRules()).toMatchObject([
+    { name: 'prod', minRolloutMs: 1_000, stages: ['1', '25%'], minBakeMs: 10 },
+  ]);
 });
 
 // The page's script calls curl and jq.
