@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { describeSaved } from './saved-version.ts';
 
 test.each([
-  [1_000, ", 1 second old at the agent's start"],
+  [1_000, ", 1 s old at the agent's start"],
   [90 * 60_000, ", 90 minutes old at the agent's start"],
   [49 * 3_600_000, ", 2 days old at the agent's start"],
   [-60_000, '; age unknown, because the clock is earlier'],

@@ -1,7 +1,7 @@
 const units = [
-  ['day', 86_400_000],
-  ['hour', 3_600_000],
-  ['minute', 60_000],
+  ['days', 86_400_000],
+  ['hours', 3_600_000],
+  ['minutes', 60_000],
 ] as const;
 
 /**
@@ -15,7 +15,6 @@ export function describeSaved(place: string, savedMs: number | null, nowMs: numb
   if (savedMs > nowMs + 1_000)
     return `the version ${place} (saved at ${time}; age unknown, because the clock is earlier)`;
   const ageMs = Math.max(0, nowMs - savedMs);
-  const [unit, unitMs] = units.find(([, ms]) => ageMs >= 2 * ms) ?? ['second', 1_000];
-  const count = Math.floor(ageMs / unitMs);
-  return `the version ${place} (saved at ${time}, ${count} ${unit}${count === 1 ? '' : 's'} old at the agent's start)`;
+  const [unit, unitMs] = units.find(([, ms]) => ageMs >= 2 * ms) ?? ['s', 1_000];
+  return `the version ${place} (saved at ${time}, ${Math.floor(ageMs / unitMs)} ${unit} old at the agent's start)`;
 }
