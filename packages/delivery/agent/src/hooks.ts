@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
+import { withWaitingShell } from '@skerry/processes';
 import { request } from '@skerry/sockets';
 import { killWithAgent, startRelay, type Guard } from './companions.ts';
 
@@ -56,7 +57,7 @@ export async function runHook(command: string, options: HookOptions): Promise<vo
   const sink = relay?.stdin ?? (isRead ? 'pipe' : 'ignore');
   let streams: readonly Readable[] = [];
   try {
-    const shell = spawn('/bin/sh', ['-c', gatedShell, 'sh', command], {
+    const shell = spawn('/bin/sh', ['-c', gatedShell, 'sh', withWaitingShell(command)], {
       env,
       detached: true,
       stdio: ['pipe', sink, sink],

@@ -4,3 +4,4 @@ export * from './exit-code.ts';
 export * from './log-output.ts';
 export * from './processes.ts';
 export * from './secret-settings.ts';
+export * from './shell.ts';

@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Gate } from '@skerry/delivery';
+import { withWaitingShell } from '@skerry/processes';
 import type { Terminal } from '../../base/terminal.ts';
 
 /** Linux starts no process that has a variable of more than 128 KiB. */
@@ -47,7 +48,7 @@ function runShell(
 ): Promise<string | null> {
   return new Promise((resolve) => {
     // The shell gets its own process group, so that an abort also kills the programs that it has started.
-    const child = spawn(command, { shell: true, detached: true, stdio: ['ignore', 2, 2], ...place });
+    const child = spawn(withWaitingShell(command), { shell: true, detached: true, stdio: ['ignore', 2, 2], ...place });
     const kill = (): void => {
       try {
         if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
