@@ -75,6 +75,27 @@ test('the successor of an instance that stopped cleanly does not hide a later cr
   expect(fleet.vanished).toEqual(['b']);
 });
 
+test('an instance that ran briefly and stopped cleanly replaces one that died before it, but none that dies later', () => {
+  const fleet = new Fleet();
+  const [a, b] = [fleet.start('a'), fleet.start('b')];
+  const [first, second] = [fleet.wait(3_600).start('job-1'), fleet.start('job-2')];
+  fleet.wait(3).stop(first);
+  fleet.stop(second);
+  fleet.wait(10).end(a);
+  expect(fleet.vanished).toEqual([]);
+  fleet.wait(60).end(b);
+  expect(fleet.vanished).toEqual(['b']);
+});
+
+test('times that lie far in the future, from a wrong clock or a forged record, are not kept until then', () => {
+  const fleet = new Fleet();
+  const timeMs = 10 * vanishedKeepMs;
+  const list = { count: 1, oldestMs: timeMs, latest: [{ name: 'a', timeMs }] };
+  fleet.stop(fleet.start('b', { sinceMs: timeMs }));
+  fleet.roster.adopt(utf8Encode(JSON.stringify({ vanished: list, crashLooping: list })));
+  expect([fleet.departures, fleet.roster.isEmpty]).toEqual([{}, true]);
+});
+
 test('an instance that only registers again replaces itself, but no other instance', () => {
   const fleet = new Fleet();
   const [a, b, c] = [fleet.start('a'), fleet.start('b'), fleet.start('c')];

@@ -39,6 +39,8 @@ interface Member {
   goneMs: number | null;
   /** It has stored a stop notice, or runs 0.4, whose stops cannot be told from crashes. */
   isExcused: boolean;
+  /** When it stopped cleanly without a successor. It cannot replace an instance that outlived it. */
+  retiredMs?: number;
 }
 
 /** The stored record has no processes, and only the latest names. */
@@ -163,10 +165,12 @@ export class Roster {
     const waiting = this.#leaving.findIndex(({ goneMs }) => Math.abs(nowMs - (goneMs ?? 0)) < noticeDelayMsMax);
     for (const member of this.#leaving.splice(0, Math.min(departuresPerStep, waiting < 0 ? Infinity : waiting)))
       this.#judge(member, member.goneMs ?? nowMs);
-    if (this.#spares.length > 0) this.#spares = this.#spares.filter(({ sinceMs }) => nowMs - sinceMs < 2 * surgeMsMax);
+    // A time far in the future comes from a wrong clock or a forged record, and would otherwise never expire.
+    const isWithin = (timeMs: number, keepMs: number): boolean => Math.abs(nowMs - timeMs) < keepMs;
+    if (this.#spares.length > 0) this.#spares = this.#spares.filter(({ sinceMs }) => isWithin(sinceMs, 2 * surgeMsMax));
     if (this.#vanished.length > 0)
-      this.#vanished = this.#vanished.filter(({ timeMs }) => nowMs - timeMs < vanishedKeepMs).slice(-departedCountMax);
-    for (const [name, { timeMs }] of this.#exits) if (nowMs - timeMs > crashLoop.gapMsMax) this.#exits.delete(name);
+      this.#vanished = this.#vanished.filter(({ timeMs }) => isWithin(timeMs, vanishedKeepMs)).slice(-departedCountMax);
+    for (const [name, { timeMs }] of this.#exits) if (!isWithin(timeMs, crashLoop.gapMsMax)) this.#exits.delete(name);
   }
 
   /** The record that this region should store, as JSON; null if it should have none. */
@@ -217,6 +221,7 @@ export class Roster {
     // An instance that stopped cleanly uses up its successor too, which would otherwise hide a later crash.
     const successor = this.#successorOf(member, goneMs);
     if (successor !== null) this.#spares.splice(this.#spares.indexOf(successor), 1);
+    else if (isExcused) member.retiredMs = goneMs;
     if (isExcused) this.#exits.delete(name);
     // Only the region that served an instance is sure to have seen its stop notice.
     if (isExcused || member.region !== this.#region) return;
@@ -235,6 +240,7 @@ export class Roster {
     const rankOf = (spare: Member): number => (spare.region === region ? 0 : surgeMsMax) + spare.sinceMs;
     let best: Member | null = null;
     for (const spare of this.#spares) {
+      if ((spare.retiredMs ?? Infinity) < renewedMs) continue;
       if (spare.sinceMs > renewedMs && spare.name === name) return spare;
       if (spare.sinceMs > fromMs && (best === null || rankOf(spare) < rankOf(best))) best = spare;
     }
