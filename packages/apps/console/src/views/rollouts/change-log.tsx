@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { patience, type RolloutSource } from '../../io/rollouts.ts';
 import { linkTo } from '../../io/route.ts';
+import { badgesOf } from '../../model/change-badges.ts';
 import { numberText, timeText } from '../../model/text.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Preview, Shown } from '../../parts/shown.tsx';
@@ -61,7 +62,7 @@ export function ChangeLog({
 }
 
 function Line({ line }: { readonly line: ChangeLine }): JSX.Element {
-  const { kind, timeMs, region, commit, bypass, rules, lost } = line;
+  const { timeMs, region } = line;
   return (
     <li>
       <span class="hint">
@@ -69,10 +70,11 @@ function Line({ line }: { readonly line: ChangeLine }): JSX.Element {
         {region !== null && <Shown text={` in ${region}`} />}
       </span>
       <span>
-        {bypass !== null && <State tone="wrong">bypass</State>}{' '}
-        {lost !== undefined && <State tone="wrong">lost a merge</State>}{' '}
-        {rules?.some(({ weakenings }) => weakenings.length > 0) === true && <State tone="soon">check the rule</State>}{' '}
-        {kind === 'write' && commit === null && (rules ?? lost) === undefined && <State tone="soon">no commit</State>}{' '}
+        {badgesOf(line).map(({ tone, text }) => (
+          <span key={text}>
+            <State tone={tone}>{text}</State>{' '}
+          </span>
+        ))}
         <Preview text={changeText(line)} lengthMax={600} />
       </span>
     </li>
