@@ -157,3 +157,17 @@ test('HTTP names what a change of a rule or schema weakens, and a reader finds e
   expect((await read()).join('\n')).not.toMatch(/billing|no author/);
   expect((await run('changes billing/', { token })).out).not.toContain('billing');
 });
+
+test('the plan of a directory warns of a pattern that misses its top level, and of a freeze that its rollout would run into', async () => {
+  const directory = createTestDirectory('plan-warnings');
+  onTestFinished(() => removeTestDirectory(directory));
+  writeFileSync(join(directory, 'a.json'), '{}');
+  const put = (path: string, body: object) =>
+    secure.http(`PUT /v1/rules/${path}`, { body: { keys: ['soon/**'], ...body } });
+  const [nowMs, hourMs] = [Date.now(), 3_600_000];
+  await put('protection/soon', { minRolloutMs: 2 * hourMs });
+  await put('freeze/soon', { fromMs: nowMs + hourMs, untilMs: nowMs + 3 * hourMs });
+  const { code, out, err } = await run(`plan ${directory} --prefix soon/ --generated **/*.json`);
+  expect([code, out]).toEqual([0, expect.stringContaining("add '*.json'")]);
+  expect(err).toContain('would run into the freeze "soon"');
+});

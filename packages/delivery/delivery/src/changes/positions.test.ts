@@ -88,7 +88,7 @@ test('a cursor is refused for another prefix, cluster, region or life, and if it
   };
   const text = encodeCursor(cursor, 'prod/');
   expect(text).toMatch(/^\w[\w.-]+$/);
-  expect(decodeCursor(text, 'prod/')).toEqual(cursor);
+  for (const given of [text, `${text}\n`]) expect(decodeCursor(given, 'prod/')).toEqual(cursor);
   expect(() => decodeCursor(text, 'staging/')).toThrow('was not printed for the prefix "staging/"');
   for (const damaged of ['', text.slice(1), text.slice(0, -1), `${text}.x`])
     expect(() => decodeCursor(damaged, 'prod/')).toThrow('is damaged');

@@ -7,7 +7,7 @@ import {
   type ChangeLine,
   type FollowChangesOptions,
 } from '@skerry/delivery';
-import { rolloutKeys, ruleLogEntriesMax } from '@skerry/delivery-records';
+import { rolloutKeys, ruleLogEntriesMax, ruleLogPrefix } from '@skerry/delivery-records';
 import { proxyOf } from '@skerry/testing/internal';
 import { expect, it } from 'vitest';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
@@ -175,6 +175,19 @@ it('resumed after every line, it lists each lost write and each change of a rule
   const lines = await consumer.drain();
   expect(lines.flatMap(({ lost }) => lost?.key ?? []).sort()).toEqual([...keys, 'protection:p']);
   expect(lines.flatMap(({ rules, lost, region }) => (rules && !lost ? region : []))).toEqual([far.home, near.home]);
+});
+
+it('no caller can replace or delete an entry of the rule log, or list it without its filter', async () => {
+  const cluster = new ScriptedCluster(1, { ...options, partitionCount: 1 });
+  const [db] = await cluster.clients([1]);
+  await cluster.finish(db.setChangeRule({ kind: 'protection', name: 'p', keys: ['app/x'] }));
+  await cluster.run(200);
+  const { entries } = await cluster.finish(db.list(ruleLogPrefix));
+  expect(entries).toHaveLength(1);
+  const key = entries[0]?.key ?? '';
+  const calls: (() => Promise<unknown>)[] = [() => db.get(key), () => db.set(key, '{}'), () => db.delete(key)];
+  for (const call of calls) await expect(cluster.finish(call())).rejects.toMatchObject({ code: 'FORBIDDEN' });
+  expect((await cluster.finish(db.list(key))).entries).toEqual([]);
 });
 
 it('a gap takes the place of the changes of rules that are no longer kept', async () => {

@@ -298,6 +298,27 @@ describe('a protection that fixes the stages', () => {
     await expect(force()).rejects.toMatchObject({ detail: expect.stringContaining('its first stage') });
   });
 
+  it('lets no rollout that was held without instances reach later ones before one of them has baked it', async () => {
+    const site = await Site.start();
+    const { pipeline, cluster, db } = site;
+    await site.setRules(changeRuleOf(fixed));
+    expect(await pipeline.apply('1', { ...conforming, hold: true })).toMatchObject({ state: 'held' });
+    const switchMs: number[] = [];
+    for (const instance of ['a', 'b', 'c', 'd'])
+      followPrefix(db, {
+        prefix,
+        instance,
+        activate: ({ values }) => void (values.has('a') && switchMs.push(cluster.nowMs)),
+      });
+    await cluster.run(1_500);
+    const forced = promoteRollout(db, prefix, { force: true });
+    await expect(cluster.finish(forced)).rejects.toMatchObject(refusedFor('skipped-stage'));
+    expect(await cluster.finish(promoteRollout(db, prefix))).toMatchObject({ state: 'promoted' });
+    await cluster.run(500);
+    const [firstMs = 0] = switchMs;
+    expect(switchMs.slice(0, 4).map((ms) => ms - firstMs >= fixed.minBakeMs)).toEqual([false, true, true, true]);
+  });
+
   it('lets neither a rollout with other stages continue, nor another candidate inherit the stages', async () => {
     const { site } = await startFleet();
     const { pipeline, cluster, db } = site;
