@@ -1,5 +1,5 @@
 import { nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
-import { gitFields, runGit } from './run-git.ts';
+import { gitBytes, gitFields, runGit } from './run-git.ts';
 import { unfinishedOperation } from './unfinished.ts';
 
 export interface IndexEntry {
@@ -34,7 +34,7 @@ export class GitRepository {
     const output = runGit(root, ['rev-parse', '--absolute-git-dir', '--verify', '--quiet', 'HEAD'], {
       mayFindNothing: true,
     });
-    const [gitDirectory = '', head] = output.toString().split('\n');
+    const [gitDirectory = '', head] = output.split('\n');
     this.#gitDirectory = gitDirectory;
     this.head = head || null;
     for (const line of gitFields(root, ['ls-files', '-z', '-v', '--stage', '--modified'])) this.#take(line);
@@ -93,7 +93,7 @@ export class GitRepository {
     const hashes = paths.map((path) => this.index.get(path)?.hash ?? '');
     const input = paths.map((path, at) => `${hashes[at]} ${path}\n`).join('');
     // Git would report the size before the filter, so the line with the next hash ends each file.
-    const output = runGit(this.root, ['cat-file', '--batch=%(objectname)', '--filters'], { input });
+    const output = Buffer.from(gitBytes(this.root, ['cat-file', '--batch=%(objectname)', '--filters'], { input }));
     let end = -1;
     return hashes.map((hash, at) => {
       const start = end + `\n${hash}\n`.length;

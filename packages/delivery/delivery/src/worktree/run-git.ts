@@ -79,7 +79,11 @@ function problemOf(
 }
 
 /** Runs git in the repository at `root`, and throws `GitError` if it fails. It fetches nothing, and leaves the index as it is. */
-export function runGit(root: string, words: readonly string[], { input = '', mayFindNothing }: GitCall = {}): Buffer {
+export function gitBytes(
+  root: string,
+  words: readonly string[],
+  { input = '', mayFindNothing }: GitCall = {},
+): Uint8Array {
   const options = { ...optionsFor(root), input };
   const { status, stdout, stderr, error } = nodeChildProcess().spawnSync('git', [...fixedSettings, ...words], options);
   // Git exits with 0 after the failure of a filter that is not marked as required.
@@ -88,9 +92,14 @@ export function runGit(root: string, words: readonly string[], { input = '', may
   throw new GitError(problemOf(status, String(stderr), error));
 }
 
+/** Runs git like `gitBytes`, and returns its output as text. */
+export function runGit(root: string, words: readonly string[], call?: GitCall): string {
+  return Buffer.from(gitBytes(root, words, call)).toString();
+}
+
 /** Runs a command that was given `-z`, and returns the fields of its output. */
 export function gitFields(root: string, words: readonly string[], call?: GitCall): string[] {
-  return runGit(root, words, call).toString().split('\0').slice(0, -1);
+  return runGit(root, words, call).split('\0').slice(0, -1);
 }
 
 /** Runs git like `runGit`, but without blocking the connections to a cluster. It never rejects. */

@@ -34,10 +34,10 @@ export function unfinishedOperation(root: string, gitDirectory: string): string 
 
 function operationOfRefs(root: string): string | undefined {
   const input = operationRefs.map(([ref]) => `${ref}\n`).join('');
-  const lines = runGit(root, ['cat-file', '--batch-check'], { input }).toString().split('\n');
+  const lines = runGit(root, ['cat-file', '--batch-check'], { input }).split('\n');
   // Git also resolves such a name to a branch or a tag.
   const isOwnRef = (ref: string): boolean =>
-    !runGit(root, ['rev-parse', '--symbolic-full-name', ref, '--']).toString().startsWith('refs/');
+    !runGit(root, ['rev-parse', '--symbolic-full-name', ref, '--']).startsWith('refs/');
   return operationRefs.find(([ref]) => !lines.includes(`${ref} missing`) && isOwnRef(ref))?.[1];
 }
 
