@@ -282,8 +282,13 @@ describe('the endpoints for conflicts and regions', () => {
       entries: [{ ...entry, loser: { type: 'set', elements: ['/wA='], encoding: 'base64' } }],
       next: '0:7',
     });
+    // The node also asks for the rules that lost a merge, and keeps those that cover the prefix.
+    const rules = ['access/change-rule/', 'access/schema/', 'delivery/schema/'].map((kind) => `\0skerry/${kind}`);
     expect(harness.requests).toEqual([
-      { operation: { kind: 'conflicts', prefix: 'a/', limit: 7, before: '0:8' }, timeoutMs: 50 },
+      {
+        operation: { kind: 'conflicts', prefix: '', within: [...rules, 'a/'], limit: 7, before: '0:8' },
+        timeoutMs: 50,
+      },
     ]);
   });
 
