@@ -85,6 +85,14 @@ export class FakeReplica implements ReplicaLike {
       this.answer(handle, { kind: 'watch', events: [], cursor: '', reset: 'last' });
       return true;
     }
+    // The node's own read of the instances' reports, which starts on a timer. It stays open, as it would without a quorum.
+    if (
+      operation.kind === 'list' &&
+      isSystemKey(operation.prefix) &&
+      request.timeoutMs === null &&
+      operation.limit === 1
+    )
+      return true;
     this.#note({ kind: 'request', handle, request });
     const answer = this.onRequest(request, handle);
     if (answer !== null) this.answer(handle, answer);
