@@ -88,12 +88,11 @@ const sharing = [
   'packages/apps/{node,server}/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/apps/cli/src/{{backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
-  'test/integration/{agent,bad-writes,chart,cli,deploy,errors,expiry,fleet,http,link-nats,merged,monitoring,region,rules,runtimes,scenarios,schemas,secrets,secure,storage,versions}/!(login).system.test.ts',
+  'test/integration/{agent,chart,cli,deploy,errors,expiry,fleet,http,link-nats,merged,monitoring,region,rules,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',
   'test/integration/console/overview.system.test.ts',
   'test/compat/consul/*.system.test.ts',
   'packages/store/{link-direct,storage-lmdb}/src/**/*.system.test.ts',
   'packages/delivery/agent/src/*.system.test.ts',
-  'packages/delivery/delivery/src/manifest/*.system.test.ts',
 ];
 
 /** `vi.mock` cannot replace an import of a compiled module, so these files always run on the sources. */
