@@ -46,7 +46,7 @@ test('the rules of 0.6 and 0.7 are listed, enforced and backed up as they were r
   await db.set(fixed.key, fixed.record);
   expect(await db.changeRules()).toContainEqual(fixed.rule);
   expect(await linesOf('prefix=fixed/')).toEqual([{ skerry: 'changeRule', rule: fixed.rule }]);
-  const body: unknown = JSON.parse(fixed.record);
+  const body = JSON.parse(fixed.record) as object;
   expect((await region.call('PUT /v1/rules/protection/web', { body })).status).toBe(200);
   const listed = { rules: expect.arrayContaining([{ ...fixed.rule, name: 'web' }]) };
   expect((await region.call('GET /v1/rules')).body).toEqual(listed);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { withWaitingShell } from './shell.ts';
 
-test.for([
+test.for<[string, number]>([
   ["sh -c 'kill -35 $$'", 163],
   ["sh -c 'exit 3'", 3],
   ['true # a comment', 0],

@@ -1,3 +1,4 @@
+import { getEventListeners, type EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { listCommands } from '../testing/command-tree.ts';
 import { startCli } from '../testing/test-cli.ts';
@@ -22,7 +23,7 @@ test('every option that reads a time without a zone as local time says so', asyn
   const unannounced = (await listCommands()).flatMap(({ path, command }) =>
     command.options
       .filter((option) => /\btimestamp\b/.test(option.description) && option.required)
-      .filter((option) => command.listenerCount(`option:${option.name()}`) < 2)
+      .filter((option) => getEventListeners(command as unknown as EventEmitter, `option:${option.name()}`).length < 2)
       .map(({ long }) => `${path} ${long}`),
   );
   expect(unannounced).toEqual([]);

@@ -18,7 +18,7 @@ class Restarted {
   readonly #scene: Scene;
 
   constructor(scene: Scene, connect: () => Promise<InstanceClient> = () => Promise.resolve(scene.client)) {
-    const valueOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('a') ?? new Uint8Array());
+    const valueOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('a') ?? new Uint8Array()) ?? '';
     const options: FollowPrefixOptions = {
       prefix: 'shop/',
       instance: 'web-1',
