@@ -85,7 +85,10 @@ export class SkerryNode {
       ...timersOf(runtime),
       access,
       schemas: new SchemaStage(access.schemas, common),
-      rules: new RuleStage(access.changeRules, this.#ruleFreshness, common),
+      rules: new RuleStage(access.changeRules, this.#ruleFreshness, {
+        ...common,
+        listLimitMax: () => limits.listLimitMax,
+      }),
       partitionCount,
       limits,
     }));

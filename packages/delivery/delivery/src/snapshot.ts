@@ -1,5 +1,5 @@
 import type { CallOptions, Page, Response } from '@skerry/client';
-import { prefixesAbove, recordKey, recordsUnder } from '@skerry/delivery-records';
+import { parseRecordKey, prefixesAbove, recordKey, recordsUnder } from '@skerry/delivery-records';
 import type { Snapshot } from './compare.ts';
 import { DeliveryError } from './errors.ts';
 import type { Files, StoredValue } from './plan-types.ts';
@@ -52,10 +52,12 @@ export async function readRecord(db: Store, prefix: string, call: CallOptions): 
 async function requireNotNested(db: Store, { prefix, call }: SnapshotOptions): Promise<void> {
   const starts = [recordsUnder('apply', prefix), ...prefixesAbove(prefix).map((above) => recordKey('apply', above))];
   const pages = await Promise.all(starts.map((start) => db.list(start, { ...call, keysOnly: true, limit: 2 })));
-  if (pages.every(({ entries }) => entries.every(({ key }) => key === applyRecordKey(prefix)))) return;
+  const found = pages.flatMap(({ entries }) => entries).find(({ key }) => key !== applyRecordKey(prefix));
+  if (found === undefined) return;
+  const other = parseRecordKey(found.key)?.prefix ?? prefix;
   throw new DeliveryError(
     'BAD_PREFIX',
-    `${prefix} contains, or lies in, another prefix that is managed by apply. Choose another prefix, or drop the other record with skerry apply --forget`,
+    `${prefix} ${other.startsWith(prefix) ? 'contains' : 'lies in'} ${other}, which is managed by apply. Choose another prefix, or drop the other record with skerry apply --forget`,
   );
 }
 

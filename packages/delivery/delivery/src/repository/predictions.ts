@@ -4,7 +4,7 @@ import { DeliveryError } from '../errors.ts';
 import { checkWay, restoredKeys, type TakeoverOptions } from '../rollout/starting/abandoned.ts';
 import { predictAdmission } from '../rollout/starting/admission.ts';
 import { readKnownReach } from '../rollout/fleet/affected-instances.ts';
-import { freezeWarnings, healthWarnings, rolloutMsOf } from '../rollout/starting/forecast.ts';
+import { freezeWarnings, healthWarnings, predictNestedReaders, rolloutMsOf } from '../rollout/starting/forecast.ts';
 import { requireNoRollout } from '../rollout/records/guard.ts';
 import { findOwnRollout } from '../rollout/starting/resume.ts';
 import { addedSafeguards, combineSettings } from '../rollout/decisions/safeguards.ts';
@@ -110,6 +110,7 @@ async function predictTarget(db: RolloutClient, planned: TargetPlan, options: Pr
       ? readKnownReach(store, { plan, changes, settings: {} })
       : predictAdmission(store, { plan, changes, settings }, options));
     warnings.push(...healthWarnings(affected, settings));
+    await predictNestedReaders(store, plan, changes);
     estimate.rolloutMs = settings === null ? 0 : rolloutMsOf(plan, settings, affected.length);
   });
   const skip = refusal && skipOf(refusal);

@@ -339,7 +339,8 @@ describe('a protection that fixes the stages', () => {
     const site = await Site.start();
     const { cluster, db } = site;
     await site.setRules(changeRuleOf(fixed));
-    followPrefix(db, { prefix: `${prefix}worker/`, instance: 'worker', activate: () => {} });
+    const follow = () => followPrefix(db, { prefix: `${prefix}worker/`, instance: 'worker', activate: () => {} });
+    const worker = follow();
     await cluster.run(1_500);
     const files = new Map([['worker/a', utf8Encode('1')]]);
     const planned = await cluster.finish(plan(db, files, { prefix }));
@@ -357,8 +358,72 @@ describe('a protection that fixes the stages', () => {
       code: 'PROTECTED',
       message: expect.stringContaining('worker/a'),
     });
-    await start({ ...both, rules: [] });
-    await expect(cluster.finish(runRollout(db, prefix))).rejects.toMatchObject(refusedFor('skipped-stage'));
+    await cluster.finish(worker.close());
+    await start(both);
+    follow();
+    await cluster.run(1_500);
+    await expect(cluster.finish(runRollout(db, prefix))).rejects.toMatchObject({
+      ...refusedFor('skipped-stage'),
+      detail: expect.stringContaining('must bake its new value'),
+    });
+  });
+
+  /** Plans the file `app/shop/a` under a prefix, and starts its rollout, which accepts untested changes. */
+  async function startUnder({ cluster, db }: Site, under: string, given: { rules?: [] } = {}) {
+    const files = new Map([[`${prefix}shop/a`.slice(under.length), utf8Encode('1')]]);
+    const planned = await cluster.finish(plan(db, files, { prefix: under }));
+    const settings = { ...conforming, deadlineMs: 3_000, tolerate: { count: 0 }, hasGate: false, hold: false };
+    const options = { settings: { ...settings, untested: 'warn', minInstances: 0 } } as const;
+    return cluster.finish(startRollout(db, { ...planned, ...(given.rules && { rules: given.rules }) }, options));
+  }
+
+  it.each([
+    [prefix, `${prefix}shop/`],
+    [`${prefix}shop/`, prefix],
+  ])('refuses a rollout of %s that instances under %s would get at once', async (own, other) => {
+    const site = await Site.start();
+    const { cluster, db } = site;
+    await site.setRules(changeRuleOf(fixed));
+    const follow = (under: string) =>
+      followPrefix(db, { prefix: under, instance: under === own ? 'own' : 'other', activate: () => {} });
+    follow(own);
+    const outsider = follow(other);
+    await cluster.run(1_500);
+    const message = expect.stringContaining(`under ${other}`);
+    await expect(startUnder(site, own)).rejects.toMatchObject({ code: 'PROTECTED', message });
+    const files = new Map([[`${prefix}shop/a`.slice(own.length), utf8Encode('1')]]);
+    const planned = await cluster.finish(plan(db, files, { prefix: own }));
+    await expect(cluster.finish(forecastWarnings(db, planned, { settings: null }))).rejects.toMatchObject({ message });
+    const detail = expect.stringContaining(`under "${other}"`);
+    await expect(startUnder(site, own, { rules: [] })).rejects.toMatchObject({ ...refusedFor('stages'), detail });
+
+    await cluster.finish(outsider.close());
+    await startUnder(site, own);
+    follow(other);
+    await cluster.run(1_500);
+    await expect(cluster.finish(runRollout(db, own))).rejects.toMatchObject({ ...refusedFor('skipped-stage'), detail });
+    expect(await cluster.finish(runRollout(db, own, { bypass: 'incident' }))).toMatchObject({ state: 'promoted' });
+  });
+
+  it('ignores the instances of nested prefixes that read no changed key, and a plan names the others', async () => {
+    const { site } = await startFleet();
+    const { cluster, db, pipeline } = site;
+    const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
+    followPrefix(db, { prefix: `${prefix}worker/`, instance: 'worker', activate: () => {} });
+    await cluster.run(1_500);
+    expect(await pipeline.warnings('2', conforming)).toEqual([[]]);
+    expect(await pipeline.apply('2', conforming)).toMatchObject({ state: 'promoted' });
+
+    await cluster.finish(bindConfig(db, { prefix, schema, rollout: { prefix: `${prefix}web/`, instance: 'web' } }));
+    await cluster.run(1_500);
+    expect(await pipeline.warnings('3', conforming)).toEqual([[expect.stringContaining('web (under app/web/)')]]);
+  });
+
+  it('names the other prefix when it refuses a nested one', async () => {
+    const { site } = await startFleet();
+    const { cluster, db } = site;
+    const nested = `${prefix}shop/`;
+    await expect(cluster.finish(plan(db, new Map(), { prefix: nested }))).rejects.toThrow('app/shop/ lies in app/,');
   });
 });
 

@@ -1,6 +1,7 @@
 import {
   fixedStagesOf,
   fixesStages,
+  namesakeKeys,
   stageText,
   stagingConflict,
   type Protection,
@@ -10,7 +11,8 @@ import {
 import { DeliveryError } from '../../errors.ts';
 import type { PlanRule } from '../../plan-types.ts';
 import { coverText } from '../../rules.ts';
-import type { Gaps } from './gaps.ts';
+import { listText } from '../records/reasons.ts';
+import type { Gaps, Outsider } from './gaps.ts';
 
 /* The stages and the bake time that protections fix (I31). The nodes enforce them, but only when a rollout starts or is promoted. */
 
@@ -61,6 +63,26 @@ export function requireStagesReach(rules: readonly PlanRule[], gaps: Gaps): void
         'PROTECTED',
         `${coverText({ rule, keys: untested })}, which fixes the stages, but no stage can select an instance that would run the change. Apply it under the prefix of those instances, pass --include-unhealthy if they are unhealthy, or pass --bypass REASON`,
       );
+  }
+}
+
+/** No stage can select an instance of an outer or an inner prefix, so all those that read a key would get it at the promotion. */
+export function requireNoNestedReaders(
+  rules: readonly PlanRule[],
+  prefix: string,
+  outsiders: readonly Outsider[],
+): void {
+  const nested = outsiders.filter((one) => one.prefix.startsWith(prefix) || prefix.startsWith(one.prefix));
+  const reads = ({ report }: Outsider, key: string): boolean => namesakeKeys(report.reads, key).length > 0;
+  for (const { rule, keys } of fixingIn(rules)) {
+    const read = keys.filter((key) => nested.some((one) => reads(one, key)));
+    if (read.length === 0) continue;
+    const readers = nested.filter((one) => read.some((key) => reads(one, key)));
+    const names = listText(readers.map((one) => `${one.report.name} (under ${one.prefix})`));
+    throw new DeliveryError(
+      'PROTECTED',
+      `${coverText({ rule, keys: read })}, which fixes the stages, but a rollout of ${prefix} cannot select these instances, which read the change: ${names}. Register all its instances under one prefix and apply it there, or pass --bypass REASON`,
+    );
   }
 }
 

@@ -1,13 +1,15 @@
-import type { InstanceReport } from '@skerry/delivery-records';
-import type { Plan } from '../../plan-types.ts';
-import { minRolloutMsOf, utcText } from '../../rules.ts';
+import { fixesStages, type InstanceReport } from '@skerry/delivery-records';
+import type { KeyChange, Plan } from '../../plan-types.ts';
+import { minRolloutMsOf, rulesOn, utcText } from '../../rules.ts';
+import { requireNoNestedReaders } from '../decisions/fixed-stages.ts';
 import { isWell } from '../decisions/members.ts';
 import { readKnownReach } from '../fleet/affected-instances.ts';
+import { readOutsiders } from '../fleet/read-instances.ts';
 import { listText } from '../records/reasons.ts';
 import { bakeMsDefault, protectedStages, type RolloutSettings } from '../records/settings.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from '../records/store.ts';
 
-/* The warnings of a plan about what its rollout would meet. They are estimates, so an apply refuses nothing because of them. */
+/* The warnings of a plan about what its rollout would meet. Most are estimates, so an apply refuses nothing because of them. */
 
 /** `affected` has the instances of the prefix that would run the change. Null settings stand for a direct apply. */
 export function healthWarnings(affected: readonly InstanceReport[], settings: RolloutSettings | null): string[] {
@@ -48,7 +50,26 @@ export function freezeWarnings(
   ];
 }
 
-/** The warnings for the plan of a single directory. Without settings, it assumes the default stages, which a flag of the apply may give. */
+/** Rejects as the start of the rollout would if instances of a nested prefix read a key whose stages are fixed. */
+export async function predictNestedReaders(
+  store: RolloutStore,
+  plan: Plan,
+  changes: readonly KeyChange[],
+): Promise<void> {
+  const fixing = (plan.rules ?? []).map(({ rule }) => rule).filter((rule) => fixesStages(rule));
+  const rules = rulesOn(
+    fixing,
+    changes.map(({ key }) => key),
+  );
+  if (rules.length === 0) return;
+  const keys = changes.map(({ key, version }) => ({ key, value: null, replaces: version }));
+  requireNoNestedReaders(rules, plan.prefix, await readOutsiders(store, { id: '', changes: keys }));
+}
+
+/**
+ * The warnings for the plan of a single directory. Without settings, it assumes the default stages, which a flag of the apply may give.
+ * It rejects as {@link predictNestedReaders} does.
+ */
 export async function forecastWarnings(
   db: RolloutClient,
   plan: Plan,
@@ -59,6 +80,7 @@ export async function forecastWarnings(
     action === 'orphan' ? [] : { key, value: file, version: stored?.version ?? null },
   );
   if (changes.length === 0) return [];
+  await predictNestedReaders(store, plan, changes);
   const { affected } = await readKnownReach(store, { plan, changes, settings: {} });
   const nowMs = store.attribution().timeMs;
   const lastsMs = rolloutMsOf(plan, settings ?? { stages: protectedStages, bakeMs: bakeMsDefault }, affected.length);

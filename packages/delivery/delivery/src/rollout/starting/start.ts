@@ -13,7 +13,7 @@ import { bypassOptionOf, limitsOf, type Store } from '../../store.ts';
 import { admit, commitHashOf, type Admission, type AdmissionOptions } from './admission.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from '../records/formats.ts';
 import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from '../decisions/gaps.ts';
-import { requireFixedStages, requireStagesReach } from '../decisions/fixed-stages.ts';
+import { requireFixedStages, requireNoNestedReaders, requireStagesReach } from '../decisions/fixed-stages.ts';
 import { situationOf } from '../decisions/members.ts';
 import { listText, RolloutRefusal } from '../records/reasons.ts';
 import { candidateWrite, undoEntry } from '../ending/schemas.ts';
@@ -220,6 +220,7 @@ async function checkStages(
     throw new RolloutRefusal(first.code, first.reason + cause);
   }
   requireStagesReach(rules, gaps);
+  requireNoNestedReaders(rules, store.prefix, outsiders);
   const fault = untestedFault(start.untested, gaps);
   if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
 }

@@ -7,6 +7,11 @@ export interface Stored {
   readonly version: string;
 }
 
+export interface Entry {
+  readonly key: string;
+  readonly value: Uint8Array | null;
+}
+
 /** Ends a check whose read has failed. */
 export class ReadFailure extends Error {
   readonly answer: ErrorAnswer;
@@ -27,9 +32,11 @@ const noQuorum: ErrorAnswer = {
 /** The consistent reads of one check. They reject with a {@link ReadFailure}. */
 export class RecordReader {
   readonly #ask: (operation: ClientRequest['operation']) => Promise<Answer>;
+  readonly #listLimit: number;
 
-  constructor(ask: (operation: ClientRequest['operation']) => Promise<Answer>) {
+  constructor(ask: (operation: ClientRequest['operation']) => Promise<Answer>, listLimit: number) {
     this.#ask = ask;
+    this.#listLimit = listLimit;
   }
 
   async get(key: string): Promise<Stored | null> {
@@ -44,6 +51,17 @@ export class RecordReader {
     const answer = await this.#ask({ kind: 'list', prefix, after: '', limit: 1, keysOnly: true, consistent: true });
     if (answer.kind !== 'list' || answer.timeout) throw failureOf(answer);
     return answer.entries[0]?.key ?? null;
+  }
+
+  /** Yields the keys under the prefix that follow `from`. It reads a page only when the caller needs it. */
+  async *entriesUnder(prefix: string, from = ''): AsyncGenerator<Entry, void, undefined> {
+    const query = { kind: 'list', prefix, limit: this.#listLimit, keysOnly: false, consistent: true } as const;
+    for (let after: string | null = from; after !== null;) {
+      const answer: Answer = await this.#ask({ ...query, after });
+      if (answer.kind !== 'list' || answer.timeout) throw failureOf(answer);
+      yield* answer.entries;
+      after = answer.next;
+    }
   }
 }
 

@@ -66,7 +66,11 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 } = {}) {
     { request: (handle, request) => serve(handle, request, nowMs()), cancel: () => {}, watchReady: () => {} },
     {
       access,
-      rules: new RuleStage(table, freshness, { region: regionId('r1'), runtime: systemRuntime }),
+      rules: new RuleStage(table, freshness, {
+        region: regionId('r1'),
+        runtime: systemRuntime,
+        listLimitMax: () => 10,
+      }),
       nowMs,
       schedule,
     },

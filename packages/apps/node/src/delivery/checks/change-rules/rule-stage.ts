@@ -25,6 +25,12 @@ export interface RuleContext extends Omit<RetryContext, 'region'> {
   readonly leftMs: () => number | null;
 }
 
+interface RuleStageOptions {
+  readonly region: RegionId;
+  readonly runtime: NodeRuntime;
+  readonly listLimitMax: () => number;
+}
+
 const tooManyRules: ErrorAnswer = {
   kind: 'error',
   code: 'LIMIT_EXCEEDED',
@@ -45,16 +51,14 @@ export class RuleStage {
   readonly #table: RuleTable;
   readonly #region: RegionId;
   readonly #runtime: NodeRuntime;
+  readonly #listLimitMax: () => number;
 
-  constructor(
-    table: RuleTable,
-    freshness: RuleFreshness,
-    { region, runtime }: { readonly region: RegionId; readonly runtime: NodeRuntime },
-  ) {
+  constructor(table: RuleTable, freshness: RuleFreshness, { region, runtime, listLimitMax }: RuleStageOptions) {
     this.#table = table;
     this.freshness = freshness;
     this.#region = region;
     this.#runtime = runtime;
+    this.#listLimitMax = listLimitMax;
   }
 
   /** True if the operation must pass {@link check}. `nowMs` is the monotonic time. */
@@ -116,7 +120,10 @@ export class RuleStage {
   async #judge(operation: Operation, targets: readonly Target[], context: RuleContext): Promise<Verdict> {
     const table = this.#table;
     const { version } = table;
-    const reader = new RecordReader((read) => context.ask({ operation: read, timeoutMs: context.leftMs() }));
+    const reader = new RecordReader(
+      (read) => context.ask({ operation: read, timeoutMs: context.leftMs() }),
+      this.#listLimitMax(),
+    );
     try {
       const verdict = await judge(operation, targets, { table, reader });
       // The node may have learned of another rule during the reads.

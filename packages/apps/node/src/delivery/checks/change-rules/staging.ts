@@ -6,6 +6,7 @@ import {
   stagingConflict,
   type Protection,
 } from '@skerry/delivery-records';
+import { findNestedReaders } from './nested-instances.ts';
 import type { RecordReader, Stored } from './record-reader.ts';
 import { protectedBy, type Covered, type ErrorAnswer, type Objection } from './refusals.ts';
 
@@ -33,9 +34,15 @@ export async function startRefusal(
   const [first] = fixing;
   if (first === undefined) return null;
   const conflict = conflictRefusal(value, fixing, 'change its --stages or --bake, or the manifest');
-  if (conflict !== null || (await reader.get(rolloutKeys(prefix).stage(id, 1))) === null) return conflict;
+  if (conflict !== null) return conflict;
   // Another candidate would otherwise inherit the stages that have passed.
-  return protectedBy(first, { reason: 'stages', why: 'so a rollout cannot change once it has begun; start a new one' });
+  if ((await reader.get(rolloutKeys(prefix).stage(id, 1))) !== null)
+    return protectedBy(first, {
+      reason: 'stages',
+      why: 'so a rollout cannot change once it has begun; start a new one',
+    });
+  const nested = await findNestedReaders(prefix, fixing, reader);
+  return nested && protectedBy(nested.covered, { reason: 'stages', why: nested.why });
 }
 
 /** `remedy` completes the error's text. */
@@ -71,9 +78,20 @@ export async function skippedStageRefusal(
   const refusal =
     conflictRefusal(start.value, fixing, 'abort this rollout, and apply the change again') ??
     ((await hasPassed(promotion, count, reader)) ? null : protectedBy(longest, unpassed(count))) ??
-    (untested === undefined ? null : protectedBy(untested, notBaked));
+    (untested === undefined ? null : protectedBy(untested, notBaked)) ??
+    (await lateInstancesRefusal(prefix, fixing, reader));
   // A controller that has lost a race expects a failed condition, and the cleanup may have deleted the stages.
   return refusal === null || (await hasAny([keys.abort(id), keys.promotion(id)], reader)) ? null : refusal;
+}
+
+/** Instances may have registered under a nested prefix since the start. */
+async function lateInstancesRefusal(
+  prefix: string,
+  fixing: readonly Covered<Protection>[],
+  reader: RecordReader,
+): Promise<ErrorAnswer | null> {
+  const nested = await findNestedReaders(prefix, fixing, reader);
+  return nested && protectedBy(nested.covered, { reason: 'skipped-stage', why: nested.why });
 }
 
 /** A minimum bake time without stages would mean nothing if a promotion could skip the first stage. */
