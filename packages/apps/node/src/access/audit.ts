@@ -12,6 +12,8 @@ import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import { keysNamedBy, keysWrittenBy } from '../callers/named-keys.ts';
 import { isAdministration } from './decide.ts';
 import { abortsIn, mayAbort } from '../delivery/checks/record-access/aborts.ts';
+import { keysByLifetime, startsIn } from '../delivery/checks/record-access/bypass-details.ts';
+import { forgottenIn, mayForget } from '../delivery/checks/record-access/delivery-records.ts';
 import { recordReads } from '../delivery/checks/record-access/record-reads.ts';
 import {
   branchesOf,
@@ -103,7 +105,7 @@ export class Audit {
       return;
     }
     if ('bypass' in operation) this.#recordBypass(who, operation, { reason: operation.bypass, refused });
-    if (refused !== null && (changesSchemas(operation) || mayAbort(operation)))
+    if (refused !== null && (changesSchemas(operation) || mayAbort(operation) || mayForget(operation)))
       this.#recordDelivery(who, branchesOf(operation).flat(), { refused });
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
@@ -151,11 +153,12 @@ export class Audit {
   ): void {
     const keys = keysWrittenBy(operation);
     if (refused === null && keys.length > 0 && !isPermissionCheck(operation)) this.bypassCount++;
-    this.#recordKeys(who, `${nameOf(operation)} with a bypass`, {
-      keys,
-      bypass: reason.slice(0, bypassBytesMax),
-      refused,
-    });
+    const details = { bypass: reason.slice(0, bypassBytesMax), refused };
+    for (const written of keysByLifetime(operation))
+      this.#recordKeys(who, `${nameOf(operation)} with a bypass`, { ...written, ...details });
+    if (isPermissionCheck(operation)) return;
+    for (const start of startsIn(operation))
+      this.#recordKeys(who, 'rollout start with a bypass', { ...start, ...details });
   }
 
   #recordRule(who: string, write: RuleWrite, outcome: object): void {
@@ -209,8 +212,8 @@ export class Audit {
   }
 
   /**
-   * Records the result of an administrative request, or of one that can change schemas or rules, or abort a rollout. `answer` is null if the
-   * caller disconnected before the response.
+   * Records the result of an administrative request, or of one that can change schemas or rules, abort a rollout, or delete an apply
+   * record. `answer` is null if the caller disconnected before the response.
    */
   recordResult(who: string, operation: Operation, answer: NodeAnswer | null): void {
     const { kind, ...details } = operation;
@@ -223,9 +226,11 @@ export class Audit {
       this.#recordDelivery(who, branchesOf(operation).flat(), failureOf(answer) ?? { unknown: timedOut });
   }
 
-  /** Records the aborts and the changes of schemas among these steps. */
+  /** Records the aborts, the deleted apply records and the changes of schemas among these steps. */
   #recordDelivery(who: string, steps: readonly TxnOperation[], outcome: object): void {
     for (const abort of abortsIn(steps)) this.write(who, ['abort', 'a rollout'], { ...abort, ...outcome });
+    for (const prefix of forgottenIn(steps))
+      this.write(who, ['delete', 'the apply record of a prefix'], { prefix, ...outcome });
     const changes = changesIn(steps).flatMap(({ key, value }) => {
       const place = placeOf(key);
       return place === null ? [] : { ...place, isDelete: value === null };

@@ -6,6 +6,7 @@ import { unauthenticated, type AccessResult } from '../access/guard.ts';
 import { overLimitOf } from '../callers/rate-limit.ts';
 import { noRights } from '../callers/rights.ts';
 import { mayAbort } from '../delivery/checks/record-access/aborts.ts';
+import { mayForget } from '../delivery/checks/record-access/delivery-records.ts';
 import { ruleWriteOf } from '../delivery/checks/record-access/rule-changes.ts';
 import type { Caller } from '../callers/table.ts';
 import { answerBytes } from '../admission/answer-bytes.ts';
@@ -206,7 +207,8 @@ export class OpenRequests implements RequestTable {
     if (verdict.responseFilter !== null) open.admittedRights = caller?.rights() ?? null;
     const { operation } = verdict.request;
     open.isAudited ||=
-      caller !== null && (isAdministration(operation) || ruleWriteOf(operation) !== null || mayAbort(operation));
+      caller !== null &&
+      (isAdministration(operation) || ruleWriteOf(operation) !== null || mayAbort(operation) || mayForget(operation));
     this.#target.request(open.handle, this.#watches.track(open, verdict.request));
   }
 

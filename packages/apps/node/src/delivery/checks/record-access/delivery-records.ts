@@ -6,6 +6,7 @@ import {
   recordsUnder,
   rolloutKeys,
 } from '@skerry/delivery-records';
+import type { TxnOperation } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import { reportProblem } from './reports.ts';
 import type { Rights } from '../../../callers/rights.ts';
@@ -39,6 +40,23 @@ export function namesRecord(operation: Operation): boolean {
 
 function isRecord({ key }: { readonly key: string }): boolean {
   return key.charCodeAt(0) === 0 && key.startsWith(deliveryPrefix);
+}
+
+/** True if any branch may delete an apply record. It allocates nothing, because every request passes it. */
+export function mayForget(operation: Operation): boolean {
+  if (operation.kind === 'txn') return operation.then.some(isForget) || operation.otherwise.some(isForget);
+  return operation.kind === 'delete' && isForget(operation);
+}
+
+/** The prefixes whose apply records these steps delete. */
+export function forgottenIn(steps: readonly TxnOperation[]): string[] {
+  return steps.filter(isForget).flatMap(({ key }) => parseRecordKey(key)?.prefix ?? []);
+}
+
+const applyRecordsPrefix = recordsUnder('apply', '');
+
+function isForget({ kind, key }: TxnOperation): boolean {
+  return kind === 'delete' && key.startsWith(applyRecordsPrefix);
 }
 
 /** The rights that decide an operation and filter its responses. */
