@@ -183,6 +183,7 @@ test('a rollout is aborted without a reason, which is audited, but is neither ad
   const before = await versions();
   for (const line of ['promote prod/shop/ --force', 'promote prod/shop/', 'resume prod/shop/'])
     expect((await cli(`rollout ${line}`)).err, line).toMatch(/FORBIDDEN.*--bypass REASON/);
+  expect((await cli('rollout resume prod/shop/')).err).toContain('skerry rollout resume prod/shop/ --bypass REASON');
   expect(await versions()).toEqual(before);
 
   const lines = await audited(() => succeed('rollout abort prod/shop/'));
@@ -261,6 +262,11 @@ test('a directory is applied with a bypass also where no rule applies', async ()
   expect((await cli(line)).err).toContain('--bypass REASON');
   const lines = await audited(() => succeed(`${line} --bypass ${bypass}`));
   expect(lines).toMatchObject([{ bypass, keys: expect.arrayContaining(['prod/other/app.yaml']) }]);
+});
+
+test('the deletion of an apply record is audited', async () => {
+  const lines = await audited(() => succeed('apply --forget --prefix prod/other/', bootstrapToken));
+  expect(lines).toMatchObject([{ what: 'deleted the apply record of a prefix', prefix: 'prod/other/' }]);
 });
 
 test('a service is removed with its schemas and its records', async () => {

@@ -37,7 +37,9 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
   const isGeneratedByFlag = matchesAnyPattern(options.generated ?? []);
   const manifestFile = { name: nodePath().basename(file), path: source.realPath, bytes: source.bytes };
   const loaded: LoadedTarget[] = [];
-  const warnings = new Set(patternWarnings(only, []));
+  // A pattern of `only` selects everything below it, with or without a final slash.
+  const onlyPatterns = only.map((pattern) => pattern.replace(/\/$/, ''));
+  const warnings = new Set(patternWarnings(onlyPatterns, []));
   for (const outline of outlines) {
     const { prefix, entry, variables, position } = outline;
     const flags = isSelected(prefix) ? (options.rollout ?? {}) : {};

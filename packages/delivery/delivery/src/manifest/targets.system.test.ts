@@ -134,6 +134,11 @@ describe('options', () => {
     ]);
   });
 
+  test('a prefix in the option `only` causes no warning', async () => {
+    const only = ['prod/shop/', 'staging/*/', 'prod/**/'];
+    expect((await read(manifest, services, { only })).patternWarnings).toBeUndefined();
+  });
+
   test('the files and schemas of other targets are not read, but their prefixes are checked', async () => {
     const counts: number[] = [];
     const tree = { ...services, 'services/cart/schema.json': '{' };

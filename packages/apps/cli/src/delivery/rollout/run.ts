@@ -6,7 +6,7 @@ import {
   type RolloutOutcome,
   type RolloutProgress,
 } from '@skerry/delivery';
-import { isAdmitRefusal } from '@skerry/delivery-records';
+import { isAdmitRefusal, isRuleRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../base/typed-error.ts';
 import { Spinner } from '../../output/spinner.ts';
@@ -63,9 +63,11 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
   } catch (error) {
     if (!isTypedError(error)) throw error;
     const word = shellWord(prefix);
+    const isRefusedWithoutBypass = isRuleRefusal(error.code) || error.details.action === 'bypass';
+    const bypass = options.bypass !== undefined || isRefusedWithoutBypass ? ' --bypass REASON' : '';
     const lines = [
       `${terminal.interrupted.aborted ? 'interrupted' : error.message}. Unless it has ended, the rollout stays in its stage.`,
-      `Continue it with: skerry rollout resume ${word}${gate === undefined ? '' : ' --gate COMMAND'}`,
+      `Continue it with: skerry rollout resume ${word}${gate === undefined ? '' : ' --gate COMMAND'}${bypass}`,
       `Or end it with:   skerry rollout abort ${word}`,
     ];
     throw new Interruption(lines.join('\n'), failureCode(error.code), reasonOf(error, session));
