@@ -44,7 +44,7 @@ describe.skipIf(!hasPython)('agents with commands (skipped without Python)', { t
     await write('worn', 'HEALTHY_SECONDS=4.2\n');
     await until('two unhealthy agents', () => logging(agents, /: unhealthy: /).length === 2, patienceMs);
     expect(running('worn')).toHaveLength(2);
-    expect(logging(agents, /waiting .* the stored version made web-\d.* unhealthy/)).toHaveLength(2);
+    expect(logging(agents, /waiting .* web-\d.* became unhealthy after switching/)).toHaveLength(2);
     await write('fixed');
     await settle('fixed');
 

@@ -12,6 +12,7 @@ import { LeasedRecords } from '../reports/leased-records.ts';
 import type { Goal, NextStep, Situation } from '../state/next-step.ts';
 import type { Budget } from '../state/restart-limits.ts';
 import { OwnHarm } from './own-harm.ts';
+import { PriorFailure } from './prior-failure.ts';
 import { Slot } from './slot.ts';
 import type { SlotRequest } from './slot-claim.ts';
 import { Survivals } from './survivals.ts';
@@ -49,6 +50,7 @@ export class Restarts<T> {
   readonly #survivals: Survivals;
   readonly #marks: FailureMarks;
   readonly #ownHarm: OwnHarm;
+  readonly #priorFailure: PriorFailure;
   /** Until this time, the first start of a command waits for the stored values. */
   readonly #fallbackMs: number;
   /** The digest of the first stored version. A restarted agent tries it despite failure marks, until it is replaced. */
@@ -91,6 +93,7 @@ export class Restarts<T> {
     this.#claims = [this.#slot, this.#reloadClaim];
     this.#survivals = new Survivals(claimant, update);
     this.#ownHarm = new OwnHarm(claimant);
+    this.#priorFailure = new PriorFailure(claimant);
     this.#marks = new FailureMarks({ name, keys, runtime, records, onChange: update });
     owner.apply({ kind: 'budgeted' });
   }
@@ -190,6 +193,7 @@ export class Restarts<T> {
     const isHealthy = isUp(start, health.reason !== null) && health.passedMs !== null;
     this.#wasHealthy = isHealthy || (isInProgress(start) && this.#wasHealthy);
     this.#ownHarm.onSwitch(target.version, isNew && this.#wasHealthy);
+    this.#priorFailure.endSearch();
     this.#isWithoutSlot = this.#claims.some(({ isBypassed }) => isBypassed);
     if (this.#claims.some(({ isBypassed, isInUse }) => isBypassed && !isInUse))
       onProblem({ kind: 'slot', message: 'switching without a slot, because there is no connection or no quorum' });
@@ -223,6 +227,7 @@ export class Restarts<T> {
     const start = this.#start;
     if (!isSettled(state().application)) return false;
     if (health.reason !== null) this.#survivals.withdraw();
+    this.#priorFailure.onHealth(health, start.kind !== 'down' && start.version.digest === state().good?.version.digest);
     if (start.kind === 'started') this.#ownHarm.onHealth(start.version.digest, health);
     if (start.kind !== 'starting') return false;
     const nowMs = runtime.nowMs();
@@ -231,7 +236,7 @@ export class Restarts<T> {
     const failure = health.hasMissed ? (health.reason ?? flappingFailure(start, this.#budget, nowMs)) : null;
     if (failure !== null && !start.isOverdue) {
       if (this.#owner.isRecovering() || !this.#canReturnFrom(start.version.digest)) apply({ kind: 'startOverdue' });
-      else this.#fail(start.version.digest, failure);
+      else this.#onChecksFailed(start.version.digest, failure);
     }
     return this.#start !== start;
   }
@@ -252,6 +257,7 @@ export class Restarts<T> {
     this.#survivals.withdraw();
     this.#marks.close();
     this.#ownHarm.close();
+    this.#priorFailure.endSearch();
   }
 
   get #start(): Start {
@@ -261,6 +267,15 @@ export class Restarts<T> {
   #onStarted(digest: string): void {
     if (this.#isTestingReload) this.#survivals.announce(digest);
     if (!mayRunCandidate(this.#owner.state().application)) this.#marks.clear(digest);
+  }
+
+  /** The health checks have failed a start from which the instance can return. */
+  #onChecksFailed(digest: string, reason: string): void {
+    const { state, apply } = this.#owner;
+    const isStored = !mayRunCandidate(state().application);
+    const verdict = isStored ? this.#priorFailure.judge(digest, this.#marks.mark !== null) : 'failed';
+    if (verdict === 'excused') apply({ kind: 'startExcused' });
+    else if (verdict === 'failed') this.#fail(digest, reason);
   }
 
   /** Returns why the switch must wait, or null if it may begin. */

@@ -111,8 +111,12 @@ const waitNotes: Readonly<Record<Obstacle, string>> = {
 export function waitNoteOf(waiting: Obstacle, { refusal, mark, harm }: Objections): string {
   const note = waitNotes[waiting];
   if (waiting === 'harm' && harm[0] !== undefined) {
-    const others = harm.length > 1 ? ` and ${harm.length - 1} more` : '';
-    return `${note}, because the stored version made ${harm[0].name}${others} unhealthy: ${harm[0].reason}`;
+    const { name, reason } = harm[0];
+    const others = harm.length > 1 ? ` and ${harm.length - 1} other ${harm.length > 2 ? 'instances' : 'instance'}` : '';
+    const remedy =
+      'correct or roll back the version if it is the cause, and otherwise repair or stop the unhealthy instances';
+    // The reason comes last, because a long note is cut off.
+    return `${note}, because ${name}${others} became unhealthy after switching to the stored version; ${remedy}. ${name} reported: ${reason}`;
   }
   if (waiting !== 'failure') return note;
   if (refusal !== null) return `${note}, which did not start here: ${refusal.reason}`;

@@ -41,6 +41,8 @@ type StartEvent =
   | { readonly kind: 'startBegan'; readonly nowMs: number; readonly wasUp: boolean }
   | ({ readonly kind: 'probed' } & Probe)
   | { readonly kind: 'startOverdue' }
+  /** The start is overdue for a reason of the instance's own, which also explains its earlier failures on this version. */
+  | { readonly kind: 'startExcused' }
   | ({ readonly kind: 'startFailed' } & StartFailure)
   /** The command has exited after a failed switch. */
   | { readonly kind: 'exited'; readonly reason: string }
@@ -89,6 +91,7 @@ export function transition<T>(state: InstanceState<T>, event: InstanceEvent<T>):
     case 'startBegan':
     case 'probed':
     case 'startOverdue':
+    case 'startExcused':
     case 'startFailed':
     case 'exited':
     case 'storedSeen':
@@ -167,6 +170,11 @@ function withStart<T>(state: InstanceState<T>, event: StartEvent): InstanceState
     }
     case 'startOverdue':
       return start.kind === 'starting' ? { ...state, start: { ...start, isOverdue: true } } : state;
+    case 'startExcused': {
+      if (start.kind !== 'starting') return state;
+      const isLifted = start.version.digest === refusal?.digest;
+      return { ...state, start: { ...start, isOverdue: true }, refusal: isLifted ? null : refusal };
+    }
     case 'startFailed': {
       const { digest, reason, isRunning = false } = event;
       const isRefused = event.isStored && good !== null && good.version.digest !== digest;

@@ -22,7 +22,7 @@ export interface Starting {
   readonly hasPassed: boolean;
   /** Since when all health checks have passed. Null before the first one, and after a miss. */
   readonly passingSinceMs: number | null;
-  /** The start has timed out with no version to return to. It holds no slot, and can still succeed. */
+  /** The start has timed out with no version to return to, or no reason to return. It holds no slot, and can still succeed. */
   readonly isOverdue: boolean;
 }
 

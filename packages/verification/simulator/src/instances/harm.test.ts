@@ -41,9 +41,11 @@ describe('a stored version that fails after its start', () => {
     expect(scene.startsOf('lateHang')).toHaveLength(2);
     expect(waitingFor(scene, 'harm')).toHaveLength(2);
     for (const { follower } of waitingFor(scene, 'harm'))
-      expect(follower.status.note).toMatch(/the stored version made web-\d.* unhealthy: health check returned false/);
+      expect(follower.status.note).toMatch(
+        /web-\d.* became unhealthy after switching .*roll back.*repair.*stop.*: health check returned false/,
+      );
     const { backlog } = await scene.finish(rolloutStatus(scene.db, prefix));
-    expect(backlogText(backlog)).toContain('the stored version made other instances unhealthy');
+    expect(backlogText(backlog)).toContain('others became unhealthy after switching to the stored version');
 
     await scene.write('v3');
     await scene.cluster.run(300);
@@ -149,6 +151,52 @@ describe('a good change', () => {
     await scene.finish(scene.db.set(`${prefix}${key}`, 'v2'));
     await scene.until(() => sick[key] === 'v2', 100);
     await scene.until(() => others.every((server) => server[key] === 'v2'), 15_000);
+  });
+
+  it.each([
+    ['before', ['v1', 'v2']],
+    ['during', ['v1', 'v2', 'v1', 'v2']],
+  ])('stays on a server that broke %s its switch, which blames nothing', async (when, starts) => {
+    const scene = await Scene.start([1, 1, 1]);
+    scene.server(0).isSick = when === 'before';
+    await scene.cluster.run(3_000);
+    await scene.write('v2');
+    await scene.until(() => scene.starts.length > 0);
+    const sick = assertPresent(scene.starts[0], 'a server has switched').server;
+    sick.isSick = true;
+    await scene.cluster.run(35_000);
+    expect(sick.starts).toEqual(starts);
+    expect(sick.follower.status).toMatchObject({ state: 'unhealthy', reason: 'health check returned false' });
+    expect((await scene.finish(rolloutStatus(scene.db, prefix))).backlog.count).toBe(0);
+    expect(await scene.leftovers()).toEqual([]);
+    sick.isSick = false;
+    await scene.settle('v2', scene.servers, 2_000);
+    expect(sick.starts).toEqual(starts);
+  });
+
+  it.each(['hang', 'crash'])('can be followed by a bad one (%s), which an unhealthy server leaves too', async (bad) => {
+    const scene = await Scene.start([1, 1, 1], { patienceMs: 600_000 });
+    const sick = scene.server(0);
+    scene.broken.add('hang');
+    sick.isSick = true;
+    await scene.until(() => sick.follower.status.state === 'unhealthy');
+    await scene.write('v2');
+    await scene.cluster.run(8_000);
+    await scene.write(bad);
+    await scene.cluster.run(10_000);
+    expect(sick.starts).toEqual(['v1', 'v2', bad, 'v1']);
+    expect(scene.startsOf(bad)).toHaveLength(2);
+    expect(scene.servers.slice(1).map(({ isServing }) => isServing)).toEqual([true, true]);
+  });
+
+  it('is not presumed during the outage of a dependency, so the servers return from a version that hangs', async () => {
+    const scene = await Scene.start([1, 1, 1], { patienceMs: 600_000 });
+    scene.broken.add('v1').add('hang');
+    await scene.until(() => scene.servers.every(({ follower }) => follower.status.state === 'unhealthy'));
+    await scene.write('hang');
+    await scene.until(() => scene.startsOf('hang').length === 3);
+    scene.broken.delete('v1');
+    await scene.until(() => scene.servers.every(({ isServing }) => isServing), 12_000);
   });
 
   it('is not held back by a server that was unhealthy before, starts, and becomes unhealthy again', async () => {

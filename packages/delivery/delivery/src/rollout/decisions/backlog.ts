@@ -93,7 +93,7 @@ const labels: ReadonlyMap<BacklogReason, string> = new Map([
   ['returning', 'waiting for a slot to leave a candidate'],
   ['start', 'waiting for the previous start to end'],
   ['failure', 'waiting because the stored version failed to start'],
-  ['harm', 'waiting because the stored version made other instances unhealthy'],
+  ['harm', 'waiting because others became unhealthy after switching to the stored version'],
   ['reload', 'waiting until one instance has survived the reload'],
   ['quorum', 'waiting for a quorum'],
 ]);
