@@ -28,6 +28,9 @@ test('the alerts and the dashboard query only metrics that a node or an agent ex
   known.add('skerry_conflicts_recorded_total');
   // Exported only while a replica is halted.
   known.add('skerry_halted_entry_info');
+  // Exported only for a prefix with such instances.
+  for (const name of ['start_failed', 'crash_looping', 'vanished', 'vanished_timestamp_seconds'])
+    known.add(`skerry_instances_${name}`);
   // Exported only with TLS.
   known.add('skerry_certificate_expiry_timestamp_seconds');
   // Exported only with NATS.
