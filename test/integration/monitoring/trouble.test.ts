@@ -152,7 +152,7 @@ test.each([
   await cluster.finish(startRollout(db, planned, { settings, message: 'pipeline', wallClock }));
   await cluster.finish(promoteRollout(db, prefix, { force: true, wallClock }));
   expect((await cli.line('rollout status shop/')).out).not.toContain('Latest change');
-  await cluster.advance(6_000);
+  await cluster.advance(600);
   await db.set(`${prefix}app`, 'bad', { message: 'hotfix' });
   await cluster.advance(10_000);
   const { out } = await cli.line('rollout status shop/');
@@ -161,6 +161,33 @@ test.each([
     expect(text).toMatch(/unhealthy.*\nLatest change: shop\/: /i);
     expect(text).toMatch(change);
   }
+});
+
+test('the writes of a promotion are no later change, although the clock of its controller is behind', async () => {
+  const { cli, cluster, db, start } = await startScene({ partitions: 4 });
+  await start('web-1');
+  const wallClock = (): number => cluster.wallMs - 5_000;
+  const planned = await plan(db, new Map(['other', 'more'].map((key) => [key, Buffer.from('1')])), { prefix });
+  await cluster.finish(startRollout(db, planned, { settings, wallClock }));
+  await cluster.finish(promoteRollout(db, prefix, { force: true, wallClock }));
+  await start('web-2', { health: () => false });
+  await cluster.advance(10_000);
+  const { out } = await cli.line('rollout status shop/');
+  expect(out).toContain('Latest change');
+  expect(out).not.toContain('The keys have changed');
+});
+
+test('the advice on a crash loop does not blame a change that followed the last exit', async () => {
+  const { cli, cluster, db, start } = await startScene();
+  for (let count = 0; count < 3; count++) {
+    (await start('web-1')).kill();
+    await cluster.advance(20_000);
+  }
+  const advice = async (): Promise<string | undefined> =>
+    /^Crash-looping.*\n(.*)/m.exec((await cli.line('rollout status shop/')).out)?.[1];
+  expect(await advice()).toMatch(/^Read their logs, and check the changes before the first exit/);
+  await db.set(`${prefix}app`, 'fixed');
+  expect(await advice()).toMatch(/^No exit has been recorded since the latest change/);
 });
 
 test('a command on a mistyped prefix suggests the right one on standard error, and keeps its result', async () => {

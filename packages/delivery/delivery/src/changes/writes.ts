@@ -34,7 +34,7 @@ export type HistoryPosition = readonly PartitionPosition[];
 /** Writes that are further apart are separate changes, even if they have the same author and message, or none. */
 export const lineGapMsMax = 5_000;
 /** The partitions of one transaction may give it timestamps this far apart, so an event in between does not divide it. */
-const transactionSpreadMs = 100;
+export const transactionSpreadMs = 100;
 
 /** The writes of one revision that have the same attribution. They always share a line. */
 interface Unit {

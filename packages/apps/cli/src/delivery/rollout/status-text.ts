@@ -16,15 +16,13 @@ import { latestChangeLine, timeText, troubleLines } from './trouble-lines.ts';
 
 const reasonLengthMax = 80;
 const fullReasonsMax = 5;
-/** The writes of a promotion are committed a little after the time that its record states. */
-const promotionMsMax = 1_000;
 
 export function statusText(status: RolloutStatus, options: OutputOptions): string {
   const { prefix, open, summaries } = status;
   const [latest] = summaries;
   const sections = [
     (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') +
-      (latest ? headText(status, latest) + outdatedLine(status, latest) : ''),
+      (latest ? headText(status, latest) + outdatedLine(status) : ''),
     ...(open === null
       ? []
       : [
@@ -60,10 +58,8 @@ function troubleText(status: RolloutStatus): string {
 }
 
 /** Keeps a reader from blaming the last rollout for the trouble that a later hotfix has caused. */
-function outdatedLine({ open, latestChange }: RolloutStatus, summary: RolloutSummary): string {
-  const endMs = (summary.promotion ?? summary.abort ?? summary).timeMs;
-  const isLater = open === null && latestChange !== undefined && latestChange.line.timeMs > endMs + promotionMsMax;
-  return isLater ? 'The keys have changed since this rollout; see "Latest change" below.\n' : '';
+function outdatedLine({ isChangedSinceRollout }: RolloutStatus): string {
+  return isChangedSinceRollout === true ? 'The keys have changed since this rollout; see "Latest change" below.\n' : '';
 }
 
 function byText({ author, timeMs }: { readonly author: string | null; readonly timeMs: number }): string {

@@ -10,7 +10,7 @@ export function timeText(timeMs: number): string {
 
 /** One complete line for each kind of trouble that the prefix has. */
 export function troubleLines(
-  row: Trouble & { readonly prefix: string },
+  row: Trouble & { readonly prefix: string; readonly latestChange?: LatestChange },
   { withAdvice = false }: { readonly withAdvice?: boolean } = {},
 ): string[] {
   return troubleNotes(row, timeText).map(

@@ -1,7 +1,8 @@
 import { SkerryError, type Client, type Page } from '@skerry/client';
 import { timeOfVersion, type InstanceReport } from '@skerry/delivery-records';
 import { emptyLine, type ChangeLine } from '../../changes/lines.ts';
-import { writeLines } from '../../changes/writes.ts';
+import { transactionSpreadMs, writeLines } from '../../changes/writes.ts';
+import type { RolloutRecords } from '../records/records.ts';
 import type { RolloutCallOptions, RolloutClient } from '../records/store.ts';
 
 /* The write that an operator should suspect first when instances are in trouble. A hotfix leaves no record of a rollout or an apply. */
@@ -9,6 +10,8 @@ import type { RolloutCallOptions, RolloutClient } from '../records/store.ts';
 export interface LatestChange {
   /** Without a history, it has only the time and the keys, and never shows a delete. */
   readonly line: ChangeLine & { readonly timeMs: number };
+  /** When the change was made. In another region, the line has the later time at which it arrived. */
+  readonly madeMs: number;
   readonly source: 'history' | 'versions';
   /** The change may have more keys than the line has. */
   readonly isPartial: boolean;
@@ -42,12 +45,28 @@ export async function readLatestChange(
   return changes.filter((change) => change !== null).sort((a, b) => b.line.timeMs - a.line.timeMs)[0] ?? null;
 }
 
+/** Compares versions, because the times that the records state come from the controller's clock. */
+export function isAfterRollout({ madeMs }: LatestChange, { keys, stored }: RolloutRecords, id: string): boolean {
+  const promotion = stored.get(keys.promotion(id));
+  if (promotion !== undefined) return madeMs > timeOfVersion(promotion.version) + transactionSpreadMs;
+  const end = stored.get(keys.abort(id)) ?? stored.get(keys.summary(id));
+  return end !== undefined && madeMs > timeOfVersion(end.version);
+}
+
 async function fromHistory(db: HistoryClient, layer: Layer, call: RolloutCallOptions): Promise<LatestChange | null> {
   const query = { ...call, regions: 1, prefix: layer.prefix, limit: entriesMax, as: 'bytes' } as const;
   const { entries = [], next = null } = (await db.history?.(layer.key, query)) ?? {};
   const { lines } = writeLines(entries);
-  const line = lines.at(-1)?.line;
-  return line === undefined ? null : { line, source: 'history', isPartial: lines.length === 1 && next !== null };
+  const last = lines.at(-1);
+  if (last === undefined) return null;
+  // An expiry has the version of the value that it ends.
+  const times = last.writes.map(({ expired, timeMs, version }) => (expired ? timeMs : timeOfVersion(version)));
+  return {
+    line: last.line,
+    madeMs: Math.max(...times),
+    source: 'history',
+    isPartial: lines.length === 1 && next !== null,
+  };
 }
 
 /** The history may be off, or may not reach back to the latest change. */
@@ -64,7 +83,7 @@ async function fromVersions(db: RolloutClient, layer: Layer, call: RolloutCallOp
   }
   if (newest.version === '') return null;
   const line = { ...emptyLine('write'), timeMs: timeOfVersion(newest.version), keys: [newest.key] };
-  return { line, source: 'versions', isPartial: true };
+  return { line, madeMs: line.timeMs, source: 'versions', isPartial: true };
 }
 
 function orNull(error: unknown): null {

@@ -6,7 +6,7 @@ import { RolloutFeed } from '../records/feed.ts';
 import type { Outsider } from '../decisions/gaps.ts';
 import { findObstacle, obstacleReason } from '../decisions/obstacles.ts';
 import type { RolloutRecords } from '../records/records.ts';
-import { readLatestChange } from './latest-change.ts';
+import { isAfterRollout, readLatestChange } from './latest-change.ts';
 import { isUnhealthy } from './overview-sources.ts';
 import { changesOf, statusOf, type ChangeStatus, type RolloutStatus, type StatusInput } from './status.ts';
 import { RolloutStore, type RolloutCallOptions, type RolloutClient, type RolloutOptions } from '../records/store.ts';
@@ -73,7 +73,11 @@ export async function rolloutStatus(
   const reports = hasTrouble(status) ? records.instances : records.instances.filter(isUnhealthy);
   if (reports.length === 0 && !hasTrouble(status)) return status;
   const latestChange = await readLatestChange(db, { prefix, reports, call: callOptionsOf(options) });
-  return latestChange === null ? status : { ...status, latestChange };
+  if (latestChange === null) return status;
+  const [last] = status.summaries;
+  const isChangedSinceRollout =
+    status.open === null && last !== undefined && isAfterRollout(latestChange, records, last.id);
+  return { ...status, latestChange, isChangedSinceRollout };
 }
 
 /** Reads the changes of an open or ended rollout. Resolves to null if they are no longer kept. */

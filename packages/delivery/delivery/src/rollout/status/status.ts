@@ -143,6 +143,8 @@ export interface RolloutStatus extends Trouble {
   readonly backlog: Backlog;
   /** With the option `withLatestChange`, `rolloutStatus` adds it if instances are unhealthy or in other trouble. */
   readonly latestChange?: LatestChange;
+  /** Present with `latestChange`. True if that change was made after the last rollout had ended. */
+  readonly isChangedSinceRollout?: boolean;
 }
 
 export interface StatusInput {

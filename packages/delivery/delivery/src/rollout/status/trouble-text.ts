@@ -17,7 +17,10 @@ type TimeText = (timeMs: number) => string;
 const namesShownMax = 3;
 const reasonLengthMax = 160;
 
-export function troubleNotes({ failedStarts, crashLooping, vanished }: Trouble, timeText: TimeText): TroubleNote[] {
+export function troubleNotes(
+  { failedStarts, crashLooping, vanished, latestChange }: Trouble & { readonly latestChange?: LatestChange },
+  timeText: TimeText,
+): TroubleNote[] {
   const notes = [
     failedStarts && {
       title: 'Failed starts',
@@ -27,7 +30,7 @@ export function troubleNotes({ failedStarts, crashLooping, vanished }: Trouble, 
     crashLooping && {
       title: 'Crash-looping instances',
       text: departedText(crashLooping, 'repeatedly ended without a stop notice', (ms) => `last at ${timeText(ms)}`),
-      advice: 'Read their logs, and check the latest change.',
+      advice: `${crashAdvice(crashLooping, latestChange)} This notice ends 10 minutes after the last exit.`,
     },
     vanished && {
       title: 'Vanished instances',
@@ -36,6 +39,14 @@ export function troubleNotes({ failedStarts, crashLooping, vanished }: Trouble, 
     },
   ];
   return notes.filter((note) => note !== undefined);
+}
+
+/** The record outlasts the crashes, so the latest change may be their fix. An exit is recorded late, so an earlier one may be too. */
+function crashAdvice({ latest }: DepartedInstances, change: LatestChange | undefined): string {
+  const lastExitMs = latest.at(-1)?.timeMs ?? Infinity;
+  return change !== undefined && change.line.timeMs > lastExitMs
+    ? 'No exit has been recorded since the latest change, which may have fixed the cause.'
+    : 'Read their logs, and check the changes before the first exit; a later change may be the fix.';
 }
 
 function failedStartsText(failed: readonly FailedStart[]): string {
