@@ -349,6 +349,19 @@ test('agent --once fails on an empty prefix, even if an earlier agent has run on
   });
 });
 
+test('an agent without a command does not deliver its cache after all keys were deleted', async () => {
+  const host = new Host('deleted/');
+  const flags = ['--cache', 'cache', '--layout', 'volume'];
+  await db.set('deleted/main', 'A');
+  expect((await host.agent([...flags, '--once']).ended).code).toBe(0);
+  await db.delete('deleted/main');
+  removeTestDirectory(host.path('files'));
+  const { code, stdout, stderr } = await host.agent([...flags, '--once', '--timeout', '5m']).ended;
+  expect([code, host.read('files/main')], stdout).toEqual([2, null]);
+  expect(stdout + stderr).toContain('there are no keys under deleted/');
+  expect(stdout + stderr).not.toMatch(/switched|healthy: running/);
+});
+
 test('agent --layers merges several key directories into one, and the agent remembers the home region of its first connection', async () => {
   const host = new Host('layered/');
   const files = {

@@ -1,7 +1,7 @@
 import { clusterOfMemory, type FollowPrefixOptions, type InstanceStatus, type PrefixVersion } from '@skerry/config';
 import { decryptedName } from '@skerry/delivery-records';
 import type { CommandOutput } from './command-output.ts';
-import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
+import { digestOf, fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
 import { needsHome, prefixesOf } from './layers.ts';
 import type { Log } from './log.ts';
@@ -59,6 +59,8 @@ export class Installer {
   #warnedSecrets: ReadonlySet<string> = new Set();
   /** The origin of the version from `--cache`, which stands in for the record until there is one. */
   #cachedOrigin: Origin | null = null;
+  /** The digest of the stored values from `--cache`, if the agent has started from them. */
+  #cachedDigest: string | null = null;
   #returnProblem: string | null = null;
   #hasReloadFailed = false;
 
@@ -126,6 +128,11 @@ export class Installer {
   /** The cluster to connect to: the one that the user named, or else that of the recorded files. Null accepts any. */
   get cluster(): string | null {
     return this.#options.cluster ?? this.#recordedCluster();
+  }
+
+  /** True if `start` has returned the values of the cache, and not those of `--dir`. */
+  get hasStartedFromCache(): boolean {
+    return this.#cachedDigest !== null;
   }
 
   /** Removes decrypted files that belong to neither the version in use nor the one to return to. */
@@ -220,11 +227,17 @@ export class Installer {
     const content = this.#valid(version);
     // Pending writes are installed like a candidate, so that they are never recorded.
     const isStored = version.rollout === null && version.pending !== true;
-    if (isStored && (this.#options.hasBudget !== true || this.#directory.isRecorded(content)))
+    if (isStored && (this.#options.hasBudget !== true || this.#isKnownGood(content)))
       return this.#directory.installStored(content, this.#originOf(version));
     await this.#directory.state.ensure();
     await this.#options.reloader?.prepare();
     await this.#directory.installCandidate(content, { isStored });
+  }
+
+  /** The cache holds a version that has started before. The follower does not keep it again, so its installation records it. */
+  #isKnownGood(content: Content): boolean {
+    if (this.#directory.record !== null) return this.#directory.isRecorded(content);
+    return this.hasStartedFromCache && digestOf(content.values) === this.#cachedDigest;
   }
 
   async #reload(fields: object): Promise<void> {
@@ -302,6 +315,7 @@ export class Installer {
     const memory = origin.memory || undefined;
     if ([...values.keys()].some((name) => decryptedName(name, formats) !== decryptedName(name, decrypts)))
       return { ...refuse(otherFlags), memory };
+    this.#cachedDigest = digestOf(values);
     log('cache', `found ${describeSaved(`in the cache ${cache.path}`, cache.savedMs)}`);
     return { initial: values, initialName: describeSaved('from the cache', cache.savedMs), memory };
   }

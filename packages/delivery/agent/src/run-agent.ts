@@ -78,6 +78,10 @@ const pollMs = 50;
 /** A node's restart or an election interrupts the contact for less than this. */
 const silenceMsMax = 3_000;
 const contactCheckMs = 500;
+const lossMessages = {
+  silent: 'no contact with Skerry; the files stay as they are',
+  refused: 'Skerry refuses this agent; the files stay as they are',
+} as const;
 /**
  * A supervisor signals the agent and its commands at almost the same time, but in no fixed order. The agent therefore waits this long
  * before it reports a candidate's failed step. If the agent's own signal arrives meanwhile, the rollout sees a stop instead of a failure.
@@ -124,6 +128,8 @@ class Agent {
   /** The number of files that are being decrypted. */
   #decrypting = 0;
   #hasExplainedSilence = false;
+  /** When the last attempt to read failed, if Skerry refused the token. */
+  #refusedMs: number | null = null;
   /** How often each kind of problem has occurred. */
   readonly #counts = new Map<InstanceProblem['kind'], number>();
   /**
@@ -236,19 +242,22 @@ class Agent {
     return (this.#client = client);
   }
 
-  /** Logs when Skerry becomes unreachable, and when it is back, until the agent stops. */
+  /** Logs when Skerry becomes unreachable or refuses the token, and when it is back, until the agent stops. */
   async #logContact(follower: PrefixFollower): Promise<void> {
     const { log } = this.#options;
     const signal = AbortSignal.any([this.#options.signal, this.#commandEnded.signal]);
     let loadingMs = performance.now();
-    for (let wasLost = false; !signal.aborted;) {
+    for (let logged: string | null = null; !signal.aborted;) {
       // The follower counts contact only once it has the whole prefix, which can take minutes on a slow link.
       if (this.#client?.connection && !this.#problems.has('unreachable')) loadingMs = performance.now();
-      const isLost = (follower.sinceContactMs ?? performance.now() - loadingMs) > silenceMsMax;
-      if (isLost && !wasLost)
-        log('problem', 'no contact with Skerry; the files stay as they are', { kind: 'unreachable' });
-      else if (wasLost && !isLost) log('connected', 'in contact with Skerry');
-      wasLost = isLost;
+      const { sinceContactMs } = follower;
+      const isLost = (sinceContactMs ?? performance.now() - loadingMs) > silenceMsMax;
+      const sinceRefusalMs = this.#refusedMs === null ? Infinity : performance.now() - this.#refusedMs;
+      const isRefused = sinceRefusalMs < (sinceContactMs ?? Infinity);
+      const loss = isLost ? lossMessages[isRefused ? 'refused' : 'silent'] : null;
+      if (loss !== null && loss !== logged) log('problem', loss, { kind: 'unreachable' });
+      else if (loss === null && logged !== null) log('connected', 'in contact with Skerry');
+      logged = loss;
       await delay(contactCheckMs, undefined, { signal }).catch(() => {});
     }
   }
@@ -256,11 +265,16 @@ class Agent {
   /**
    * Checks a version. An empty first version usually means a mistyped prefix, or a node that lost its data. It is
    * refused with `--once`, so that an init container fails. It is also refused if it would replace files whose key
-   * versions (the follower's `memory`) are unknown.
+   * versions (the follower's `memory`) are unknown. Values from the cache count as a version only once they are
+   * in use, and never with `--once`.
    */
   async #check(version: PrefixVersion, signal: AbortSignal, { initial, memory }: Inheritance): Promise<void> {
     const { onceTimeoutMs, log } = this.#options;
-    if (version.values.size === 0 && initial === undefined && this.#follower?.status.version == null) {
+    const hasVersion = this.#follower?.status.version != null;
+    const isFirst = this.#installer.hasStartedFromCache
+      ? onceTimeoutMs !== null || !hasVersion
+      : initial === undefined && !hasVersion;
+    if (version.values.size === 0 && isFirst) {
       const problem = this.#noKeys();
       if (onceTimeoutMs !== null || (memory === undefined && this.#directory.current !== null))
         throw new Error(problem);
@@ -291,6 +305,7 @@ class Agent {
     const statusLog = new StatusLog(log);
     return {
       ...inherited,
+      ...(this.#installer.hasStartedFromCache && { initialWaitMs: this.#options.onceTimeoutMs ?? silenceMsMax }),
       ...restartLimits,
       ...(command !== null && {
         command: {
@@ -334,7 +349,9 @@ class Agent {
   }
 
   #onProblem(problem: InstanceProblem): void {
-    const { kind, message } = problem;
+    const { kind, message, code } = problem;
+    if (kind === 'unreachable')
+      this.#refusedMs = code === 'UNAUTHENTICATED' || code === 'FORBIDDEN' ? performance.now() : null;
     this.#counts.set(kind, this.#countOf(kind) + 1);
     if (eventKinds.has(kind) || this.#problems.get(kind)?.message !== message)
       this.#options.log('problem', message, problem);
@@ -394,13 +411,21 @@ class Agent {
   async #syncOnce(follower: PrefixFollower, timeoutMs: number): Promise<void> {
     const { signal, log } = this.#options;
     const deadlineMs = performance.now() + timeoutMs;
+    // The activation of the cache begins at the deadline, if Skerry has not responded by then.
+    const isCacheDue = (): boolean =>
+      this.#installer.hasStartedFromCache && follower.status.version === null && !this.#problems.has('activate');
     do {
       const reason = await Promise.race([follower.synced, delay(pollMs, undefined, { signal, ref: false })]);
       if (reason === null) return;
       // `synced` may stay pending while the follower retries a failed check, so the reported problem ends the wait too.
       const failure = reason ?? this.#problems.get('check')?.message;
       if (failure !== undefined) throw new CliError(failure, exitCode.refused);
-    } while (this.#isInStep || this.#decrypting > 0 || (performance.now() < deadlineMs && !this.#isDenied));
+    } while (
+      this.#isInStep ||
+      this.#decrypting > 0 ||
+      isCacheDue() ||
+      (performance.now() < deadlineMs && !this.#isDenied)
+    );
     const failure = this.#problems.get('activate');
     if (failure !== undefined) throw new CliError(failure.message, exitCode.refused);
     const problem = this.#problems.get('unreachable') ?? this.#problems.get('behind');

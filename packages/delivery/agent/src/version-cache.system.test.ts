@@ -88,6 +88,13 @@ test('a version from the cache has the age of the cache, also after it was recor
   expect((await caching.restart()).initialName).toMatch(/^the version on disk .* 3 days old/);
 });
 
+test('an agent with a budget records the version from the cache, so that its restart finds no damage', async () => {
+  const caching = await cachingA();
+  await caching.reboot({ hasBudget: true });
+  expect((await caching.restart()).initialName).toMatch(/^the version on disk/);
+  expect(caching.host.log.join('\n')).not.toContain('cannot start');
+});
+
 test('the files in --dir take precedence over an older cache', async () => {
   const caching = await cachingA();
   await caching.host.start();

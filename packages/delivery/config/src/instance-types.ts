@@ -192,6 +192,11 @@ export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
    */
   readonly initialName?: string | undefined;
   /**
+   * Makes `initial` a fallback, for values that the application does not have yet. They are activated only if Skerry has not responded
+   * within this time, if reading fails, or if the stored values fail. They are discarded if all keys were deleted. It has no effect with `command`.
+   */
+  readonly initialWaitMs?: number | undefined;
+  /**
    * The {@link PrefixVersion.memory} that was saved with `initial`. It keeps the instance from going back to older values after a
    * restart. Pass it even if the values are lost or damaged.
    */

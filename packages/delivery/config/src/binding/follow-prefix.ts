@@ -51,9 +51,11 @@ class Follower implements PrefixFollower {
   #behindMessage: string | null = null;
   /** The refusal of another cluster that responds at the endpoints. Null once the instance's own cluster has responded. */
   #wrongCluster: string | null = null;
+  /** Offers the initial values to the instance. Null unless they are being withheld for `initialWaitMs`. */
+  #seedFallback: (() => void) | null = null;
 
   constructor(source: Source<InstanceClient>, options: FollowPrefixOptions) {
-    const { prefix, initial, memory = '', command } = options;
+    const { prefix, initial, initialWaitMs, memory = '', command } = options;
     const runtime = options.runtime ?? (typeof source === 'function' ? systemRuntime : source.runtime);
     this.#options = options;
     this.#runtime = runtime;
@@ -73,15 +75,19 @@ class Follower implements PrefixFollower {
       [...(initial ?? [])].map(([name, bytes]): [string, Raw] => [name, { kind: 'register', bytes }]),
     );
     this.#layers.memory = decodeMemory(memory, values);
-    if (initial !== undefined && (command === undefined || initial.size > 0))
-      this.#instance.seed(
-        {
-          ...versionOf(withTypes(values, this.#layers.memory)),
-          keyVersion: savedKeyVersion(this.#layers.memory, versions.formats),
-          memory: () => memory,
-        },
-        versions.initialSecrets,
-      );
+    if (initial !== undefined && (command === undefined || initial.size > 0)) {
+      const version = {
+        ...versionOf(withTypes(values, this.#layers.memory)),
+        keyVersion: savedKeyVersion(this.#layers.memory, versions.formats),
+        memory: () => memory,
+      };
+      const { initialSecrets } = versions;
+      if (command !== undefined || initialWaitMs === undefined) this.#instance.seed(version, initialSecrets);
+      else {
+        this.#seedFallback = () => this.#instance.seed(version, initialSecrets, { isFallback: true });
+        void passed(runtime, initialWaitMs, this.#ended.signal).then(() => this.#offerFallback());
+      }
+    }
     const following = followSource(source, {
       runtime,
       signal: this.#ended.signal,
@@ -149,6 +155,11 @@ class Follower implements PrefixFollower {
     };
   }
 
+  #offerFallback(): void {
+    if (!this.#ended.signal.aborted) this.#seedFallback?.();
+    this.#seedFallback = null;
+  }
+
   #noKeys(): string {
     const { prefix, initial } = this.#options;
     const hasOther = (initial?.size ?? 0) > 0 || this.#instance.status.version !== null;
@@ -188,6 +199,7 @@ class Follower implements PrefixFollower {
           onIncomplete: (gap) => {
             onResponse();
             this.#noteBehind(gap ?? 'the node lacks values that were read before');
+            this.#offerFallback();
           },
         });
       } finally {
@@ -203,9 +215,12 @@ class Follower implements PrefixFollower {
     const isDoubted = !isTrusted && (this.#options.initial?.size ?? 0) > 0;
     const doubt = isDoubted ? `${region} has no keys under ${this.#options.prefix}; keeping the earlier values` : null;
     this.#noteBehind(gap ?? (isBehind ? `${region} may lack data` : doubt));
+    const { entries } = (state.pending ?? state).version;
+    // The keys were deleted, so the application must not get their old values.
+    if (isTrusted && gap === null && entries.size === 0) this.#seedFallback = null;
+    this.#offerFallback();
     if (isDoubted) return;
     // A command would fail on an empty prefix, although the keys may still arrive.
-    const { entries } = (state.pending ?? state).version;
     if (this.#options.command !== undefined && !isTrusted && isBehind && entries.size === 0) return;
     this.#mayRegister ||= isTrusted || !isBehind;
     await this.#instance.take(state);
@@ -218,6 +233,7 @@ class Follower implements PrefixFollower {
     if (cause.code === 'WRONG_CLUSTER' && this.#wrongCluster !== null) return;
     this.#tell({ kind: 'unreachable', ...cause });
     this.#instance.noteReadFailure(readFailureOf(cause));
+    this.#offerFallback();
     if (cause.code === 'WRONG_CLUSTER') this.#setWrongCluster(cause.message);
   }
 

@@ -17,7 +17,11 @@ class Restarted {
   readonly follower: PrefixFollower;
   readonly #scene: Scene;
 
-  constructor(scene: Scene, connect: () => Promise<InstanceClient> = () => Promise.resolve(scene.client)) {
+  constructor(
+    scene: Scene,
+    connect: () => Promise<InstanceClient> = () => Promise.resolve(scene.client),
+    overrides: Partial<FollowPrefixOptions> = {},
+  ) {
     const valueOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('a') ?? new Uint8Array()) ?? '';
     const options: FollowPrefixOptions = {
       prefix: 'shop/',
@@ -35,6 +39,7 @@ class Restarted {
         if (valueOf(version) === 'crash') throw new Error('a crash');
       },
       onProblem: ({ message }) => this.problems.push(message),
+      ...overrides,
     };
     this.#scene = scene;
     this.follower = followPrefix(connect, options);
@@ -133,3 +138,27 @@ test.each([
     expect([await instance.report(), instance.starts.at(-1)]).toEqual([reason, 'old']);
   },
 );
+
+const withoutCommand = { command: undefined, minHealthyMs: undefined, initialWaitMs: 2_000 };
+
+test.each([
+  ['new', ['new'], null],
+  ['old', ['old'], null],
+  ['invalid', ['old'], `${because} the stored version failed its check`],
+])('without a command, a cache and the stored value "%s" lead to the activations %j', async (value, starts, note) => {
+  const instance = new Restarted(await sceneWith(value), undefined, withoutCommand);
+  expect([(await instance.status())[2], instance.starts]).toEqual([note, starts]);
+});
+
+test('without a command, a cache is used once the wait for Skerry has ended, or at once after an error', async () => {
+  const scene = await sceneWith('new');
+  let connect = (_: InstanceClient): void => {};
+  const silent = new Restarted(scene, () => new Promise((resolve) => (connect = resolve)), withoutCommand);
+  const failing = new Restarted(scene, () => Promise.reject(new Error('no token file')), withoutCommand);
+  await scene.cluster.advance(1_000);
+  expect([silent.starts, failing.starts]).toEqual([[], ['old']]);
+  expect([(await silent.status())[2], silent.starts]).toEqual([`${because} Skerry has not responded`, ['old']]);
+  connect(scene.client);
+  await silent.status();
+  expect(silent.starts).toEqual(['old', 'new']);
+});

@@ -54,6 +54,7 @@ export class Instance<T> {
   #goal: Goal | null = null;
   /** The version of an earlier process. Once Skerry has the same values, their version takes its place in the state. */
   #initial: Version | undefined;
+  #isInitialFallback = false;
   #readFailure = noResponse;
   /** The bake of the latest trial. It outlasts the trial, because the report names a candidate until the application has left it. */
   #bake: Bake | null = null;
@@ -119,9 +120,10 @@ export class Instance<T> {
     return retried ?? failureOf(application) ?? (start?.kind === 'down' ? start.failure : null);
   }
 
-  /** Offers the last good stored version of an earlier process. */
-  seed(version: Version, value: T): void {
+  /** Offers the last good stored version of an earlier process. A fallback is not activated ahead of stored values that have arrived. */
+  seed(version: Version, value: T, { isFallback = false }: { readonly isFallback?: boolean } = {}): void {
     this.#initial = version;
+    this.#isInitialFallback = isFallback;
     this.#apply({ kind: 'seeded', target: { version, value } });
     this.#update();
   }
@@ -412,6 +414,7 @@ export class Instance<T> {
       goal: this.#goal,
       retries: this.#retries,
       isVerifyDue: this.#damage.isDue,
+      isInitialFallback: this.#isInitialFallback,
       budget: this.#restarts?.situation,
     };
   }

@@ -27,6 +27,8 @@ export interface Situation {
   readonly goal: Goal | null;
   readonly retries: Pick<Retries, 'isPaused' | 'reasonOf'>;
   readonly isVerifyDue: boolean;
+  /** True if the application does not have the version of an earlier process yet, so that stored values take precedence. */
+  readonly isInitialFallback?: boolean;
   /** Present if the instance has a budget. */
   readonly budget?: BudgetSituation | undefined;
 }
@@ -71,7 +73,7 @@ export function dueStep<T>(state: InstanceState<T>, situation: Situation): NextS
   // running yet, and would have to start twice.
   const isFirst =
     good !== null && checked === null && activeOf(application) === null && failureOf(application) === null;
-  if (isFirst && command === null) return { kind: 'activate', target: good };
+  if (isFirst && command === null && situation.isInitialFallback !== true) return { kind: 'activate', target: good };
   return stepToStandby(state, situation) ?? stepToWanted(state, situation);
 }
 
