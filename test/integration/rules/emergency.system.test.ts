@@ -200,7 +200,7 @@ test('the token changes nothing else through any port, not even a key that no ru
   const key = 'prod/open/key';
   await admin.set(key, 'stays');
   const instanceLease = await admin.lease(60_000, { key: keys.report('p') });
-  onTestFinished(() => void instanceLease.stop());
+  onTestFinished(() => instanceLease.stop());
   const before = await versions();
   const value = 'changed';
   const withReason: Txn['then'][] = [
@@ -281,7 +281,7 @@ test('a service is removed with its schemas and its records', async () => {
 test("the manual's role for the person on call writes only the kill switch without a bypass", async () => {
   await succeed(/^skerry (access role set on-call .*)$/m.exec(page)?.[1] ?? '', bootstrapToken);
   const own = (await cli('access token create bob --role on-call', bootstrapToken)).out.trim();
-  const setSwitch = async (): Promise<number> => (await cli('kv set prod/shop/kill-switch.json {}', own)).code;
+  const setSwitch = async () => (await cli('kv set prod/shop/kill-switch.json {}', own)).code;
   await succeed('protect rm prod', bootstrapToken);
   await expect.poll(setSwitch, patience).toBe(0);
   expect((await cli('apply --stages 100% --bake 1ms --hold', own)).err).toMatch(/FORBIDDEN.*--bypass REASON/);
