@@ -10,6 +10,7 @@ import {
   type Plan,
   type RolloutOptions,
   type RolloutOutcome,
+  type RolloutSettings,
   type Stage,
 } from '@skerry/delivery';
 import { startWallMs } from '@skerry/testing/internal';
@@ -198,12 +199,7 @@ export class Operator {
     const hasGate = change === 'gatedRollout';
     const stages = hasGate ? [all] : randomPick<Stage[]>(random, [[one], [all], [one, all]]);
     const settings = { ...stageTiming, stages, tolerate: { count: 0 }, hasGate, hold: false };
-    const planned = await planOf(
-      db,
-      new Map([...(await storedValues(db, prefix)), ...Object.entries({ app, ...this.#goodPage })]),
-    );
-    checker.candidate = app;
-    const id = await startRollout(db, planned, { ...this.#options, settings, drift: 'overwrite', abortOpen: true });
+    const id = await this.#start(db, app, settings);
     trace.line(`operator rolls out ${app} as ${id} in ${JSON.stringify(stages)}`);
     if (change === 'hotfixedRollout')
       fleet.spawn(fleet.sleep(randomInt(random, 0, 3_000)).then(() => this.#hotfix(db, app)));
@@ -217,6 +213,19 @@ export class Operator {
     if (change !== 'undoneRollout' || outcome.state !== 'promoted') return;
     if (randomChance(random, 0.5)) await fleet.sleep(randomInt(random, 0, 3_000));
     await undoRollout(db, prefix, this.#options);
+  }
+
+  /** An earlier write of another region can arrive between the plan and the start, which must then be refused. The operator plans again. */
+  async #start(db: Client, app: string, settings: RolloutSettings): Promise<string> {
+    const stored = await storedValues(db, prefix);
+    const planned = await planOf(db, new Map([...stored, ...Object.entries({ app, ...this.#goodPage })]));
+    this.#parts.checker.candidate = app;
+    try {
+      return await startRollout(db, planned, { ...this.#options, settings, drift: 'overwrite', abortOpen: true });
+    } catch (error) {
+      if (!this.#parts.isCalm || valuesText(await storedValues(db, prefix)) === valuesText(stored)) throw error;
+      return this.#start(db, app, settings);
+    }
   }
 
   async #hotfix(db: Client, app: string): Promise<void> {
