@@ -192,7 +192,7 @@ export class Operator {
   }
 
   async #roll(db: Client, change: RestartChange): Promise<void> {
-    const [{ fleet, checker }, random] = [this.#parts, this.#random];
+    const [{ fleet }, random] = [this.#parts, this.#random];
     const { sometimes, trace } = fleet.system;
     const app = this.#app(change === 'badRollout' ? randomPick(random, ['hang', 'crash']) : 'good');
     const [one, all] = [{ count: 1 }, { percent: 100 }];
