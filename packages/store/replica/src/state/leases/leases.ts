@@ -20,6 +20,8 @@ const cachedKeysMin = 64;
  * and its next scan would otherwise pass over all deletions in one turn, for example when it becomes the leader.
  */
 const deletionsPerLookup = 1_024;
+/** A lease with a TTL below this is *short*. */
+const shortTtlMs = 10_000;
 
 export interface Lease {
   /** 0 if the lease has expired and only its keys remain to be deleted or released. */
@@ -60,6 +62,10 @@ export function decodeLease(stored: Uint8Array): Lease {
   };
 }
 
+function isShort({ ttlMs }: Pick<Lease, 'ttlMs'>): boolean {
+  return ttlMs > 0 && ttlMs < shortTtlMs;
+}
+
 /**
  * The leases of one partition. They expire by cluster time, which does not advance while there is no leader, so no
  * lease expires early.
@@ -74,6 +80,7 @@ export class Leases {
   /** No lease expires before this cluster time. It is recomputed once that time has passed. */
   #nextExpiryMs: number | null = null;
   #deletionCount = 0;
+  #shortCount = 0;
   #sessionIndex: number;
 
   constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
@@ -82,6 +89,12 @@ export class Leases {
     this.#store = store;
     this.lockDelays = new LockDelays(keys, store);
     this.#sessionIndex = decoded(count, store.get(keys.range('N').from)) ?? 1;
+    for (const { value } of store.scan(keys.range('e'))) if (isShort(decodeLease(value))) this.#shortCount++;
+  }
+
+  /** True while a lease with a TTL below 10 s exists and has not ended. */
+  get hasShortLease(): boolean {
+    return this.#shortCount > 0;
   }
 
   /** Rises whenever a session is created or ends. */
@@ -121,6 +134,7 @@ export class Leases {
     const old = this.find(lease);
     const { ttlMs, order, keyless = old?.keyless ?? null } = terms;
     if (old !== null) this.#deleteExpiry(lease, old);
+    this.#shortCount += Number(isShort(terms)) - Number(old !== null && isShort(old));
     const expiresMs = clusterMs + ttlMs;
     const writer = new ByteWriter(16).varint(ttlMs).u48(expiresMs);
     if (order !== 0 || keyless !== null) writer.varint(order);
@@ -224,6 +238,7 @@ export class Leases {
     this.#keyCaches.delete(lease);
     const old = this.find(lease);
     if (old === null) return;
+    if (isShort(old)) this.#shortCount--;
     this.#deleteExpiry(lease, old);
     this.#store.deferDelete(this.#keys.lease(lease));
   }
