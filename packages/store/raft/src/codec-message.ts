@@ -12,7 +12,7 @@ import type { AppendMessage, Message } from './messages.ts';
 import type { Entry, LogIndex } from './types.ts';
 
 /** A kind's position in this list is its code on the wire, so new kinds must be added at the end. */
-const kinds: readonly Message['kind'][] = [
+const kinds: readonly (Message['kind'] | 'quietHeartbeat')[] = [
   'preVote',
   'preVoteResponse',
   'vote',
@@ -26,11 +26,14 @@ const kinds: readonly Message['kind'][] = [
   'readIndexResponse',
   'timeoutNow',
   'commit',
+  'quietHeartbeat',
+  'wake',
 ];
 
 /** Writes the kind's code, the sender, the recipient and the term, followed by the fields of that kind. */
 export function encodeMessage(writer: ByteWriter, message: Message): void {
-  writer.u8(kinds.indexOf(message.kind)).text(message.from).text(message.to).varint(message.term);
+  const kind = message.kind === 'heartbeat' && message.isQuiet === true ? 'quietHeartbeat' : message.kind;
+  writer.u8(kinds.indexOf(kind)).text(message.from).text(message.to).varint(message.term);
   switch (message.kind) {
     case 'preVote':
       writer.varint(message.lastIndex).varint(message.lastTerm).varint(message.commit).varint(message.commitTerm);
@@ -70,6 +73,7 @@ export function encodeMessage(writer: ByteWriter, message: Message): void {
       if (message.index !== null) writer.varint(message.index);
       return;
     case 'timeoutNow':
+    case 'wake':
       return;
     case 'commit':
       writer.varint(message.commit).varint(message.commitTerm);
@@ -120,6 +124,8 @@ export function decodeMessage(reader: ByteReader): Message {
       };
     case 'heartbeat':
       return { kind, ...envelope, commit: decodeIndex(reader), round: reader.varint() };
+    case 'quietHeartbeat':
+      return { kind: 'heartbeat', ...envelope, commit: decodeIndex(reader), round: reader.varint(), isQuiet: true };
     case 'heartbeatResponse':
       return { kind, ...envelope, round: reader.varint() };
     case 'snapshot':
@@ -129,6 +135,7 @@ export function decodeMessage(reader: ByteReader): Message {
     case 'readIndexResponse':
       return { kind, ...envelope, request: reader.varint(), index: reader.bool() ? decodeIndex(reader) : null };
     case 'timeoutNow':
+    case 'wake':
       return { kind, ...envelope };
     case 'commit':
       return { kind, ...envelope, commit: decodeIndex(reader), commitTerm: decodeTerm(reader) };

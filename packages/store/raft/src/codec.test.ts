@@ -90,7 +90,14 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     request: fc.maxSafeNat(),
     index: fc.option(index),
   }),
-  fc.record({ kind: fc.constant('timeoutNow' as const), ...envelope }),
+  fc.record({ kind: fc.constantFrom('timeoutNow' as const, 'wake' as const), ...envelope }),
+  fc.record({
+    kind: fc.constant('heartbeat' as const),
+    ...envelope,
+    commit: index,
+    round: fc.maxSafeNat(),
+    isQuiet: fc.constant(true as const),
+  }),
 );
 
 function written(write: (writer: ByteWriter) => void): Uint8Array {

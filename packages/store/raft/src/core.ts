@@ -59,7 +59,10 @@ export class RaftCore {
   electionElapsed = 0;
   /** Chosen at random each time the election timer is reset (section 5.2). */
   electionTimeoutTicks: number;
+  /** Ticks since a leader sent a heartbeat, a quiet follower received one, or a waking follower asked for one. */
   heartbeatElapsed = 0;
+  /** See `quiet.ts`. A follower is `waking` from the end of the quiet until the next heartbeat. A node without a leader is awake. */
+  pace: 'awake' | 'quiet' | 'waking' = 'awake';
   /** True if the transport reported a broken connection to the leader, and no leader has been heard from since. */
   leaderSuspected = false;
   /** The number of campaigns that this node has started since it last knew a leader or granted a vote. */

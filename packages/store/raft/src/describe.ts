@@ -35,7 +35,7 @@ export function describeMessage(message: Message): string {
         ? `${head} rejected ${message.index} hint ${message.hintIndex}/${message.hintTerm}`
         : `${head} match ${message.index}`;
     case 'heartbeat':
-      return `${head} commit ${message.commit} round ${message.round}`;
+      return `${head} commit ${message.commit} round ${message.round}${message.isQuiet ? ' quiet' : ''}`;
     case 'heartbeatResponse':
       return `${head} round ${message.round}`;
     case 'snapshot':
@@ -45,6 +45,7 @@ export function describeMessage(message: Message): string {
     case 'readIndexResponse':
       return `${head} ${message.index ?? 'failed'}`;
     case 'timeoutNow':
+    case 'wake':
       return head;
     case 'commit':
       return `${head} ${message.commit}/${message.commitTerm}`;

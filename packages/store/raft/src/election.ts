@@ -9,6 +9,7 @@ import type {
   VoteResponseMessage,
 } from './messages.ts';
 import { Progress } from './progress.ts';
+import { wake } from './quiet.ts';
 import { voteResult } from './quorum.ts';
 import { failReads } from './read-index.ts';
 import { appendAsLeader } from './replication.ts';
@@ -38,6 +39,7 @@ export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null
   }
   if (core.leader !== leader || core.role === 'leader') failReads(core);
   core.role = 'follower';
+  core.pace = 'awake';
   core.leader = leader;
   core.peers.clear();
   core.replicationDue = false;
@@ -262,6 +264,7 @@ export function handleVoteResponse(core: RaftCore, message: VoteResponseMessage)
  */
 export function suspectLeader(core: RaftCore): void {
   if (core.role !== 'follower' || core.leader === null) return;
+  wake(core);
   core.leaderSuspected = true;
   const wait = 1 + randomInt(core.settings.random, 0, leaderLostTicksMax);
   core.electionElapsed = Math.max(core.electionElapsed, core.electionTimeoutTicks - wait);
@@ -297,6 +300,7 @@ function countPreVotes(core: RaftCore): void {
 function leaveLeader(core: RaftCore): void {
   failReads(core);
   core.leader = null;
+  core.pace = 'awake';
   core.preVotes.clear();
 }
 

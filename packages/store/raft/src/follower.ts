@@ -62,6 +62,8 @@ export function handleHeartbeat(core: RaftCore, message: HeartbeatMessage): void
     core.outdatedBy = message.from;
     return;
   }
+  core.pace = message.isQuiet === true ? 'quiet' : 'awake';
+  core.heartbeatElapsed = 0;
   core.log.commitTo(message.commit);
   core.send({ kind: 'heartbeatResponse', from: core.id, to: message.from, term: core.term, round: message.round });
 }

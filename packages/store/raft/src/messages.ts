@@ -83,6 +83,13 @@ export interface HeartbeatMessage extends Envelope {
   readonly commit: LogIndex;
   /** The number of the latest ReadIndex round (thesis 6.4). It increases within a term. */
   readonly round: number;
+  /** The next heartbeat follows only after `quietHeartbeatTicks`. */
+  readonly isQuiet?: true;
+}
+
+/** Ends the quiet of a group. Its term is ignored, so a node outside the group may send it too. */
+export interface WakeMessage extends Envelope {
+  readonly kind: 'wake';
 }
 
 export interface HeartbeatResponseMessage extends Envelope {
@@ -131,4 +138,5 @@ export type Message =
   | ReadIndexMessage
   | ReadIndexResponseMessage
   | TimeoutNowMessage
-  | CommitMessage;
+  | CommitMessage
+  | WakeMessage;

@@ -10,6 +10,7 @@ const applyBytesMaxDefault = 4 * 1024 * 1024;
 export function settingsOf(options: RaftOptions): RaftSettings {
   const defaults = {
     applyBytesMax: applyBytesMaxDefault,
+    quietHeartbeatTicks: options.heartbeatTicks,
     preVote: true,
     checkQuorum: true,
     comparesHistory: () => true,

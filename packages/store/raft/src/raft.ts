@@ -6,6 +6,7 @@ import { conflictIn, firstConflict, historyMarks } from './history.ts';
 import { configRefusal, proposeChange } from './membership.ts';
 import type { Message } from './messages.ts';
 import { takeOutput, type Output } from './output.ts';
+import { beginQuiet, heartbeatInterval, wake } from './quiet.ts';
 import { appendAsLeader, maybeCommit, peerUnreachable, snapshotReported } from './replication.ts';
 import { countElectionWrite } from './slow-election.ts';
 import { statusOf } from './status.ts';
@@ -75,12 +76,30 @@ export class Raft {
   }
 
   /**
-   * Makes a leader send its next heartbeat within `ticks`. A caller with many groups uses this to align their
-   * heartbeats.
+   * Makes a leader send its next heartbeat within `ticks`, or within `quietTicks` at the slow interval. A caller with
+   * many groups uses this to align their heartbeats.
    */
-  heartbeatWithin(ticks: number): void {
+  heartbeatWithin(ticks: number, quietTicks: number = ticks): void {
     const core = this.#core;
-    core.heartbeatElapsed = Math.max(core.heartbeatElapsed, core.settings.heartbeatTicks - ticks);
+    const intervalTicks = heartbeatInterval(core);
+    const isSlow = intervalTicks > core.settings.heartbeatTicks;
+    // The repetition of a quiet heartbeat is not aligned, because its response needs time to arrive.
+    if (isSlow || core.pace !== 'quiet')
+      core.heartbeatElapsed = Math.max(core.heartbeatElapsed, intervalTicks - (isSlow ? quietTicks : ticks));
+  }
+
+  /** Makes a leader announce heartbeats at `quietHeartbeatTicks`. All members must be able to decode that. */
+  beginQuiet(): void {
+    beginQuiet(this.#core);
+  }
+
+  /** Returns a quiet group to the ordinary heartbeats and timeouts. Any member may do this. */
+  wake(): void {
+    wake(this.#core);
+  }
+
+  get isQuiet(): boolean {
+    return this.#core.pace === 'quiet';
   }
 
   /** Reports the round-trip time to a majority. Election timeouts grow with it, so the configured ones are minimums. */

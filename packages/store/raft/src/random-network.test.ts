@@ -33,6 +33,7 @@ it('random faults never violate election safety (I1), log matching (I2), leader 
     readsFailed: 100,
     truncations: 100,
     committed: 10_000,
+    quietTicks: 5_000,
   };
   for (const [name, count] of Object.entries(least)) expect(total[name], name).toBeGreaterThanOrEqual(count);
 });

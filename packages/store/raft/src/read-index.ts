@@ -58,7 +58,9 @@ export function broadcastHeartbeat(core: RaftCore): void {
   core.heartbeatElapsed = 0;
   for (const peer of core.peers.values()) {
     const commit = Math.min(peer.match, core.log.commit) as LogIndex;
-    core.send({ kind: 'heartbeat', from: core.id, to: peer.id, term: core.term, commit, round: core.round });
+    const { id: from, term, round } = core;
+    const heartbeat = { kind: 'heartbeat', from, to: peer.id, term, commit, round } as const;
+    core.send(core.pace === 'quiet' ? { isQuiet: true, ...heartbeat } : heartbeat);
   }
 }
 

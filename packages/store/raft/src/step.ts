@@ -12,7 +12,8 @@ import {
   learnCommit,
 } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
-import type { AppendResponseMessage, HeartbeatResponseMessage, Message } from './messages.ts';
+import type { AppendResponseMessage, HeartbeatResponseMessage, Message, WakeMessage } from './messages.ts';
+import { wake } from './quiet.ts';
 import { confirmRounds, handleReadIndex, handleReadIndexResponse } from './read-index.ts';
 import { handleAppendResponse, handleHeartbeatResponse } from './replication.ts';
 import { continueTransfer } from './transfer.ts';
@@ -21,6 +22,9 @@ import type { LogIndex } from './types.ts';
 /** Processes a message from a peer. Messages may be lost, duplicated, delayed or reordered. */
 export function step(core: RaftCore, message: Message): void {
   if (message.to !== core.id || core.outdatedBy !== null) return;
+  if (message.kind === 'wake') return wake(core);
+  // A quiet follower would reject the candidate until it has missed a heartbeat itself.
+  if (message.kind === 'preVote' || message.kind === 'vote') wake(core);
   if ('commitTerm' in message) learnCommit(core, message);
   if (message.term > core.term && !stepHigherTerm(core, message)) return;
   if (message.term < core.term && message.kind !== 'preVote') {
@@ -85,7 +89,7 @@ function answerOlderTerm(core: RaftCore, message: Message): void {
   }
 }
 
-function stepSameTerm(core: RaftCore, message: Message): void {
+function stepSameTerm(core: RaftCore, message: Exclude<Message, WakeMessage>): void {
   switch (message.kind) {
     case 'preVote':
       return handlePreVote(core, message);
@@ -129,6 +133,8 @@ function stepLeader(core: RaftCore, message: AppendResponseMessage | HeartbeatRe
       return;
     case 'heartbeatResponse':
       handleHeartbeatResponse(core, peer, message);
+      // Heartbeats drive the probes of a member that lags.
+      if (peer.state !== 'replicate') wake(core);
       confirmRounds(core);
   }
 }

@@ -1,6 +1,7 @@
 import type { RaftCore } from './core.ts';
 import { becomeFollower, campaign } from './election.ts';
 import { outputDue } from './output.ts';
+import { heartbeatInterval, tickQuietFollower, tickQuietLeader, ticksToLateHeartbeat } from './quiet.ts';
 import { quorumReached } from './quorum.ts';
 import { broadcastHeartbeat, repeatForwarded } from './read-index.ts';
 import { awaitsSlowElection } from './slow-election.ts';
@@ -15,6 +16,7 @@ export function tick(core: RaftCore): void {
 }
 
 function tickElection(core: RaftCore): void {
+  if (core.pace !== 'awake' && tickQuietFollower(core)) return;
   if (awaitsSlowElection(core)) return;
   core.electionElapsed += core.tickWeight;
   if (core.electionElapsed < core.electionTimeoutTicks) return;
@@ -38,6 +40,7 @@ function tickLeader(core: RaftCore): void {
     becomeFollower(core, core.term, null);
     return;
   }
+  if (core.pace === 'quiet') return tickQuietLeader(core);
   core.heartbeatElapsed++;
   if (core.heartbeatElapsed >= core.settings.heartbeatTicks) broadcastHeartbeat(core);
 }
@@ -57,11 +60,14 @@ export function restTicks(core: RaftCore): number {
   if (core.role === 'leader') {
     const silentTicks = core.ticks - quorumReached(core.config, core.contactOf);
     if (core.transferee !== null || core.reads.rounds.size > 0 || silentTicks > silentTicksMax) return 0;
+    const intervalTicks = heartbeatInterval(core);
+    if (intervalTicks > heartbeatTicks) return Math.max(0, intervalTicks - core.heartbeatElapsed);
     return Math.min(
-      heartbeatTicks - core.heartbeatElapsed,
+      Math.max(0, heartbeatTicks - core.heartbeatElapsed),
       Math.floor(core.settings.electionTicksMax + 1 - silentTicks),
     );
   }
   if (core.role !== 'follower' || core.leader === null || core.leaderSuspected) return 0;
+  if (core.pace !== 'awake') return core.pace === 'quiet' ? ticksToLateHeartbeat(core) : 0;
   return Math.max(0, Math.floor(Math.min(silentTicksMax, core.electionTimeoutTicks) - core.electionElapsed));
 }

@@ -1,6 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { RaftCore } from './core.ts';
 import { becomeFollower } from './election.ts';
+import { wake } from './quiet.ts';
 import { replicate } from './replication.ts';
 
 /**
@@ -10,6 +11,7 @@ import { replicate } from './replication.ts';
 export function beginTransfer(core: RaftCore, to: NodeId): boolean {
   if (core.role !== 'leader' || to === core.id || !core.config.voters.includes(to)) return false;
   if (core.transferee !== null) return core.transferee === to;
+  wake(core);
   core.transferee = to;
   core.transferElapsed = 0;
   core.replicationDue = true;
@@ -38,6 +40,7 @@ export function tickTransfer(core: RaftCore): void {
 /** Steps down without changing the term, and sends TimeoutNow to the responsive voter with the highest match index. */
 export function standDown(core: RaftCore, reason: string): void {
   if (core.role !== 'leader') return;
+  wake(core);
   core.stepDownReason = reason;
   const successor = bestSuccessor(core);
   if (successor !== null) sendTimeoutNow(core, successor);

@@ -108,6 +108,8 @@ export interface RaftOptions {
   readonly random: Random;
   /** The interval between a leader's heartbeats. It must be less than `electionTicksMin`. */
   readonly heartbeatTicks: number;
+  /** The same interval in a quiet group (see `Raft.beginQuiet`). Default: `heartbeatTicks`. */
+  readonly quietHeartbeatTicks?: number;
   /** The lower bound of the randomized election timeout, which is uniformly distributed (section 5.2). */
   readonly electionTicksMin: number;
   /** The upper bound of the randomized election timeout, inclusive. */

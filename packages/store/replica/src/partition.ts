@@ -26,6 +26,8 @@ import type { StoredLog } from './group/stored-log.ts';
 import { NewerRemoteValues } from './offline/newer-remote-values.ts';
 import { ReadIndexQueue, type WaitingRead } from './group/reads.ts';
 import { causeOf, failedWriteOf, haltedBefore, type Suspect } from './group/halted-entry.ts';
+import { Quiet } from './group/quiet.ts';
+import { quietHeartbeatMs, ticksToMultiple } from './timing/quiet-timing.ts';
 import { Rollback } from './group/rollback.ts';
 import { SnapshotRepair } from './group/snapshot-repair.ts';
 import { StorageCorruptError, StorageFailedError } from './ports/storage.ts';
@@ -87,6 +89,7 @@ export class Partition implements OfflineCore {
   readonly expiryBarrier: ExpiryBarrier = new ExpiryBarrier(this);
   readonly deadlineSweep: DeadlineSweep = new DeadlineSweep(this, (region) => this.links.reports.timeOf(region));
   readonly staleness: Staleness = new Staleness(this);
+  readonly quiet: Quiet;
   readonly divergence: Divergence = new Divergence(this);
   readonly turn: Turn;
   readonly regionState: RegionState;
@@ -153,6 +156,7 @@ export class Partition implements OfflineCore {
     this.#rollback = new Rollback(this);
     this.#retention = new LogRetention(turn, log);
     this.#raft = raft;
+    this.quiet = new Quiet(this, raft);
     this.#raftTick = turn.schedule.ticks;
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(this.regionState.time.initialReading(id, state), turn.now.monoMs);
@@ -211,6 +215,10 @@ export class Partition implements OfflineCore {
     return this.#host.pushTargetsOf(this.id, minCount);
   }
 
+  get isRemote(): boolean {
+    return this.#host.isRemote(this.id);
+  }
+
   replicas(): readonly NodeId[] {
     return this.#host.replicasOf(this.id);
   }
@@ -240,6 +248,7 @@ export class Partition implements OfflineCore {
         const raftMessage = this.removal.filterIncoming(from, message);
         if (raftMessage === null) return;
         this.staleness.onMessage(from, raftMessage);
+        if (raftMessage.kind === 'readIndex') this.quiet.wake();
         const conflict = this.raft.step(raftMessage);
         if (conflict !== null) return this.#events.onConflict(this, from, conflict);
         if (this.#raft.outdatedBy !== null || this.#forgotten.isShownBy(message.message))
@@ -316,7 +325,9 @@ export class Partition implements OfflineCore {
     this.#standBy.review();
     // A partition that a split has yet to create is only a placeholder. It must not touch the storage, where the split
     // builds its state.
-    if (!schedule.isUpkeepDue(this.id) || !slices.has(this.id)) return;
+    if (!slices.has(this.id)) return;
+    // A quiet leader is ticked for its heartbeats and timers, and its next tick is far away.
+    if (!schedule.isUpkeepDue(this.id) && !(this.isLeader && this.quiet.isQuiet)) return;
     raft.setRoundTrip(roundTrips.toMajorityMs(this.config) / options.timing.tickMs);
     this.#reads.tick();
     this.#pruneIfDue();
@@ -330,6 +341,7 @@ export class Partition implements OfflineCore {
     if (this.isLeader) {
       this.proposals.expireIfDue();
       this.deadlineSweep.tick();
+      this.quiet.tick();
     }
     // An outdated directory would undo later changes of the members.
     if (!this.turn.outOfService.lacksRegionState(options.node)) {
@@ -344,9 +356,12 @@ export class Partition implements OfflineCore {
   #ticksToUpkeep(): number {
     const { options } = this.turn;
     if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
-    const leaseMs = this.state.leases.earliestExpiryMs - this.proposals.clusterMs();
-    const ticks = Math.floor(Math.min(leaseMs, this.deadlineSweep.dueInMs) / options.timing.tickMs);
-    return Math.min(ticks, this.links.ticksToUpkeep);
+    return Math.min(Math.floor(this.expiryInMs / options.timing.tickMs), this.links.ticksToUpkeep);
+  }
+
+  /** The time until the first lease or key expires. */
+  get expiryInMs(): number {
+    return Math.min(this.state.leases.earliestExpiryMs - this.proposals.clusterMs(), this.deadlineSweep.dueInMs);
   }
 
   get hasWork(): boolean {
@@ -365,7 +380,9 @@ export class Partition implements OfflineCore {
 
   /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
   idleTicks(): number {
-    return this.turn.schedule.isAwake(this.id) && this.hasWork ? 0 : this.#raft.restTicks();
+    if (this.turn.schedule.isAwake(this.id) && this.hasWork) return 0;
+    const ticks = this.#raft.restTicks();
+    return this.isLeader && this.quiet.isQuiet ? Math.min(ticks, this.links.ticksToBeat) : ticks;
   }
 
   /** The disk has completed none of its waiting writes for `stalledMs`. A node does not campaign with a stalled disk. */
@@ -399,11 +416,15 @@ export class Partition implements OfflineCore {
 
   /** Performs the work that the events of this turn have caused. */
   flush(): void {
-    const { schedule } = this.turn;
+    const { schedule, now, options } = this.turn;
+    if (schedule.isKeptAwake(this.id)) this.quiet.wake();
+    this.quiet.review();
     // Heartbeats and their responses need only this step. Any other output of Raft wakes the partition.
     if (!schedule.isAwake(this.id)) this.#takeOutput();
     if (schedule.isAwake(this.id)) this.#flushComponents();
-    if (this.isLeader) this.#raft.heartbeatWithin(schedule.ticksToHeartbeat);
+    if (!this.isLeader) return;
+    const ticksToQuietHeartbeat = ticksToMultiple(quietHeartbeatMs, now.monoMs, options.timing.tickMs);
+    this.#raft.heartbeatWithin(schedule.ticksToHeartbeat, ticksToQuietHeartbeat);
   }
 
   #flushComponents(): void {
@@ -426,6 +447,11 @@ export class Partition implements OfflineCore {
     this.links.sendApplied();
     // 9. Send more snapshot chunks, if the turn has time left.
     this.#snapshotSender.flush();
+    // 10. Work that outlasts this turn depends on the leader, so it ends the quiet.
+    if (!this.hasWork) return;
+    const wasQuiet = this.quiet.isQuiet;
+    this.quiet.wake();
+    if (wasQuiet) this.#drain();
   }
 
   /** Applies what the stored log has committed, so that the first local read after a restart sees it. */
@@ -472,7 +498,7 @@ export class Partition implements OfflineCore {
   #processOutput(output: Output): void {
     const { schedule } = this.turn;
     const isChange = output.persist !== null || output.committed.length > 0 || output.config !== null;
-    if (output.soft !== null || (isChange && this.isLeader)) schedule.keepAwake(this.id);
+    if (output.soft !== null) schedule.keepAwake(this.id);
     else if (isChange || output.readStates.length > 0) schedule.wake(this.id);
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
@@ -518,7 +544,13 @@ export class Partition implements OfflineCore {
   /** Applies committed entries. Returns true if there were any and all of them were applied. */
   #applyCommitted(): boolean {
     if (this.split.isDue || !this.#canApply) return false;
+    const { changedIndex } = this.state;
     if (!this.#committed.apply((entry, config) => this.#applyOrHalt(entry, config))) return false;
+    // Renewals leave `changedIndex` alone.
+    if (this.isLeader && this.state.changedIndex !== changedIndex) {
+      this.turn.schedule.keepAwake(this.id);
+      this.quiet.wake();
+    }
     this.raft.applied(logIndex(this.#committed.takenIndex));
     this.newerRemoteValues.clearIfCaughtUp(this.state.applied);
     return this.#committed.isEmpty;

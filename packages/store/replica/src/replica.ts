@@ -47,7 +47,7 @@ import { partitionMetrics } from './admin/metrics.ts';
 import { ReadCache } from './reads/read-cache.ts';
 import { Watches } from './reads/watches.ts';
 import { SaveSchedule } from './store/save-schedule.ts';
-import { isVoterFrame } from './regions/link-message.ts';
+import { isPeriodicFrame, isVoterFrame, partitionOfFrame } from './regions/link-message.ts';
 import { VotingRegions } from './voters/voting-regions.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import { RegionState } from './group/region-state.ts';
@@ -497,6 +497,8 @@ export class Replica {
 
   #deliverFrame(from: RegionId, frame: Uint8Array): void {
     this.#regions.noteTraffic(from, frame);
+    const number = isPeriodicFrame(frame) ? null : partitionOfFrame(frame);
+    if (number !== null) this.#partitions[this.#turn.slices.idOf(number) ?? -1]?.quiet.wake();
     if (isVoterFrame(frame)) this.#voters.messenger.receive(from, frame, false);
     else this.#regions.receiveFrame(from, frame);
   }
@@ -653,15 +655,28 @@ export class Replica {
   /**
    * The number of ticks for which the node can stay idle if no event arrives, or 0 if it has work. The caller may sleep
    * that long and then deliver all ticks in one `tick(now, count)`. If an event arrives earlier, the caller first
-   * delivers the ticks that have elapsed. Work that is timed by the clock, such as heartbeats between regions, is
-   * delayed by up to the same time, some tens of ms.
+   * delivers the ticks that have elapsed. Periodic work without a timer of its own is delayed by up to one heartbeat
+   * interval, which is half a second if the node {@link isQuiet}.
    */
   idleTicks(): number {
     if (this.#router.hasWork || this.#voters.openCount > 0 || this.#turn.disks.isWriting) return 0;
     const turn = this.#turn;
     if (turn.storageStalled) return 0;
-    const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
-    return turn.ticksToDeadline(Math.min(untilSave, this.#gossipMembership.idleTicks(), turn.schedule.idleTicks()));
+    const untilStep = this.#hasBackgroundWork ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
+    const untilTimer = Math.min(turn.link.ticksToRelease, this.#gossipMembership.idleTicks());
+    return turn.ticksToDeadline(Math.min(untilStep, untilTimer, turn.schedule.idleTicks()));
+  }
+
+  /** True while work advances by a step in each tick. The unsaved state of a quiet node is only renewals, which can wait. */
+  get #hasBackgroundWork(): boolean {
+    if (!this.isQuiet) return this.#turn.store.deferredCount > 0;
+    return this.#host.regionState.hashes.isScrubbing || this.#historyReads.isIndexing;
+  }
+
+  /** True if all replicas of this node are quiet; see `group/quiet.ts`. */
+  get isQuiet(): boolean {
+    for (const { quiet, id } of this.#partitions) if (!quiet.isQuiet && this.#places.isHosted(id)) return false;
+    return true;
   }
 
   readonly #idleTicksOf = (id: PartitionId): number => {
@@ -687,7 +702,7 @@ export class Replica {
     schedule.ticks += count;
     for (let id = 0; id < this.#partitions.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
-    this.#turn.clocks.tick();
+    this.#turn.clocks.tick({ mayPause: this.isQuiet && this.#turn.roundTrips.areNegligible });
     const { time } = this.#host.regionState;
     time.tick();
     if (time.isSaveDue) this.#saveState();

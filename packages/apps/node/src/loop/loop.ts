@@ -99,7 +99,8 @@ export class TurnLoop {
       runtime,
       tickMs: options.tickMs,
       onDue: () => this.#tick(),
-      restTicks: () => this.#replica.idleTicks(),
+      // A quiet node's work, such as the sync of renewals, ends too soon to be worth regular ticks.
+      restTicks: () => this.#replica.idleTicks() || (this.#replica.isQuiet ? 1 : 0),
     });
   }
 

@@ -157,6 +157,8 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'regionDown', region });
   }
 
+  readonly isQuiet: boolean = false;
+
   idleTicks(): number {
     return this.rest;
   }

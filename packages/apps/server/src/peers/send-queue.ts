@@ -105,6 +105,7 @@ export function isUrgent(message: PeerMessage): boolean {
     case 'preVoteResponse':
     case 'vote':
     case 'voteResponse':
+    case 'wake':
       return true;
     case 'append':
     case 'commit':

@@ -101,6 +101,7 @@ export const metricGroups: readonly MetricGroup[] = [
       partition_pending_writes: 'Quorum-less writes that are not committed yet.',
       partition_voters: 'Voting members.',
       leader_partitions: 'Partitions that this node leads.',
+      partitions_quiet: 'Partitions on this node that exchange slow heartbeats, because they have no requests.',
       partitions_without_leader: 'Hosted partitions without a known leader.',
       partitions_elsewhere: 'Partitions whose calls this node forwards, because it has no replica in service.',
       joint_configurations: 'Partitions with an unfinished membership change.',

@@ -35,6 +35,7 @@ export interface RunEvents {
   readsFailed: number;
   truncations: number;
   committed: number;
+  quietTicks: number;
 }
 
 const safetySteps = 500;
@@ -57,11 +58,14 @@ export class RandomNetwork {
     readsFailed: 0,
     truncations: 0,
     committed: 0,
+    quietTicks: 0,
   };
   readonly #random: SeededRandom;
   readonly #nodes: TestNode[] = [];
   readonly #checker = new SafetyChecker();
   readonly #withCodec: boolean;
+  readonly #paceRandom: SeededRandom;
+  readonly #quietRate: number;
   readonly #lossRate: number;
   readonly #delayMax: number;
   readonly #syncRate: number;
@@ -82,6 +86,8 @@ export class RandomNetwork {
   constructor(seed: number) {
     const random = new SeededRandom(seed);
     this.#random = random;
+    this.#paceRandom = new SeededRandom(seed).fork();
+    this.#quietRate = randomPick(this.#paceRandom, [0, 0, 0.1]);
     this.#withCodec = randomChance(random, 0.25);
     // To reach figure 8 or expose a forgotten vote, leaders must change faster than entries are replicated.
     const churn = randomChance(random, 0.35);
@@ -99,6 +105,7 @@ export class RandomNetwork {
       appendBytesMax: churn ? 1 : randomPick(random, [40, 200, 4096]),
       inflightAppendsMax: churn ? 1 : randomPick(random, [1, 3, 16]),
       entriesCachedBytesMax: randomPick(random, [0, 100, 4096]),
+      quietHeartbeatTicks: 24,
       applyBytesMax: randomPick(random, [50, 1000]),
       preVote: !churn && randomChance(random, 0.85),
       checkQuorum: !churn && randomChance(random, 0.6),
@@ -139,6 +146,7 @@ export class RandomNetwork {
 
   #tick(node: TestNode): void {
     this.#run(node);
+    if (node.raft.isQuiet) this.events.quietTicks++;
     const rest = node.raft.restTicks();
     node.raft.tick();
     if (rest > 1 && node.raft.takeOutput() !== null)
@@ -289,6 +297,8 @@ export class RandomNetwork {
       if (randomChance(random, 0.02)) node.storage.snapshotReady = !node.storage.snapshotReady;
       if (randomChance(random, this.#campaignRate)) node.raft.campaign();
       if (randomChance(random, 0.005)) node.raft.leaderLost();
+      if (randomChance(this.#paceRandom, this.#quietRate)) node.raft.beginQuiet();
+      if (randomChance(this.#paceRandom, 0.005)) node.raft.wake();
       this.#run(node);
     }
   }

@@ -14,6 +14,7 @@ export function partitionMetrics(
     reads_waiting: sum(({ counts }) => counts.readsWaiting),
     leader_partitions: sum(({ isLeader }) => (isLeader ? 1 : 0)),
     partitions_without_leader: sum(({ leader }) => (leader === null ? 1 : 0)),
+    partitions_quiet: sum(({ quiet }) => (quiet.isQuiet ? 1 : 0)),
     replicas_halted: sum(({ outOfService }) => (outOfService?.kind === 'halted' ? 1 : 0)),
     replicas_diverged: sum(({ outOfService }) => (outOfService?.kind === 'diverged' ? 1 : 0)),
     replicas_conflicting: sum(({ outOfService }) => (outOfService?.kind === 'conflicting' ? 1 : 0)),

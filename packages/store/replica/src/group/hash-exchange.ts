@@ -42,6 +42,10 @@ export class HashExchange {
     this.#hasWork = true;
   }
 
+  get isScrubbing(): boolean {
+    return this.#hasWork;
+  }
+
   tick(): void {
     const { now, slices } = this.#turn;
     if (!this.#hasWork || now.monoMs < this.#nextStepMs) return;

@@ -6,6 +6,7 @@ import { wasLogDeleted, StoredLog } from './stored-log.ts';
 import { isPlacedElsewhere } from '../state/cluster/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
+import { quietHeartbeatTicks } from '../timing/quiet-timing.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /**
@@ -62,6 +63,7 @@ function raftOptions({ options, versions }: Turn): ConstructorParameters<typeof 
     id: node,
     random,
     heartbeatTicks: timing.heartbeatTicks,
+    quietHeartbeatTicks: quietHeartbeatTicks(timing),
     electionTicksMin: timing.electionTicksMin,
     electionTicksMax: timing.electionTicksMax,
     appendBytesMax: limits.batchBytesMax,

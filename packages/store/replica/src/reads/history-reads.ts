@@ -100,10 +100,14 @@ export class HistoryReads {
    * without a front end needs it once it has applied their transactions.
    */
   tick(): void {
+    if (this.isIndexing) buildBlocks((this.#partitions[0] as Partition).state);
+  }
+
+  get isIndexing(): boolean {
     const { options, slices } = this.#turn;
-    if (slices.count !== 1) return;
-    const { state } = this.#partitions[0] as Partition;
-    if (options.hasFrontEnd === true || state.values.history.blocks.isWanted) buildBlocks(state);
+    if (slices.count !== 1) return false;
+    const { blocks } = (this.#partitions[0] as Partition).state.values.history;
+    return (options.hasFrontEnd === true || blocks.isWanted) && blocks.hasStep;
   }
 
   flush(): void {

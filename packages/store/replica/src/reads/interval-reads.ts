@@ -54,8 +54,8 @@ export function whenReadable(
  * `startedMs`.
  */
 export function whenWithoutQuorum(partition: Partition, startedMs: number, wait: Wait): void {
-  const { turn, staleness } = partition;
-  const leftMs = (): number => noQuorumAfterMs - (staleness.ms ?? turn.now.monoMs - startedMs);
+  const { turn, staleness, quiet } = partition;
+  const leftMs = (): number => noQuorumAfterMs - Math.min(quiet.awakeMs, staleness.ms ?? turn.now.monoMs - startedMs);
   const check = (): void => {
     if (!wait.isOpen()) return;
     if (leftMs() <= 0) wait.run();

@@ -1,6 +1,6 @@
 import type { Partition } from '../partition.ts';
 
-/** A partition counts as behind after this long without a leader. An ordinary election takes less. */
+/** A partition counts as behind this long after its last contact with a leader. An ordinary election takes less. */
 export const behindAfterMs = 2_000;
 
 /** Finds the partitions whose changes no longer reach this node, so that watches can report `behind` (I16). */
@@ -30,7 +30,7 @@ export class LeaderContact {
       if (this.#behind.has(partition) && partition.hasState && isSynchronized) this.#catchUp(partition);
       return;
     }
-    const lostMs = this.#lostSinceMs.get(partition) ?? now.monoMs;
+    const lostMs = this.#lostSinceMs.get(partition) ?? now.monoMs - (partition.staleness.contactMs ?? 0);
     this.#lostSinceMs.set(partition, lostMs);
     if ((isInService && now.monoMs - lostMs < behindAfterMs) || this.#behind.has(partition)) return;
     this.#behind.add(partition);

@@ -127,12 +127,17 @@ export class Beats {
     this.#send([region], false);
   }
 
+  get isIdleBeatDue(): boolean {
+    const { now, options } = this.#partition.turn;
+    return Math.floor(now.monoMs / idleBeatMs(options.timing)) !== this.#idleInterval;
+  }
+
   /** With `isAwaited`, a call waits for replication, so every change counts as news. */
   tick(isAwaited: boolean): void {
     const { now, options } = this.#partition.turn;
     const idleInterval = Math.floor(now.monoMs / idleBeatMs(options.timing));
     const newsInterval = Math.floor(now.monoMs / options.timing.linkHeartbeatMs);
-    const isIdleBeatDue = idleInterval !== this.#idleInterval;
+    const { isIdleBeatDue } = this;
     if (!isIdleBeatDue && newsInterval === this.#newsInterval) return;
     this.#idleInterval = idleInterval;
     this.#newsInterval = newsInterval;

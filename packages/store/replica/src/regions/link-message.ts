@@ -376,6 +376,14 @@ export function isDataFrame(frame: Uint8Array): boolean {
   return dataCodes.has(frame[3]);
 }
 
+/** The codes of `heartbeat`, `pull`, `clockAsk`, `clock`, `announcement`, `beat` and `voters`. */
+const periodicCodes: ReadonlySet<number | undefined> = new Set([0, 1, 24, 25, 32, 33, voterCodes.first]);
+
+/** True for the kinds of frames that idle regions exchange too. */
+export function isPeriodicFrame(frame: Uint8Array): boolean {
+  return periodicCodes.has(frame[3]);
+}
+
 /** Like {@link decodeLinkFrame}, but returns null for a malformed frame. */
 export function tryDecodeLinkFrame(frame: Uint8Array): LinkMessage | null {
   try {

@@ -38,6 +38,7 @@ import { LogRetirement } from './log-retirement.ts';
 import { RemovedRegions } from './removed-regions.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
+import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { idleBeatMs } from '../traffic/region-timing.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
@@ -342,6 +343,14 @@ export class RegionLinks {
     if (state.header.regions.size === 0) return Number.POSITIVE_INFINITY;
     if (!isAtLeast(state.header.clusterVersion, 5)) return turn.schedule.ticksToHeartbeat;
     return Math.floor(Math.min(timing.linkHeartbeatMs, idleBeatMs(timing)) / timing.tickMs);
+  }
+
+  /** The ticks until the next idle beat is due. An awake leader's heartbeats are frequent enough to need no timer for that. */
+  get ticksToBeat(): number {
+    const { state, turn } = this.#partition;
+    const { timing } = turn.options;
+    if (state.header.regions.size === 0) return Number.POSITIVE_INFINITY;
+    return this.beats.isIdleBeatDue ? 1 : ticksToMultiple(idleBeatMs(timing), turn.now.monoMs, timing.tickMs);
   }
 
   /** Schedules the partition on the leader only, because followers just record what other regions report. */

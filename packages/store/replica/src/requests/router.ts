@@ -24,6 +24,7 @@ import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { LocalVisibility } from './local-visibility.ts';
+import { WakeStage } from './wake-stage.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
 import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlines.ts';
 import { refusalOfVersion } from '../validation/upgrade-first.ts';
@@ -40,7 +41,7 @@ export interface RequestRouterParts
   readonly peerRequests: PeerRequests;
 }
 
-/** Holds the node's table of open requests, and takes each request through the region, route, wait and serve stages. */
+/** Holds the node's table of open requests, and takes each request through the region, wake, route, wait and serve stages. */
 export class RequestRouter {
   readonly subRequests: SubRequests;
   readonly #turn: Turn;
@@ -54,6 +55,7 @@ export class RequestRouter {
   #renewalCount = 0;
   readonly #regionStage: RegionStage;
   readonly #versionWait: VersionWait;
+  readonly #wakeStage: WakeStage;
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
   readonly #forwarder: RequestForwarder;
@@ -92,6 +94,9 @@ export class RequestRouter {
       proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
     this.#versionWait = new VersionWait(turn, (open) => this.#start(this.#successorOf(open), false));
+    this.#wakeStage = new WakeStage(turn, partitions, (open) =>
+      this.#waitStage.enter(open, routeOf(open, this.#firstPartition, places)),
+    );
     this.#waitStage = new WaitStage(turn, {
       partitions,
       places,
@@ -187,7 +192,7 @@ export class RequestRouter {
   }
 
   #route(open: OpenRequest): void {
-    this.#waitStage.enter(open, routeOf(open, this.#firstPartition, this.#parts.places));
+    this.#wakeStage.enter(open);
     // A request that completes immediately, such as a local get, never enters the table.
     if (open.open) this.#track(open);
   }
@@ -346,6 +351,7 @@ export class RequestRouter {
 
   flush(): void {
     this.#laggingWatches.flush();
+    this.#wakeStage.flush();
     this.#waitStage.flush();
     this.#serveStage.leaseReads.flush();
     this.#serveStage.programs.flush();

@@ -5,9 +5,9 @@ import { get, set, valueOf, World } from '../testing/world.ts';
 
 const partitionCount = 12;
 
-/** A region whose elections and first entries are over. */
+/** A region whose elections and first entries are over. Its cluster version keeps it from falling quiet. */
 function idleWorld(count = partitionCount): World {
-  const world = new World({ partitionCount: count, ticksIdleNodes: true });
+  const world = new World({ partitionCount: count, ticksIdleNodes: true, initialRelease: 6 });
   for (let partition = 0; partition < count; partition++) world.awaitLeader(partition);
   world.run(1_500);
   return world;

@@ -22,6 +22,7 @@ interface Sample {
 }
 
 const probeEveryMs = 1_000;
+const quietProbeEveryMs = 5_000;
 /**
  * A sample with a shorter round trip is preferred for `bestForMs`, which is also the longest round trip accepted. Any
  * sample expires after `forgetAfterMs`.
@@ -81,10 +82,12 @@ export class Clocks {
     this.#cachedMedian = null;
   }
 
-  tick(): void {
+  /** With `mayPause`, probes are rare while the clocks agree, because each wakes two nodes. */
+  tick({ mayPause }: { readonly mayPause: boolean }): void {
     const { now, connected, options } = this.#turn;
     this.#steadyMs();
     if (now.monoMs - this.#probedMs < probeEveryMs) return;
+    if (mayPause && now.monoMs - this.#probedMs < quietProbeEveryMs && !this.isSkewed) return;
     this.#probedMs = now.monoMs;
     this.#steady.confirm(this.#median(), options.timing.clockJumpMsMax);
     for (const peer of connected) this.#turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });

@@ -1,10 +1,10 @@
 import type { NodeId } from '@skerry/base';
 import type { ConfigState } from '@skerry/raft';
-import type { Now } from '../replica-api.ts';
+import type { Now, ReplicaTiming } from '../replica-api.ts';
 
 /** The parts of `Turn` that `RoundTrips` uses. */
 interface RoundTripTurn {
-  readonly options: { readonly node: NodeId };
+  readonly options: { readonly node: NodeId; readonly timing: ReplicaTiming };
   readonly now: Now;
 }
 
@@ -15,7 +15,7 @@ interface PeerRoundTrip {
   readonly atMs: number;
 }
 
-/** Peers are probed once a second. A peer that is silent for this long, plus two round trips, no longer counts. */
+/** Slow peers are probed once a second. A peer that is silent for this long, plus two round trips, no longer counts. */
 const silentMsMax = 2_500;
 /** A forwarded request takes one round trip itself, and several more at the node that serves it. */
 const roundTripsPerAttempt = 6;
@@ -56,6 +56,13 @@ export class RoundTrips {
 
   get slowestMs(): number {
     return this.#slowestMs;
+  }
+
+  /** True if the latest round trips lengthen no timeout, so that it does no harm if their samples expire. */
+  get areNegligible(): boolean {
+    const { tickMs, heartbeatTicks } = this.#turn.options.timing;
+    for (const { lastMs } of this.#peers.values()) if (2 * lastMs > heartbeatTicks * tickMs) return false;
+    return true;
   }
 
   /** The timeout for one attempt: `minMs`, or longer on slow links. */

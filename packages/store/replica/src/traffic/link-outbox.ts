@@ -4,6 +4,7 @@ import { encodeParcels, type Parcel } from '../messages/parcel.ts';
 import type { RegionRoutes } from './region-routes.ts';
 import { idleBeatMs } from './region-timing.ts';
 import type { LinkEffects, Now, ReplicaOptions } from '../replica-api.ts';
+import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { CongestionWindow } from './congestion-window.ts';
 
 type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][number][] };
@@ -68,6 +69,13 @@ export class LinkOutbox {
     if (this.#held.length === 0) this.#releaseMs = (Math.floor(now.monoMs / intervalMs) + 1) * intervalMs;
     // Copy the frame, because it is a view into a received one.
     this.#held.push({ ...parcel, mayWait: false, frame: parcel.frame.slice() });
+  }
+
+  /** The ticks until the held beats leave. */
+  get ticksToRelease(): number {
+    const { now, options } = this.#turn;
+    if (this.#held.length === 0) return Number.POSITIVE_INFINITY;
+    return ticksToMultiple(idleBeatMs(options.timing), now.monoMs, options.timing.tickMs);
   }
 
   publish(batch: LogBatch): void {

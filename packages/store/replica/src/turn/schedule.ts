@@ -80,6 +80,10 @@ export class Schedule {
     return this.#activity[id] === 'awake';
   }
 
+  isKeptAwake(id: PartitionId): boolean {
+    return this.ticks < (this.#awakeUntilTicks[id] as number);
+  }
+
   isTickDue(id: PartitionId): boolean {
     return this.#activity[id] !== 'idle' || (this.#raftDueTicks[id] as number) <= this.ticks || this.isUpkeepDue(id);
   }
@@ -91,7 +95,7 @@ export class Schedule {
   /** The partition has run its upkeep, and needs the next one after `ticksMax` at the latest. A flush follows. */
   recordUpkeep(id: PartitionId, ticksMax: number): void {
     this.wake(id);
-    if (this.ticks < (this.#awakeUntilTicks[id] as number)) return;
+    if (this.isKeptAwake(id)) return;
     this.#upkeepDueTicks[id] = this.ticks + Math.min(ticksMax, this.#ticksToNext(this.#upkeepEveryTicks));
   }
 

@@ -31,6 +31,8 @@ const responseBytesMax = 2 * 1_024 * 1_024;
 const responseOverheadBytes = 8 * 1_024;
 /** A distant deadline is checked at this interval for whether its request is still open. */
 const deadlineCheckMs = 10_000;
+/** Bounds the search for the next deadline. By default, it exceeds the longest rest of a quiet node. */
+const lookAheadTicksMax = 100;
 
 /** Performs effects once the data that they depend on is durable. `after-disk.ts` lists these effects. */
 export interface DiskWaiter<Effect> {
@@ -241,7 +243,7 @@ export class Turn {
   ticksToDeadline(ticksMax: number): number {
     if (this.#deadlines.size === 0) return ticksMax;
     const now = this.#slotOf(this.now.monoMs);
-    const last = now + Math.min(ticksMax, this.options.timing.electionTicksMax);
+    const last = now + Math.min(ticksMax, lookAheadTicksMax);
     let slot = this.#deadlineSlot + 1;
     while (slot < last && !this.#deadlines.has(slot)) slot++;
     return Math.min(ticksMax, Math.max(0, slot - now));

@@ -97,6 +97,10 @@ export class KeyBlocks {
     if (block.latest !== null && block.count !== null && block.count < 2 * keysPerBlock) this.#toMeasure.delete(block);
   }
 
+  get hasStep(): boolean {
+    return this.#meta.isEnabled && (!this.#isCurrent || this.#toMeasure.size > 0);
+  }
+
   /** The total count of the blocks that cover the interval, or null if some are uncounted. */
   enclosingCount({ key, end }: Interval): IntervalCount | null {
     if (!this.#isCurrent) return null;

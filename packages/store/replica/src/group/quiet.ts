@@ -1,0 +1,96 @@
+import type { NodeId } from '@skerry/base';
+import { term, type Raft } from '@skerry/raft';
+import { isAtLeast } from '../state/cluster-version.ts';
+import { allowsQuiet } from '../timing/quiet-timing.ts';
+import type { PartitionCore } from './core.ts';
+
+/** A partition falls quiet after this long without activity. */
+const quietAfterMs = 1_000;
+/** A partition is awake from this long before a lease or a key expires, so that a frozen leader is replaced in time. */
+const expiryLeadMs = 2_000;
+
+interface QuietHost extends PartitionCore {
+  /** The time until the first lease or key expires. */
+  readonly expiryInMs: number;
+  /** True if this node forwards the partition's requests to other nodes. */
+  readonly isRemote: boolean;
+  replicas(): readonly NodeId[];
+}
+
+/**
+ * Decides when a partition is *quiet*: its Raft group then exchanges slow heartbeats, and its nodes sleep between them.
+ * Every request and all background work count as activity, except for renewals and watches. The leader does not see all
+ * activity, such as local reads, so a follower that is still active declines the quiet by waking the group again.
+ */
+export class Quiet {
+  readonly #partition: QuietHost;
+  /** Reading this, unlike `partition.raft`, does not schedule the partition. */
+  readonly #group: Pick<Raft, 'isQuiet'>;
+  #activeMs: number;
+  #wasQuiet = false;
+  #wokeMs = Number.NEGATIVE_INFINITY;
+
+  constructor(partition: QuietHost, group: Pick<Raft, 'isQuiet'>) {
+    this.#partition = partition;
+    this.#group = group;
+    this.#activeMs = partition.turn.now.monoMs;
+  }
+
+  get isQuiet(): boolean {
+    return this.#group.isQuiet;
+  }
+
+  /** The time since the replica was last quiet. Only a silence within this time says anything about the leader. */
+  get awakeMs(): number {
+    return this.#wasQuiet || this.isQuiet ? 0 : this.#partition.turn.now.monoMs - this.#wokeMs;
+  }
+
+  /** Records activity, and wakes the group if it is quiet. */
+  wake(): void {
+    const partition = this.#partition;
+    const { monoMs } = partition.turn.now;
+    if (this.isQuiet) partition.raft.wake();
+    else if (monoMs - this.#activeMs > quietAfterMs / 2 && partition.isRemote) this.#wakeReplicas();
+    this.#activeMs = monoMs;
+  }
+
+  /** This node cannot tell whether they are quiet, and forwards its request to only one of them, which may be frozen. */
+  #wakeReplicas(): void {
+    const { id: partition, turn } = this.#partition;
+    if (!isAtLeast(turn.versions.cluster, 7)) return;
+    for (const to of this.#partition.replicas()) {
+      const message = { kind: 'wake', from: turn.options.node, to, term: term(0) } as const;
+      if (turn.connected.has(to)) turn.send(to, { kind: 'raft', partition, message });
+    }
+  }
+
+  /** Call it in every flush of the partition, before Raft's output is taken. */
+  review(): void {
+    const { isLeader, turn } = this.#partition;
+    if (this.isQuiet && this.#isActive) this.#partition.raft.wake();
+    if (this.#wasQuiet && !this.isQuiet) {
+      this.#wokeMs = turn.now.monoMs;
+      // On a follower, this would make the members keep each other awake.
+      if (isLeader) this.#activeMs = this.#wokeMs;
+    }
+    this.#wasQuiet = this.isQuiet;
+  }
+
+  /** Runs in the leader's upkeep. */
+  tick(): void {
+    this.review();
+    if (this.#isActive) return;
+    if (this.#mayBeQuiet) this.#partition.raft.beginQuiet();
+    else this.wake();
+  }
+
+  get #isActive(): boolean {
+    return this.#partition.turn.now.monoMs - this.#activeMs < quietAfterMs;
+  }
+
+  get #mayBeQuiet(): boolean {
+    const { state, turn } = this.#partition;
+    if (!isAtLeast(state.header.clusterVersion, 7) || !allowsQuiet(turn.options.timing)) return false;
+    return turn.outOfService.isEmpty && !state.leases.hasShortLease && this.#partition.expiryInMs > expiryLeadMs;
+  }
+}
