@@ -356,12 +356,9 @@ export class Partition implements OfflineCore {
   #ticksToUpkeep(): number {
     const { options } = this.turn;
     if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
-    return Math.min(Math.floor(this.expiryInMs / options.timing.tickMs), this.links.ticksToUpkeep);
-  }
-
-  /** The time until the first lease or key expires. */
-  get expiryInMs(): number {
-    return Math.min(this.state.leases.earliestExpiryMs - this.proposals.clusterMs(), this.deadlineSweep.dueInMs);
+    const leaseMs = this.state.leases.earliestExpiryMs - this.proposals.clusterMs();
+    const ticks = Math.floor(Math.min(leaseMs, this.deadlineSweep.dueInMs) / options.timing.tickMs);
+    return Math.min(ticks, this.links.ticksToUpkeep);
   }
 
   get hasWork(): boolean {

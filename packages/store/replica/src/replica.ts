@@ -692,6 +692,8 @@ export class Replica {
   tick(now: Now, count = 1): void {
     this.#turn.now = now;
     const { schedule } = this.#turn;
+    // Only the last tick may have an effect. The others would count against the response to an earlier heartbeat.
+    schedule.ticks += count - 1;
     // Ticks that a throttled or paused process misses are dropped, but its followers' election timers keep running.
     if (this.#turn.runningTime.tick(count))
       for (const partition of this.#partitions) if (partition.isLeader) partition.raft.heartbeatWithin(1);
@@ -699,7 +701,7 @@ export class Replica {
     this.#host.regionState.hashes.tick();
     this.#historyGuard.tick();
     this.#restoreWait.tick();
-    schedule.ticks += count;
+    schedule.ticks++;
     for (let id = 0; id < this.#partitions.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
     this.#turn.clocks.tick({ mayPause: this.isQuiet && this.#turn.roundTrips.areNegligible });
@@ -817,6 +819,11 @@ export class Replica {
     if (this.outdatedBy !== null) return onlyStoring(batch);
     if (this.historyConflict !== null) Object.assign(effects, { messages: new Map(), link: null });
     return hasNoEffects(effects) ? null : effects;
+  }
+
+  /** Makes the next status and metrics describe `now`, and not the latest turn, which a quiet node may have had long ago. */
+  observeAt(now: Now): void {
+    this.#turn.now = now;
   }
 
   /** The region time in milliseconds (`group/region-time.ts`). Client IDs take their creation time from it. */

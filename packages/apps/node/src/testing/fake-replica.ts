@@ -159,6 +159,8 @@ export class FakeReplica implements ReplicaLike {
 
   readonly isQuiet: boolean = false;
 
+  observeAt(): void {}
+
   idleTicks(): number {
     return this.rest;
   }

@@ -10,8 +10,8 @@ const quietAfterMs = 1_000;
 const expiryLeadMs = 2_000;
 
 interface QuietHost extends PartitionCore {
-  /** The time until the first lease or key expires. */
-  readonly expiryInMs: number;
+  readonly deadlineSweep: { readonly dueInMs: number };
+  readonly links: { readonly isBeatOverdue: boolean };
   /** True if this node forwards the partition's requests to other nodes. */
   readonly isRemote: boolean;
   replicas(): readonly NodeId[];
@@ -89,8 +89,9 @@ export class Quiet {
   }
 
   get #mayBeQuiet(): boolean {
-    const { state, turn } = this.#partition;
+    const { state, turn, links, proposals, deadlineSweep } = this.#partition;
     if (!isAtLeast(state.header.clusterVersion, 7) || !allowsQuiet(turn.options.timing)) return false;
-    return turn.outOfService.isEmpty && !state.leases.hasShortLease && this.#partition.expiryInMs > expiryLeadMs;
+    if (!turn.outOfService.isEmpty || links.isBeatOverdue || deadlineSweep.dueInMs <= expiryLeadMs) return false;
+    return !state.leases.hasShortLease && !state.leases.hasExpired(proposals.clusterMs() + expiryLeadMs);
   }
 }

@@ -318,15 +318,18 @@ export class RequestForwarder {
       return;
     }
     const [first = 0 as PartitionId] = partitions;
+    const { places } = this.#parts;
+    const isLeader = places.isRemote(first) && places.leaderOf(first) === to;
     progress.isSent = true;
     this.#parts.subRequests.send({
       to,
       partitions,
       request: remaining,
       givenUp: one.givenUp,
+      isDeposed: () => isLeader && places.leaderOf(first) !== to,
       onAnswer,
       onEnd: (mayHaveRun) => {
-        if (!mayHaveRun && partitions.length === 1) this.#parts.places.markNotHosted(first, to);
+        if (!mayHaveRun && partitions.length === 1) places.markNotHosted(first, to);
         this.#retry({ ...one, mayBeDone: mayBeDone || mayHaveRun, givenUp: one.givenUp + Number(mayHaveRun) });
       },
     });

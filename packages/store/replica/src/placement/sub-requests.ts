@@ -32,6 +32,8 @@ interface Outgoing extends Assignment {
    * time of the last.
    */
   readonly givenUp?: number;
+  /** True once `to` has lost the leadership for which it was chosen. It may be frozen, so the attempt gets less time. */
+  readonly isDeposed?: () => boolean;
   readonly onAnswer: (answer: NodeAnswer) => void;
   /** The sub-request has failed. `mayBeDone`: a write may still take effect. */
   readonly onEnd: (mayBeDone: boolean) => void;
@@ -84,7 +86,7 @@ const firstHandle = 2 ** 50;
 const keepaliveMs = 5_000;
 /** Replaces a response's number if the partition left the node while it served the sub-request. */
 const partitionGoneMarker = -1;
-const checkEveryMs = 250;
+const checkEveryMs = 100;
 const doublingsMax = 4;
 
 /**
@@ -224,12 +226,14 @@ export class SubRequests {
     return answers;
   }
 
-  #timeoutMs({ request, givenUp = 0 }: Outgoing): number {
+  #timeoutMs({ request, givenUp = 0, isDeposed }: Outgoing): number {
     if (isStream(request.operation)) return 3 * keepaliveMs;
     // These may take long, and a second attempt could find its own change and refuse it.
     if (isRegionWide(request.operation)) return Number.POSITIVE_INFINITY;
     const { roundTrips, options } = this.#turn;
-    return roundTrips.attemptTimeoutMs(options.timing.forwardRetryMs) * 2 ** Math.min(givenUp, doublingsMax);
+    const { forwardRetryMs, electionTicksMax, tickMs } = options.timing;
+    const minMs = isDeposed?.() === true ? Math.min(forwardRetryMs, electionTicksMax * tickMs) : forwardRetryMs;
+    return roundTrips.attemptTimeoutMs(minMs) * 2 ** Math.min(givenUp, doublingsMax);
   }
 
   #onAnswer(handle: RequestHandle, answer: NodeAnswer): void {

@@ -345,6 +345,17 @@ export class RegionLinks {
     return Math.floor(Math.min(timing.linkHeartbeatMs, idleBeatMs(timing)) / timing.tickMs);
   }
 
+  /** True from a region's missed beat until it counts as down. The search for a detour needs prompt beats meanwhile. */
+  get isBeatOverdue(): boolean {
+    const { state, turn } = this.#partition;
+    const beatMs = idleBeatMs(turn.options.timing);
+    for (const region of state.header.regions.keys()) {
+      const silentMs = turn.now.monoMs - this.heartbeats.lastReceivedMs(region);
+      if (silentMs > 2 * beatMs && this.heartbeats.isFresh(region)) return true;
+    }
+    return false;
+  }
+
   /** The ticks until the next idle beat is due. An awake leader's heartbeats are frequent enough to need no timer for that. */
   get ticksToBeat(): number {
     const { state, turn } = this.#partition;

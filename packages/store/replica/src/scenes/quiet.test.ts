@@ -103,6 +103,15 @@ test('a killed leader is replaced at once, and the two remaining nodes fall quie
   expect(quietMsOf(world, follower, 2_000)).toBe(2_000);
 });
 
+test('a quiet leader whose timer fires late keeps its term', () => {
+  const { world, leader } = quietWorld();
+  const term = termOf(world, leader);
+  world.run(100);
+  world.jumpMonotonicClock(leader, 80);
+  world.run(2_000);
+  expect(termOf(world, leader)).toBe(term);
+});
+
 test('a quiet leader that hears from nobody steps down within a second', () => {
   const { world, leader } = quietWorld();
   world.passes = (_from, to) => to !== leader;
@@ -168,7 +177,7 @@ test('watches and the renewals of a lease of 10 s leave the partition quiet', ()
   for (const name of [leader, follower, leader, follower]) {
     const call = world.call(name, renewal);
     expect(quietMsOf(world, leader, 3_000)).toBe(3_000);
-    expect(call.answer).toMatchObject({ valid: true });
+    expect(call.answer).toMatchObject({ kind: 'lease', timeout: false });
   }
 });
 

@@ -375,7 +375,8 @@ export function stateOf(world: World, name: NodeId): string {
     const call = world.call(
       name,
       { kind: 'list', prefix: '', after, limit: 1_000, consistent: false, keysOnly: false },
-      { client: 'lister' },
+      // Without time to wait, a quiet partition responds at once too.
+      { client: 'lister', timeoutMs: 0 },
     );
     world.linkEvent(name, (replica, now) => world.deliver(name, replica.flush(now)));
     const answer = call.answer;

@@ -15,7 +15,7 @@ describe('the clocks of a region', () => {
       const leader = world.awaitLeader();
       world.run(1_500);
       world.setClock(leader, offsetMs);
-      world.run(50);
+      world.linkEvent(leader, (replica, now) => replica.observeAt(now));
       expect(world.replica(leader).metrics()).toMatchObject({ clock_skewed: 1 });
       expect(world.replica(leader).metrics()['clock_offset_seconds']).toBeCloseTo(offsetMs / 1_000, 0);
       const written = world.settle(world.call(leader, set('k', '1')));
@@ -30,7 +30,7 @@ describe('the clocks of a region', () => {
     const leader = world.awaitLeader();
     world.run(1_500);
     world.setClock(leader, 30_000);
-    world.run(50);
+    world.linkEvent(leader, (replica, now) => replica.observeAt(now));
     expect(world.replica(leader).metrics()).toMatchObject({ clock_skewed: 0, clock_offset_seconds: 0 });
   });
 

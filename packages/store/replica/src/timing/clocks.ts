@@ -87,7 +87,7 @@ export class Clocks {
     const { now, connected, options } = this.#turn;
     this.#steadyMs();
     if (now.monoMs - this.#probedMs < probeEveryMs) return;
-    if (mayPause && now.monoMs - this.#probedMs < quietProbeEveryMs && !this.isSkewed) return;
+    if (mayPause && now.monoMs - this.#probedMs < quietProbeEveryMs && !this.isSkewed && this.jump === null) return;
     this.#probedMs = now.monoMs;
     this.#steady.confirm(this.#median(), options.timing.clockJumpMsMax);
     for (const peer of connected) this.#turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });

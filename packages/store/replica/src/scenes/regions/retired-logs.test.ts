@@ -53,6 +53,8 @@ function costsOf(world: RegionsWorld): Record<string, number> {
   world.run(4_000);
   expect([...kinds]).toEqual(['beat']);
   const idleBytes = world.sent.get(regionId('r1'))!.bytes;
+  // The time until the next beat decides whether the write shares a save with the trimming of its log entry.
+  world.run(1_100 - (world.nowMs % 1_000));
   const before = world.world('r1').storedBytes;
   world.ask('r1', set('lone', 'write'));
   world.run(2_500);
