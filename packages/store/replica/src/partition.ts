@@ -432,6 +432,7 @@ export class Partition implements OfflineCore {
     // 3. On the leader, process the messages from other regions.
     this.links.proposeReceived();
     // 4. Send waiting consistent writes to the leader.
+    this.pendingWriteBarriers.isBehind = false;
     this.writes.send();
     // 5. On the leader, propose all these commands in as few log entries as possible.
     this.deadlineSweep.correctTimeIfAhead();
@@ -470,7 +471,9 @@ export class Partition implements OfflineCore {
   /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
     if (this.split.isDue) return this.split.canProceed;
-    return this.#canApply || this.#reads.isBehind || this.#snapshotSender.isBehind;
+    return (
+      this.#canApply || this.#reads.isBehind || this.#snapshotSender.isBehind || this.pendingWriteBarriers.isBehind
+    );
   }
 
   /**

@@ -5,6 +5,8 @@ import type { HeldWrite } from './pending.ts';
  * Raft log. A consistent call uses this to wait for the pending writes that its node already had.
  */
 export class PendingWriteBarriers {
+  /** True if a call was released after the partition last sent its writes and reads, so that it needs another turn. */
+  isBehind = false;
   readonly #byWrite: Map<HeldWrite, Set<Barrier>> = new Map();
 
   get isEmpty(): boolean {
@@ -47,7 +49,9 @@ export class PendingWriteBarriers {
     this.#byWrite.delete(held);
     for (const barrier of barriers) {
       barrier.unsettled.delete(held);
-      if (barrier.unsettled.size === 0) barrier.run();
+      if (barrier.unsettled.size > 0) continue;
+      this.isBehind = true;
+      barrier.run();
     }
   }
 }
