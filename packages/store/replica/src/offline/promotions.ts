@@ -216,14 +216,9 @@ export class Promotions {
 
   #takeOwn(commands: Uint8Array[]): boolean {
     const { pending, turn } = this.#partition;
-    if (this.#unsent.size === 0) return true;
-    const { monoMs } = turn.now;
-    if (
-      this.#inFlightCount > 0 &&
-      this.#batcher.shouldWait(monoMs, { count: this.#unsent.size, bytes: this.#unsentBytes })
-    )
-      return true;
-    this.#batcher.recordSend(monoMs);
+    // If other writes are sent in this turn, these share their Raft round.
+    if (this.#unsent.size === 0 || (commands.length === 0 && this.#waitsForBatch())) return true;
+    this.#batcher.recordSend(turn.now.monoMs);
     for (let held = this.#unsent.peek(); held !== undefined; held = this.#unsent.peek()) {
       if (!held.released && held.promotionSentMs === null) {
         const hasRoom = pending.hasForeignWrite(held.write.key)
@@ -248,6 +243,16 @@ export class Promotions {
       if (!this.#take(held, commands)) return false;
     }
     return true;
+  }
+
+  /**
+   * The writes of a series wait for a batch. With a Raft round for each, the sync of the next write would queue behind
+   * that of the log. While a caller waits for a receipt, they wait only for the round in progress.
+   */
+  #waitsForBatch(): boolean {
+    if (this.#settleWaits.size > 0 && this.#inFlightCount === 0) return false;
+    const ready = { count: this.#unsent.size, bytes: this.#unsentBytes };
+    return this.#batcher.shouldWait(this.#partition.turn.now.monoMs, ready);
   }
 
   /**

@@ -217,7 +217,7 @@ describe('quorum-less writes', () => {
     expect(world.settle(world.call('n1', set('k10', 'v', false)))).toMatchObject({ valid: true });
   });
 
-  it('are batched while others are in flight to the leader, and none is delayed for long', () => {
+  it('are batched on their way to the leader, and none is delayed for long', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const node = world.names.find((name) => name !== leader) as NodeId;
@@ -233,9 +233,10 @@ describe('quorum-less writes', () => {
       world.call(node, set(`k${i}`, 'v', false));
       world.step();
     }
-    expect(forwards).toBeGreaterThan(10);
-    expect(forwards).toBeLessThan(60);
+    expect(forwards).toBeGreaterThanOrEqual(200 / 25);
+    expect(forwards).toBeLessThanOrEqual(200 / 25 + 1);
     world.until(() => pendingCount() === 0);
+    world.run(25);
     // The writes sent to the leader are lost. Later writes must not wait for them.
     isCut = true;
     world.settle(world.call(node, set('lost', 'v', false)));

@@ -18,7 +18,7 @@ export const batchPolicies: Readonly<
 > = {
   /** Consistent writes from a follower to the leader, while earlier ones await their results. */
   forward: { waitMsMax: 5, openMin: 8 },
-  /** Pending writes from their node to the leader, while earlier ones await promotion. */
+  /** Pending writes from their node to the leader, unless a call waits for them. */
   promotions: { waitMsMax: 25, countMax: 1_024, bytesMax: 512 * 1_024 },
   /** Commands that the leader combines into one log entry. */
   entry: { waitMsMax: 40, countMax: 256, openMin: 16 },
