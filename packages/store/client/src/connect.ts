@@ -297,6 +297,7 @@ function thisHost({ tls, accessToken }: ConnectOptions): Host {
   const nowMs = (): number => performance.now();
   return {
     nowMs,
+    wallMs: Date.now,
     setTimer,
     endOfTurn: planEndOfTurn(),
     random: strongRandom,

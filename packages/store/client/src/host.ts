@@ -4,6 +4,8 @@ import type { Random } from '@skerry/base';
 export interface Host {
   /** Returns monotonic time in milliseconds, from any origin. */
   readonly nowMs: () => number;
+  /** Returns Unix time in milliseconds. It only aligns the renewals of different processes, so it may be wrong or absent. */
+  readonly wallMs?: () => number;
   /** Calls `run` after `delayMs` milliseconds, and returns a function that cancels the timer. */
   readonly setTimer: (delayMs: number, run: () => void) => () => void;
   /** Calls `run` once, at the end of the current event-loop iteration. */

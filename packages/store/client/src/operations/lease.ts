@@ -2,6 +2,13 @@ import { randomFloat } from '@skerry/base';
 import type { Host } from '../host.ts';
 import { SkerryError } from '../errors.ts';
 
+/** Renewals move back to a multiple of this time, so that a node wakes up once for those of many clients. */
+const gridMs = 250;
+/** A shorter lease would be renewed noticeably more often on the grid. */
+const gridTtlMsMin = 20 * gridMs;
+/** A timer that fires this much too early must not move the next renewal back by a whole step. */
+const earlyTimerMs = 5;
+
 /** Options for `db.lease()`. */
 export interface LeaseOptions {
   /**
@@ -64,7 +71,7 @@ export class Lease {
     this.#host = host;
     this.#calls = calls;
     this.#validUntilMs = grantedMs + what.ttlMs;
-    this.#schedule();
+    this.#schedule({ isFirst: true });
   }
 
   /**
@@ -120,12 +127,16 @@ export class Lease {
     this.#tell(false);
   }
 
-  #schedule(): void {
+  #schedule({ isFirst }: { readonly isFirst: boolean }): void {
     const nowMs = this.#host.nowMs();
-    // Renew at a random point between a quarter and a third of the TTL, so that leases that were granted together
-    // spread out.
-    const left = 2 / 3 + randomFloat(this.#host.random) / 12;
-    const renewMs = this.#validUntilMs - left * this.ttlMs;
+    const usesGrid = this.ttlMs >= gridTtlMsMin;
+    // Renew after a third of the TTL. A random point from a quarter on spreads out the leases that were granted together.
+    const left = 2 / 3 + (isFirst || !usesGrid ? randomFloat(this.#host.random) / 12 : 0);
+    let renewMs = this.#validUntilMs - left * this.ttlMs;
+    if (usesGrid) {
+      const wallMs = (this.#host.wallMs?.() ?? nowMs) + renewMs - nowMs;
+      renewMs += Math.floor((wallMs + earlyTimerMs) / gridMs) * gridMs - wallMs;
+    }
     this.#cancelTimer = this.#host.setTimer(Math.max(0, renewMs - nowMs), () => {
       void this.#renew();
     });
@@ -155,7 +166,7 @@ export class Lease {
     if (this.#isStopped || this.#lost.signal.aborted) return;
     if (renewed) {
       this.#validUntilMs = sentMs + this.ttlMs;
-      this.#schedule();
+      this.#schedule({ isFirst: false });
       this.#tell(true);
       return;
     }
