@@ -231,6 +231,11 @@ export interface ClientRequest {
   readonly owner?: string;
   /** Marks the node's own watch on its rules, which is exempt from `limits.watchersMax`. Only the server sets it. */
   readonly followsRules?: true;
+  /**
+   * Whether the caller of `leaseKeepAlive` may get a ticket, which costs the renewal a command of its own. The default is
+   * true for a request with a timeout. Only the server sets it.
+   */
+  readonly needsTicket?: boolean;
 }
 
 /**

@@ -103,6 +103,7 @@ export {
   withGrantRecord,
   type LeaseKeys,
 } from './writes/lease-keys.ts';
+export type { LocalLeaseKeys } from './writes/local-lease-keys.ts';
 export { dropCoveredMarks } from './offline/session-marks.ts';
 export type { ClockStatus } from './admin/clock-status.ts';
 export type { HistoryConflict } from './node-records/history-conflict.ts';

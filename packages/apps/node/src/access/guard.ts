@@ -1,5 +1,6 @@
 import { parseRecordKey } from '@skerry/delivery-records';
-import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
+import { isRenewal } from '@skerry/protocol';
+import { withGrantRecord, type Answer, type ClientRequest, type LocalLeaseKeys, type Release } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from '../delivery/checks/record-access/delivery-records.ts';
@@ -10,7 +11,7 @@ import {
   type EmergencyWrite,
   type SchemaUndo,
 } from '../delivery/checks/record-access/emergency-writes.ts';
-import { decideLeases, leaseQueries, withViewer } from './leases.ts';
+import { decideLeases, leaseQueries, mayUseLeases, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
 import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
 import type { Rights } from '../callers/rights.ts';
@@ -49,6 +50,8 @@ export interface Sender {
   readonly caller: Caller;
   /** True if the request arrived through the native protocol. */
   readonly isNative: boolean;
+  /** Looks up the leases of a renewal on the node that received it. */
+  readonly localLeaseKeys?: ((request: ClientRequest) => LocalLeaseKeys | null) | undefined;
 }
 
 export function needsFinalization(what: string, release: Release = 4): string {
@@ -73,7 +76,7 @@ const schemasUnread: Answer = {
  */
 export function checkAccess(
   request: ClientRequest,
-  { caller, isNative }: Sender,
+  { caller, isNative, localLeaseKeys }: Sender,
   access: RequestAccess,
 ): AccessResult | PendingAccessCheck {
   const { audit, hasLoadedRules: isKnown, nowMs } = access;
@@ -113,6 +116,9 @@ export function checkAccess(
   if (usesRecords && isBefore(4, access)) return refuseVersion('plan, apply and rollouts', 4, access);
   if (usesRecords && isBefore(6, access) && storesDotenvSchema(request.operation))
     return refuseVersion('schemas of the format dotenv', 6, access);
+  const local = isRenewal(request.operation) && !rights.may('write', '') ? localLeaseKeys?.(decision.request) : null;
+  if (local != null && mayUseLeases(local.reports, { name: leaseOwner(caller), rights, isEmergency }))
+    return auditDecision({ kind: 'pass', request: local.request, responseFilter: decision.responseFilter }, audited);
   const queries = leaseQueries(request, rights);
   const verdict =
     emergency?.undo != null

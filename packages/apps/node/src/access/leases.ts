@@ -74,6 +74,10 @@ export function decideLeases(request: ClientRequest, answers: readonly Answer[],
   return { kind: 'pass', request: { ...request, operation: { ...operation, leases } }, responseFilter };
 }
 
+export function mayUseLeases(reports: readonly LeaseKeys[], user: LeaseCaller): boolean {
+  return foreignLeases(reports, user).length === 0;
+}
+
 const noQuorum: Answer = {
   kind: 'error',
   code: 'NO_LEADER',

@@ -5,6 +5,7 @@ import {
   type AccessResult,
   type PendingAccessCheck,
   type RequestAccess,
+  type Sender,
 } from '../access/guard.ts';
 import { HeldWrites } from '../access/held-writes.ts';
 import { anyone } from '../callers/table.ts';
@@ -21,6 +22,7 @@ export interface AuthorizationOptions {
   readonly rules: RuleStage | null;
   readonly partitionCount: number;
   readonly nowMs: () => number;
+  readonly localLeaseKeys: Sender['localLeaseKeys'];
   /** Receives the final verdict: a request for the replica, or a response. */
   readonly dispatch: (open: OpenRequest, verdict: AccessResult) => void;
 }
@@ -43,11 +45,11 @@ export class AuthorizationStage {
 
   authorize(open: OpenRequest, nowMs: number): void {
     const { caller, isConnection, awaitingAuthorization } = open.source;
-    const { access, validation, rules, dispatch } = this.#options;
+    const { access, validation, rules, dispatch, localLeaseKeys } = this.#options;
     const request = minusWaitTime(open.request, nowMs - open.arrivedMs, open.timeoutMs);
     if (caller === null) return dispatch(open, { request, responseFilter: null });
     if (rules?.freshness.isStarting === true && request.id !== undefined) return this.#afterStartup(open, rules);
-    const verdict = checkAccess(request, { caller, isNative: isConnection }, access);
+    const verdict = checkAccess(request, { caller, isNative: isConnection, localLeaseKeys }, access);
     if ('answer' in verdict)
       dispatch(open, { answer: rules?.namingRule(verdict.answer, request.operation, caller) ?? verdict.answer });
     else if (validation?.appliesTo(open, request) === true)

@@ -73,6 +73,7 @@ export class OpenRequests implements RequestTable {
       rules,
       partitionCount,
       nowMs,
+      localLeaseKeys: (request) => target.localLeaseKeys?.(request) ?? null,
       dispatch: (open, verdict) => this.#dispatch(open, verdict),
     });
     this.#admission = new AdmissionStage(target, this.#options, {

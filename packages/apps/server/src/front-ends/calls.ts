@@ -126,7 +126,7 @@ export class FrontEndCalls {
       const remainingMs = countdown(timeoutMs);
       const send = (write: PooledWrite, withinMs: number | null): void => {
         call.write = write;
-        call.handle = requests.open(call, { operation, id: write.id, timeoutMs: withinMs }, caller);
+        call.handle = requests.open(call, { operation, id: write.id, timeoutMs: withinMs, needsTicket: false }, caller);
       };
       call.resend = (write) => send(write, remainingMs());
       // A front end requires a region with one partition.

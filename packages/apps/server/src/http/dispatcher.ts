@@ -198,6 +198,7 @@ export class HttpDispatcher {
       operation,
       timeoutMs,
       ...(author != null && { author }),
+      ...(operation.kind === 'leaseKeepAlive' && { needsTicket: true }),
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
     let answer = await this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency });

@@ -16,6 +16,7 @@ import type { Effects, RequestHandle } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { refusalOf, type Refusal } from '../validation/validate.ts';
 import { markBehind, readAnswer } from '../writes/answers.ts';
+import { localLeaseKeys, type LocalLeaseKeys } from '../writes/local-lease-keys.ts';
 import { idAtVersion } from './failed-condition.ts';
 import { readsHaltedState, refusalOfHalted } from './halted-partitions.ts';
 import { LaggingWatches } from './lagging-watches.ts';
@@ -312,6 +313,17 @@ export class RequestRouter {
   #track(open: OpenRequest): void {
     if (isRenewal(open.request.operation) && !this.#open.has(open.handle)) this.#renewalCount++;
     this.#open.set(open.handle, open);
+  }
+
+  /** Null unless the request is a renewal that one partition of this node serves alone. */
+  localLeaseKeys(request: ClientRequest): LocalLeaseKeys | null {
+    const { operation } = request;
+    if (!isRenewal(operation) || refusalOf(operation, this.#turn.options.limits) !== null) return null;
+    const scope = scopeOf(operation, this.#turn);
+    const id = scope !== 'all' && scope.length === 1 ? scope[0] : undefined;
+    if (id === undefined || this.#parts.places.isRemote(id)) return null;
+    const partition = this.#parts.partitions[id] as Partition;
+    return partition.outOfService === null ? localLeaseKeys(partition, request) : null;
   }
 
   /** A consistent read of a key on another node, for a transaction. */

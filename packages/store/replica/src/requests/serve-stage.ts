@@ -30,6 +30,8 @@ import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '.
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimitDetail } from '../writes/limit-detail.ts';
+import { sharedLeasesOf, type RenewalRequest } from '../writes/renewals.ts';
+import { renewSeparately } from '../writes/separate-renewals.ts';
 import { withTypeDetail } from '../writes/type-detail.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
@@ -43,6 +45,8 @@ import type { Upgrade } from '../admin/upgrade.ts';
 import { spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../validation/needs-space.ts';
 import { refusalOfLockedKeys } from '../validation/deadlines.ts';
+
+type RenewalOperation = Extract<ClientRequest['operation'], { kind: 'leaseKeepAlive' | 'renewLeases' }>;
 
 export interface ServeParts {
   readonly partitions: readonly Partition[];
@@ -135,8 +139,10 @@ export class ServeStage {
       case 'purge':
       case 'compact':
         return this.#write(open, operation, request);
-      case 'leaseGrant':
       case 'leaseKeepAlive':
+      case 'renewLeases':
+        return refusalOfKeyless(operation, this.#turn) ?? this.#renew(open, operation, request);
+      case 'leaseGrant':
       case 'leaseRevoke':
         return refusalOfKeyless(operation, this.#turn) ?? this.#write(open, operation, request);
       case 'program':
@@ -225,18 +231,24 @@ export class ServeStage {
       }
       case 'status':
         return open.answer({ kind: 'status', status: this.#parts.admin.status() });
-      case 'renewLeases': {
-        const [partition, responder] = [this.#partitionOf(open), open.responder()];
-        if (!serveLeaseQuery(partition, request, responder))
-          partition.writes.renewals.renew(operation.leases, request.timeoutMs, responder);
-        return;
-      }
       default:
         return this.refuse(open, {
           code: 'BAD_REQUEST',
           detail: `${operation.kind} is served only by the node that received it`,
         });
     }
+  }
+
+  #renew(open: OpenRequest, operation: RenewalOperation, request: RenewalRequest): Refusal | null {
+    const partition = this.#partitionOfKey(open, operation.key);
+    const leases = sharedLeasesOf(request, partition);
+    if (leases !== null) partition.writes.renewals.add(request, leases, open);
+    // The partition has moved since the authorization, and only `leaseRenewals` can check that it still holds.
+    else if (request.authorizedAtMs !== undefined) return { code: 'NO_LEADER', detail: 'the replica is catching up' };
+    else if (operation.kind === 'leaseKeepAlive') return this.#write(open, operation, request);
+    else if (!serveLeaseQuery(partition, request, open.responder()))
+      renewSeparately(partition.writes, { leases: operation.leases, timeoutMs: request.timeoutMs }, open.responder());
+    return null;
   }
 
   #write(open: OpenRequest, operation: WriteOperation, request: ClientRequest): Refusal | null {

@@ -14,6 +14,7 @@ import { programCommands, type ProgramCommand } from './commands/program.ts';
 import { promoteCommands, type PromoteCommand } from './commands/promote.ts';
 import { crossRegionCommands, type RegionCommand } from './commands/regions.ts';
 import { removeRemoteCommands, type RemoveRemoteCommand } from './commands/remove-remote.ts';
+import { renewalCommands, type RenewalsCommand } from './commands/renewals.ts';
 import { crossPartitionCommands, type CrossPartitionCommand } from './commands/cross-partition.ts';
 import { restoreCommands, type RestoreCommand } from './commands/restore.ts';
 import { splitCommands, type SplitCommand } from './commands/split.ts';
@@ -35,6 +36,7 @@ export type ClientCommand =
   | TxnCommand
   | ProgramCommand
   | LeaseCommand
+  | RenewalsCommand
   | LockRegionCommand
   | PurgeCommand;
 /** All other commands that change the state. */
@@ -66,6 +68,7 @@ const types: WriteDefinitions<ClientCommand> & ChangeDefinitions<InternalCommand
   ...txnCommands,
   ...programCommands,
   ...leaseCommands,
+  ...renewalCommands,
   ...promoteCommands,
   ...exactDeleteCommands,
   ...expireCommands,
@@ -170,10 +173,17 @@ export function isExpiry(bytes: Uint8Array): boolean {
   return codeOf(bytes) === expireCommands.expire.code || codeOf(bytes) === expireCommands.expireLagging.code;
 }
 
-/** The lease that an encoded command renews; null for any other command. */
-export function renewedLease(bytes: Uint8Array): string | null {
-  if (codeOf(bytes) !== leaseCommands.leaseKeepAlive.code) return null;
-  return (decodeCommand(new ByteReader(bytes)) as LeaseCommand).lease;
+export function isRenewalKind(kind: Command['kind'] | undefined): boolean {
+  return kind === 'leaseKeepAlive' || kind === 'leaseRenewals';
+}
+
+type AnyRenewal = Extract<Command, { kind: 'leaseKeepAlive' | 'leaseRenewals' }>;
+
+/** Decodes a command that renews leases; null for any other command. */
+export function decodeRenewal(bytes: Uint8Array): AnyRenewal | null {
+  const code = codeOf(bytes);
+  if (code !== leaseCommands.leaseKeepAlive.code && code !== renewalCommands.leaseRenewals.code) return null;
+  return decodeCommand(new ByteReader(bytes)) as AnyRenewal;
 }
 
 /** True if an encoded promotion sets a register. */

@@ -40,8 +40,7 @@ export interface Session {
    */
   superseded: IntervalSet;
   /**
-   * Below this sequence, promoted writes have moved to {@link SequenceArchive}, and other writes are forgotten. It is 0
-   * until a split.
+   * Below this sequence, promoted writes have moved to {@link SequenceArchive}, and other writes are forgotten.
    */
   archivedBelow: number;
   /**
@@ -65,7 +64,7 @@ export interface Session {
 export const activeStepMs = 60_000;
 const cachedSessionsMax = 4_096;
 /**
- * In a partition that has split, a session with more ranges in `done` moves its old sequences to {@link SequenceArchive}.
+ * Where gaps are expected, a session with more ranges in `done` moves its old sequences to {@link SequenceArchive}.
  */
 const rangesMax = 512;
 /**
@@ -78,14 +77,17 @@ const largeResultBytes = 64 * 1_024;
 export class Sessions {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  readonly #archive: SequenceArchive | null;
+  readonly #archive: SequenceArchive;
+  /** True if sequences can bypass this partition's log: after a split, or as renewals that share a command. */
+  readonly #expectsGaps: () => boolean;
   readonly #cached: Map<ClientId, Session> = new Map();
   readonly #dirty: Map<ClientId, Session> = new Map();
 
-  constructor(keys: StateKeys, store: StagedStore, isSplit: boolean) {
+  constructor(keys: StateKeys, store: StagedStore, expectsGaps: () => boolean) {
     this.#keys = keys;
     this.#store = store;
-    this.#archive = isSplit ? new SequenceArchive(keys, store) : null;
+    this.#archive = new SequenceArchive(keys, store);
+    this.#expectsGaps = expectsGaps;
   }
 
   /**
@@ -96,7 +98,7 @@ export class Sessions {
     const session = this.find(client);
     if (session === null) return null;
     const isArchived = sequence < session.archivedBelow && !session.done.has(sequence);
-    const { promoted, superseded } = (isArchived ? this.#archive?.readPage(client, sequence) : null) ?? session;
+    const { promoted, superseded } = (isArchived ? this.#archive.readPage(client, sequence) : null) ?? session;
     if (promoted.has(sequence)) return superseded.has(sequence) ? 'superseded' : 'promoted';
     return session.done.has(sequence) ? 'done' : null;
   }
@@ -136,7 +138,7 @@ export class Sessions {
   ): void {
     if (clusterMs >= session.lastActiveMs + activeStepMs) this.setLastActive(client, session, clusterMs);
     if (answeredBelow > session.answeredBelow) this.#dropAcknowledged(client, session, answeredBelow);
-    if (this.#archive !== null && session.done.rangeCount > rangesMax)
+    if (session.done.rangeCount > rangesMax && this.#expectsGaps())
       this.#archiveOldSequences(client, session, this.#archive);
     this.#markDirty(client, session);
   }
@@ -195,7 +197,7 @@ export class Sessions {
 
   remove(client: ClientId, session: Session): void {
     for (const sequence of session.saved) this.#store.deferDelete(this.#keys.result(client, sequence));
-    if (session.archivedBelow > 0) this.#archive?.remove(client);
+    if (session.archivedBelow > 0) this.#archive.remove(client);
     this.#store.deferDelete(this.#keys.session(client));
     this.#store.deferDelete(this.#activityKey(client, session));
     this.#cached.delete(client);

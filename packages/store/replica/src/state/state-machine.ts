@@ -17,6 +17,7 @@ import {
   commandBytes,
   decodeCommand,
   commandTypeOf,
+  isRenewalKind,
   type ClientCommand,
   type Command,
   type CommandId,
@@ -110,9 +111,10 @@ export class StateMachine implements Machine {
     this.changedIndex = this.header.applied;
     const owns = keyFilterOf(partition, this.header);
     this.owns = owns;
-    this.sessions = new Sessions(this.keys, store, this.header.split.modulus > 0);
+    const isSplit = this.header.split.modulus > 0;
+    this.sessions = new Sessions(this.keys, store, () => isSplit || isAtLeast(this.header.clusterVersion, 7));
     this.idempotency = new IdempotencyRecords(this.keys, store, this.header);
-    this.leases = new Leases(this.keys, store, owns);
+    this.leases = new Leases(this.keys, store, { owns, clusterMs: this.header.clusterMs });
     this.members = new Members(this.keys, store);
     this.placement = new Placement(this.keys, store);
     this.receipts = new Receipts(this.keys, store, this.header.receipts);
@@ -194,7 +196,7 @@ export class StateMachine implements Machine {
   apply(index: number, term: number, batch: Batch, entry: Uint8Array | null = null): AppliedBatch {
     this.checkpoints.beginEntry(batch.clusterMs);
     this.#advance(index, term);
-    if (batch.commands.length === 0 || !batch.commands.every(({ kind }) => kind === 'leaseKeepAlive'))
+    if (batch.commands.length === 0 || !batch.commands.every(({ kind }) => isRenewalKind(kind)))
       this.changedIndex = index;
     this.header.clusterMs = Math.max(this.header.clusterMs, batch.clusterMs);
     this.outcome = emptyOutcome();

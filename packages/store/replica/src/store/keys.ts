@@ -39,6 +39,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `I/NAME`, `J/TIME/NAME`: a result by idempotency key, and its expiry
  * - `Iv/NAME`, `Ir/NAME`, `Ib/`: a value that such results share, its references, and the total size of these values
  * - `e/LEASE`, `y/TIME/LEASE`, `q/LEASE/KEY`: a lease, its expiry, and a key attached to it
+ * - `Y/TIME/PAGE`: renewed leases that expire at that time, in place of their `y` records
  * - `L/KEY`, `M/TIME/KEY`: a lock delay, and its expiry
  * - `N/`: the session index
  * - `t/PAGE`, `t/PAGE/k`: receipts, and their keys

@@ -7,6 +7,7 @@ import type { EntryOutcome } from '../state/machine.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
+import type { RenewalsCommand } from '../state/commands/renewals.ts';
 import { lockOfLease, locksToEndLease } from '../state/transactions/locks.ts';
 import { leaseStepItemsMax as stepMax } from '../state/leases/ending.ts';
 import { orderNumberOf } from '../state/leases/lease-order.ts';
@@ -36,7 +37,7 @@ interface Revocation {
  *
  * The leader decides from its applied state, so commands in flight must not invalidate the decision. It therefore
  * proposes a fence first: once the fence is applied, so is every earlier renewal. Later renewals of expired leases are
- * held back until those leases are gone.
+ * refused, or held back until those leases are gone.
  *
  * When a client revokes a large lease, most keys may be deleted before the revocation itself enters the log. The leader
  * therefore first writes a *marker*: a lease whose name identifies the revocation and its lease. The next leader finds
@@ -241,6 +242,12 @@ export class LeaseExpiry {
       this.#revocations.set(decoded.lease, { id: decoded.id, marker, backoff: new StallBackoff() });
     }
     return true;
+  }
+
+  /** Makes a `leaseRenewals` command refuse the leases that are being expired. Holding it back would delay all its others. */
+  withoutEnding(command: Uint8Array): Uint8Array {
+    if (this.#untilMs === null) return command;
+    return commandBytes({ ...(decodeCommand(new ByteReader(command)) as RenewalsCommand), endedByMs: this.#untilMs });
   }
 
   /**

@@ -164,7 +164,7 @@ export function leaseKeysOf(state: StateMachine, lease: string, prefixes: readon
   return owner === null ? report : { ...report, owned: { owner, isEmpty: leases.keysOf(lease, 1).length === 0 } };
 }
 
-function grantKeyOf(state: StateMachine, lease: string): string | null {
+export function grantKeyOf(state: StateMachine, lease: string): string | null {
   const [key] = state.leases.keysOf(lease, 1, recordPrefix);
   const value = key === undefined ? null : registerValue(state.read(key)?.value ?? null);
   return value === null ? null : utf8Decode(value);

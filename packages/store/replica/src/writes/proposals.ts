@@ -7,6 +7,7 @@ import { HistoryUpkeep } from './history-upkeep.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { LostLeases } from './lost-leases.ts';
 import { RenewalWait } from './renewal-wait.ts';
+import type { Renewals } from './renewals.ts';
 import type { PartitionCore, ProposalQueue } from '../group/core.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
@@ -15,10 +16,22 @@ import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import type { EntryOutcome } from '../state/machine.ts';
 import { originOf } from '../state/regions/region-log.ts';
-import { commandBytes, commandHead, decodeCommand, isExpiry, promotedDot, type Command } from '../state/command.ts';
+import {
+  commandBytes,
+  commandHead,
+  decodeCommand,
+  isExpiry,
+  isRenewalKind,
+  promotedDot,
+  type Command,
+} from '../state/command.ts';
 import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
+
+interface Partition extends PartitionCore {
+  readonly writes: { readonly renewals: Pick<Renewals, 'submit' | 'queuedCount'> };
+}
 
 interface QueuedCommand {
   readonly command: Uint8Array;
@@ -48,7 +61,9 @@ const revocationsPerEntryMax = 16;
 /** The leader's side of the write path: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
   readonly housekeeping: HousekeepingMonitor;
-  readonly #partition: PartitionCore;
+  /** It also covers the leader's own renewals, which enter the outbox only when it ends. */
+  readonly renewalWait: RenewalWait;
+  readonly #partition: Partition;
   #outbox: QueuedCommand[] = [];
   #outboxBytes = 0;
   /** The `expire` commands in the outbox. */
@@ -60,7 +75,6 @@ export class Proposals implements ProposalQueue {
   readonly #pendingIds: Map<Command['kind'], ClientSequenceMap<true>> = new Map();
   #outboxOperations = 0;
   readonly #batching = new ProposalBatching();
-  readonly #renewalWait: RenewalWait;
   readonly #lostLeases: LostLeases;
   readonly #leaseExpiry: LeaseExpiry;
   readonly #expirySchedule: ExpirySchedule;
@@ -70,9 +84,9 @@ export class Proposals implements ProposalQueue {
   /** The latest cluster version that this leader has put into the log. */
   #proposedVersion: ClusterVersion = initialVersion;
 
-  constructor(partition: PartitionCore) {
+  constructor(partition: Partition) {
     this.#partition = partition;
-    this.#renewalWait = new RenewalWait(partition, 'entry');
+    this.renewalWait = new RenewalWait(partition, 'entry');
     this.#lostLeases = new LostLeases(partition);
     this.#leaseExpiry = new LeaseExpiry(partition);
     this.#expirySchedule = new ExpirySchedule(partition, this.#leaseExpiry);
@@ -87,7 +101,7 @@ export class Proposals implements ProposalQueue {
   }
 
   get #isOutboxDue(): boolean {
-    return this.#outbox.length > 0 && !this.#renewalWait.isWaiting;
+    return this.#outbox.length > 0 && !this.renewalWait.isWaiting;
   }
 
   /**
@@ -178,7 +192,7 @@ export class Proposals implements ProposalQueue {
     this.#heldBack = [];
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
-    this.#renewalWait.recordSend();
+    this.renewalWait.recordSend();
     this.#expirySchedule.stop();
     this.housekeeping.stop();
     this.#leaseExpiry.stop();
@@ -200,7 +214,9 @@ export class Proposals implements ProposalQueue {
     // Those entries may also carry the time of a wrong clock, which must be corrected before the next write.
     if ((state.header.dotTerm ?? state.header.expiry) !== undefined && state.header.term < this.#partition.currentTerm)
       return;
-    if (!this.#isOutboxDue) return;
+    if (this.renewalWait.isWaiting) return;
+    if (this.#partition.isLeader) this.#partition.writes.renewals.submit();
+    if (this.#outbox.length === 0) return this.#restartWaitIfEmpty();
     if (this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs, turn.runningTime.isStarved)) return;
     const { batchBytesMax, batchCommandsMax } = turn.options.limits;
     let at = 0;
@@ -236,7 +252,11 @@ export class Proposals implements ProposalQueue {
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
     if (this.#expiries.length > 0) this.#expiries = this.#expiries.filter((item) => this.#outbox.includes(item));
-    if (this.#outbox.length === 0) this.#renewalWait.recordSend();
+    this.#restartWaitIfEmpty();
+  }
+
+  #restartWaitIfEmpty(): void {
+    if (this.#outbox.length + this.#partition.writes.renewals.queuedCount === 0) this.renewalWait.recordSend();
   }
 
   /** Partition 0 commits the version that this node has decided or learned, and the other partitions follow it. */
@@ -258,9 +278,9 @@ export class Proposals implements ProposalQueue {
   #pushToOutbox(item: QueuedCommand): void {
     this.#outbox.push(item);
     this.#outboxOperations += item.operations;
-    this.#renewalWait.add(item.command);
+    this.renewalWait.add(item.command);
     if (isExpiry(item.command)) this.#expiries.push(item);
-    else if (item.head?.kind === 'leaseKeepAlive') this.#moveExpiriesLast();
+    else if (isRenewalKind(item.head?.kind)) this.#moveExpiriesLast();
   }
 
   /** An `expire` command ends the leases that are due when it is proposed. That may include a lease whose renewal has just arrived. */
@@ -339,6 +359,9 @@ export class Proposals implements ProposalQueue {
     this.housekeeping.tick();
     if (this.isLogRestored) return;
     this.#lostLeases.tick();
+    const { state, writes } = this.#partition;
+    // An expiry never overtakes a waiting renewal.
+    if (state.leases.hasExpired(this.clusterMs())) writes.renewals.submit();
     this.#expirySchedule.tick();
   }
 
@@ -365,7 +388,8 @@ export class Proposals implements ProposalQueue {
         ? storedValuesCost(keys, records)
         : 0;
     const decodeBytes = input.decodeBytes + readCost(input.command, head?.kind, records) + historyBytes;
-    const { command, forwardNumber, from, write, operations } = input;
+    const { forwardNumber, from, write, operations } = input;
+    const command = head?.kind === 'leaseRenewals' ? this.#leaseExpiry.withoutEnding(input.command) : input.command;
     const item = {
       command,
       forwardNumber,

@@ -1,11 +1,16 @@
 import type { PartitionCore } from '../group/core.ts';
-import { renewedLease } from '../state/command.ts';
+import { decodeRenewal } from '../state/command.ts';
 
 /** A renewal waits for at most this long, and for at most this share of its TTL. */
 const waitMsMax = 250;
 const ttlShareMax = 1 / 20;
 /** The shares of that time: on a follower before the renewal is forwarded, and on the leader before it is proposed. */
 const shares = { forward: 0.16, entry: 0.84 };
+/**
+ * The same for `leaseRenewals`. It tells the leader how much time is left, so the two waits can overlap: both count from the
+ * last entry, and a follower forwards once, just before the next.
+ */
+const overlappingShares = { forward: 0.72, entry: 0.82 };
 /** This many renewals justify an entry of their own. An etcd client's stream has no more in progress. */
 const renewalsMax = 256;
 /**
@@ -21,68 +26,106 @@ const remainingShareMin = 0.4;
  */
 export class RenewalWait {
   readonly #partition: PartitionCore;
-  readonly #share: number;
-  /** When renewals last left the queue. */
-  #sentMs = Number.NEGATIVE_INFINITY;
-  /** A timer ends the wait by this time, whether or not a renewal has joined. It is null once the wait has ended. */
-  #dueMs: number | null = null;
-  /** The time of the timer that is in force, or null if there is none. */
-  #timerMs: number | null = null;
+  readonly #place: keyof typeof shares;
+  /** When the previous batch left. */
+  #sinceMs: number = Number.NEGATIVE_INFINITY;
+  /** The wait ends in the first tick after this much time since the previous batch. */
+  #periodMs: number = Number.POSITIVE_INFINITY;
+  /** The wait ends in the last tick before this time, when a renewal has used up all its time. */
+  #limitMs: number = Number.POSITIVE_INFINITY;
+  /** The time of the timer that is in force. */
+  #timerMs: number = Number.POSITIVE_INFINITY;
+  #isOver = false;
   #renewalCount = 0;
 
   constructor(partition: PartitionCore, place: keyof typeof shares) {
     this.#partition = partition;
-    this.#share = shares[place];
+    this.#place = place;
   }
 
   /** True if the queue contains only renewals, and may still wait. The partition is woken when that ends. */
   get isWaiting(): boolean {
-    return this.#renewalCount > 0 && this.#dueMs !== null;
+    return this.#renewalCount > 0 && !this.#isOver;
+  }
+
+  /** How much longer all renewals in the queue could wait in another one. */
+  get remainingMs(): number {
+    return Math.max(0, Math.min(waitMsMax, Math.floor(this.#limitMs - this.#partition.turn.now.monoMs)));
   }
 
   /** Call it for each encoded command that joins the queue. */
-  add(command: Uint8Array): void {
-    const lease = renewedLease(command);
-    if (lease !== null) this.#renewalCount++;
-    if (lease === null || this.#dueMs === null || this.#renewalCount >= renewalsMax) return this.end();
+  add(bytes: Uint8Array): void {
+    if (this.#isOver && this.#renewalCount > 0) return;
+    const command = decodeRenewal(bytes);
+    if (command === null) return this.end();
+    if (command.kind === 'leaseRenewals') {
+      // The sender has checked the leases, and counts on no more than this wait.
+      this.#join(command.renewals.length, overlappingShares[this.#place] * waitMsMax, command.waitMs);
+      return;
+    }
+    const waitMs = shares[this.#place] * this.#waitMsOf(command.lease);
     const { turn } = this.#partition;
-    const dueMs = Math.min(this.#dueMs, this.#sentMs + this.#share * this.#waitMsOf(lease));
-    if (dueMs <= turn.now.monoMs) this.end();
-    else if (dueMs < this.#dueMs) this.#endBy(dueMs);
-    else turn.quietRenewalCount++;
+    if (this.#join(1, waitMs, this.#sinceMs + waitMs - turn.now.monoMs)) turn.quietRenewalCount++;
   }
 
-  /** Ends the wait of the commands that are in the queue. */
+  /** Call it for renewals whose command is built when the wait ends. Returns true if they need no flush. */
+  addShared(leases: readonly string[]): boolean {
+    let waitMs = waitMsMax;
+    for (const lease of leases) waitMs = Math.min(waitMs, this.#waitMsOf(lease));
+    return this.#join(leases.length, overlappingShares[this.#place] * waitMs, waitMs);
+  }
+
+  /** Ends the wait of the commands that are in the queue, here and on the leader. */
   end(): void {
-    this.#dueMs = null;
+    this.#isOver = true;
+    this.#limitMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Call it when the queue is empty again. */
   recordSend(): void {
-    const { monoMs } = this.#partition.turn.now;
-    if (this.#renewalCount > 0) this.#sentMs = monoMs;
+    if (this.#renewalCount > 0) this.restartPeriod();
     this.#renewalCount = 0;
-    const dueMs = this.#sentMs + this.#share * waitMsMax;
-    if (dueMs > monoMs) this.#endBy(dueMs);
-    else this.end();
+    this.#isOver = false;
+    this.#periodMs = this.#limitMs = this.#timerMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Ends the wait in the last tick before `dueMs`. */
-  #endBy(dueMs: number): void {
+  /** Counts the wait from now. */
+  restartPeriod(): void {
+    this.#sinceMs = this.#partition.turn.now.monoMs;
+  }
+
+  #join(count: number, periodMs: number, waitMs: number): boolean {
+    this.#renewalCount += count;
+    this.#periodMs = Math.min(this.#periodMs, periodMs);
+    this.#limitMs = Math.min(this.#limitMs, this.#partition.turn.now.monoMs + waitMs);
+    if (this.#renewalCount >= renewalsMax) this.end();
+    return this.#review();
+  }
+
+  /** Ends the wait if it is due, or else sets its timer. Returns true if neither was necessary. */
+  #review(): boolean {
     const { turn, id } = this.#partition;
     const { tickMs } = turn.options.timing;
-    const check = (): void => {
-      if (this.#timerMs !== dueMs) return;
-      if (turn.now.monoMs + tickMs <= dueMs) return turn.at(turn.now.monoMs, check);
-      this.#timerMs = null;
-      this.end();
-      if (this.#renewalCount > 0) turn.schedule.wake(id);
-    };
-    this.#dueMs = dueMs;
-    if (this.#timerMs === dueMs) return;
-    this.#timerMs = dueMs;
+    const endMs = this.#sinceMs + this.#periodMs;
+    this.#isOver ||= turn.now.monoMs >= endMs || turn.now.monoMs + tickMs > this.#limitMs;
+    if (this.#isOver) {
+      turn.schedule.wake(id);
+      return false;
+    }
     // A timer fires up to two ticks late.
-    turn.at(dueMs - 2 * tickMs, check);
+    const timerMs = Math.floor(Math.min(endMs, this.#limitMs - 2 * tickMs));
+    if (timerMs >= this.#timerMs) return true;
+    this.#setTimer(timerMs);
+    return false;
+  }
+
+  #setTimer(timerMs: number): void {
+    this.#timerMs = timerMs;
+    this.#partition.turn.at(timerMs, () => {
+      if (this.#timerMs !== timerMs) return;
+      this.#timerMs = Number.POSITIVE_INFINITY;
+      this.#review();
+    });
   }
 
   #waitMsOf(name: string): number {

@@ -8,6 +8,8 @@ export interface WaitingWrite {
   /** The command, encoded for the log. For a ticket that is being resolved, this is its fence. */
   readonly command: Uint8Array;
   readonly isRenewal: boolean;
+  /** The monotonic time at which the write was submitted. */
+  readonly sinceMs: number;
   readonly needsSpace: boolean;
   readonly waiters: WriteWaiter[];
   /** True while the write waits for the pending writes of its keys to be promoted. */
@@ -74,8 +76,8 @@ export class WaitingWrites {
   /** The writes that are ready to be sent, in order. Writes that wait for a promotion are not included. */
   #queue: WaitingWrite[] = [];
   #bytesInFlight = 0;
-  /** How many of the writes are renewals. */
-  renewalCount = 0;
+  /** The writes that are renewals, oldest first. */
+  readonly renewals: Set<WaitingWrite> = new Set();
 
   get size(): number {
     return this.#byId.size;
@@ -97,7 +99,7 @@ export class WaitingWrites {
 
   add(write: WaitingWrite): void {
     this.#byId.set(write.id, write);
-    if (write.isRenewal) this.renewalCount++;
+    if (write.isRenewal) this.renewals.add(write);
   }
 
   enqueue(write: WaitingWrite): void {
@@ -120,7 +122,7 @@ export class WaitingWrites {
     this.clearInFlight(write);
     if (this.#byId.get(write.id) !== write) return;
     this.#byId.delete(write.id);
-    if (write.isRenewal) this.renewalCount--;
+    if (write.isRenewal) this.renewals.delete(write);
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { PartitionCore } from '../group/core.ts';
 import { isPartitionFull, uncheckedBytesMax } from '../group/space.ts';
-import { commandBytes, commandHead, type CommandId } from '../state/command.ts';
+import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { InternalCommandIds } from './internal-client.ts';
@@ -27,6 +27,8 @@ export interface WriteBarriers {
    */
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
+
+type Partition = PartitionCore & { readonly proposals: { readonly renewalWait: RenewalWait } };
 
 const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
@@ -57,26 +59,44 @@ export class Writes {
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
   readonly #renewalWait: RenewalWait;
 
-  constructor(partition: PartitionCore, barriers: WriteBarriers) {
+  constructor(partition: Partition, barriers: WriteBarriers) {
     this.#partition = partition;
     this.#barriers = barriers;
     this.#renewalWait = new RenewalWait(partition, 'forward');
     this.ownIds = new InternalCommandIds(partition);
-    this.renewals = new Renewals(this.ownIds, (write) => this.submit(write));
+    this.renewals = new Renewals(partition, {
+      ids: this.ownIds,
+      wait: () => (partition.isLeader ? partition.proposals.renewalWait : this.#renewalWait),
+      submit: (write) => {
+        this.submit(write);
+        if (partition.isLeader) this.send();
+      },
+    });
   }
 
   get waitingCount(): number {
-    return this.#waiting.size;
+    return this.#waiting.size + this.renewals.queuedCount;
+  }
+
+  /** The monotonic time at which this node's oldest unanswered renewal arrived, or null if there is none. */
+  get oldestRenewalMs(): number | null {
+    const sharedMs = this.renewals.oldestArrivalMs;
+    for (const { sinceMs, waiters } of this.#waiting.renewals)
+      if (!waiters.every(isClosed)) return Math.min(sinceMs, sharedMs ?? sinceMs);
+    return sharedMs;
   }
 
   /** A fleet always has renewals waiting for their entry. They need no ticks, so they do not keep the node from resting. */
   get hasWork(): boolean {
-    const { size, renewalCount, queuedCount } = this.#waiting;
-    return size > renewalCount || this.#fences.length > 0 || (queuedCount > 0 && !this.#renewalWait.isWaiting);
+    const { size, renewals, queuedCount } = this.#waiting;
+    return size > renewals.size || this.#fences.length > 0 || (queuedCount > 0 && !this.#renewalWait.isWaiting);
   }
 
   submit({ command, keys, retry, timeoutMs, waiter, needsSpace = false }: WriteRequest): void {
     const { id } = command;
+    const isRenewal = isRenewalKind(command.kind);
+    // The write takes the waiting renewals along, in order.
+    if (!isRenewal) this.renewals.submit();
     const known = this.#knownResult(id);
     if (known !== null) {
       tell(waiter, known);
@@ -93,7 +113,8 @@ export class Writes {
       write = {
         id,
         command: commandBytes(command),
-        isRenewal: command.kind === 'leaseKeepAlive',
+        isRenewal,
+        sinceMs: this.#partition.turn.now.monoMs,
         needsSpace,
         waiters: [waiter],
         awaitsPromotion: true,
@@ -138,6 +159,7 @@ export class Writes {
 
   /** Called when this node has applied a command. */
   onApplied(id: CommandId, result: CommandResult): void {
+    if (result.kind === 'lease' && 'ofRenewals' in result) this.#renewalWait.restartPeriod();
     const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
     if (write !== null) this.#answer(this.#waiting.end(write), result);
     else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.recordWrite(this.#partition.id);
@@ -184,6 +206,8 @@ export class Writes {
   onLeaderChanged(): void {
     this.#waiting.takeQueue();
     this.#renewalWait.end();
+    this.renewals.recall();
+    for (const write of this.#waiting.renewals) if (write.waiters.every(isClosed)) this.#waiting.remove(write);
     this.#fences = [];
     for (const write of this.#waiting.all()) {
       this.#waiting.clearInFlight(write);
@@ -194,6 +218,8 @@ export class Writes {
 
   /** Sends the queued writes to the leader, if there is a leader that can commit them. */
   send(): void {
+    if (this.#fences.length > 0) this.#renewalWait.end();
+    if (!this.#partition.isLeader && !this.#renewalWait.isWaiting) this.renewals.submit();
     if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#partition.canPropose) return;
     // A restored region accepts writes once its leader has started a new region log, which it does right after its
     // election.
@@ -233,8 +259,9 @@ export class Writes {
 
   tick(): void {
     const { turn } = this.#partition;
-    if (this.#waiting.size === 0 || turn.now.monoMs - this.#lastCheckMs < checkEveryMs) return;
+    if (this.waitingCount === 0 || turn.now.monoMs - this.#lastCheckMs < checkEveryMs) return;
     this.#lastCheckMs = turn.now.monoMs;
+    this.renewals.prune();
     const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
     for (const write of [...this.#waiting.all()]) {
       // No caller is waiting. The write may still be applied if it was sent, and never will be otherwise.
@@ -266,7 +293,7 @@ export class Writes {
   #waitsForBatch(): boolean {
     const { isLeader, turn } = this.#partition;
     if (isLeader) return false;
-    if (this.#renewalWait.isWaiting && this.#fences.length === 0) return true;
+    if (this.#renewalWait.isWaiting) return true;
     if (!this.#waiting.isAnyInFlight) return false;
     return this.#batcher.shouldWait(turn.now.monoMs, {
       count: this.#waiting.queuedCount,

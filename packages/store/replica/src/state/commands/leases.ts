@@ -1,4 +1,5 @@
 import type { SessionSettings } from '@skerry/api';
+import { isAtLeast } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { recordFeature, revisionsFeature } from '../features.ts';
 import { endLease, drainLeaseKeys } from '../leases/ending.ts';
@@ -75,7 +76,7 @@ export const leaseCommands: WriteDefinitions<LeaseCommand> = {
     answer(machine, { lease }) {
       const { leases: leaseTable, header } = machine;
       const found = leaseTable.find(lease);
-      if (found === null || (found.keyless !== null && found.ttlMs === 0))
+      if (found === null || (found.ttlMs === 0 && (found.keyless !== null || isAtLeast(header.clusterVersion, 7))))
         return { kind: 'error', code: 'LEASE_NOT_FOUND' };
       leaseTable.extend(lease, found, header.clusterMs);
       return leaseResult(machine, found);
@@ -102,7 +103,7 @@ export const leaseCommands: WriteDefinitions<LeaseCommand> = {
 
 type LeaseOrderResult = Extract<CommandResult, { kind: 'leaseOrder' }>;
 
-function leaseResult(
+export function leaseResult(
   { values: { history } }: Machine,
   { ttlMs, keyless }: Pick<Lease, 'ttlMs' | 'keyless'>,
 ): CommandResult {

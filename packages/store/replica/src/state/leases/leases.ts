@@ -4,6 +4,7 @@ import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../record.ts';
+import { ExpiryTable, type LeaseDue } from './expiry-table.ts';
 import { LeaseKeyCache } from './key-cache.ts';
 import { LockDelays } from './lock-delays.ts';
 
@@ -22,6 +23,8 @@ const cachedKeysMin = 64;
 const deletionsPerLookup = 1_024;
 /** A lease with a TTL below this is *short*. */
 const shortTtlMs = 10_000;
+/** No lease expires after this cluster time, because times have 48 bits. */
+const clusterMsMax = 2 ** 48 - 2;
 
 export interface Lease {
   /** 0 if the lease has expired and only its keys remain to be deleted or released. */
@@ -62,19 +65,30 @@ export function decodeLease(stored: Uint8Array): Lease {
   };
 }
 
-function isShort({ ttlMs }: Pick<Lease, 'ttlMs'>): boolean {
-  return ttlMs > 0 && ttlMs < shortTtlMs;
+/** The cluster time at which a lease's record was written: at its grant, or by a later `leaseKeepAlive` command. */
+export function writtenMsOf({ expiresMs, ttlMs }: Lease): number {
+  return expiresMs - ttlMs;
+}
+
+function isShort(lease: Pick<Lease, 'ttlMs'> | null): boolean {
+  return lease !== null && lease.ttlMs > 0 && lease.ttlMs < shortTtlMs;
 }
 
 /**
  * The leases of one partition. They expire by cluster time, which does not advance while there is no leader, so no
  * lease expires early.
+ *
+ * A new lease has its expiry in its record and in an index. {@link renew} moves it to the {@link ExpiryTable}, which then
+ * overrides the record. A lease that is never renewed therefore takes no memory.
  */
 export class Leases {
   readonly lockDelays: LockDelays;
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
+  readonly #table: ExpiryTable;
+  /** The decoded records of leases in the table. This cache affects no result. */
+  readonly #records: Map<string, Lease> = new Map();
   /** The first keys of the large leases that are being ended. This cache affects no result. */
   readonly #keyCaches: Map<string, LeaseKeyCache> = new Map();
   /** No lease expires before this cluster time. It is recomputed once that time has passed. */
@@ -83,13 +97,19 @@ export class Leases {
   #shortCount = 0;
   #sessionIndex: number;
 
-  constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
+  constructor(
+    keys: StateKeys,
+    store: StagedStore,
+    { owns, clusterMs }: { owns: (key: string) => boolean; clusterMs: number },
+  ) {
     this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
     this.lockDelays = new LockDelays(keys, store);
     this.#sessionIndex = decoded(count, store.get(keys.range('N').from)) ?? 1;
-    for (const { value } of store.scan(keys.range('e'))) if (isShort(decodeLease(value))) this.#shortCount++;
+    this.#table = new ExpiryTable(keys, store);
+    for (const lease of this.listExpired(clusterMs + shortTtlMs, Number.POSITIVE_INFINITY))
+      if (isShort(this.recordOf(lease))) this.#shortCount++;
   }
 
   /** True while a lease with a TTL below 10 s exists and has not ended. */
@@ -110,8 +130,21 @@ export class Leases {
   }
 
   find(lease: string): Lease | null {
+    const found = this.recordOf(lease);
+    const expiresMs = this.#table.expiryOf(lease);
+    if (found === null || expiresMs === undefined) return found;
+    return { ttlMs: found.ttlMs, expiresMs, order: found.order, keyless: found.keyless };
+  }
+
+  /** The stored record, whose `expiresMs` does not reflect {@link renew}. */
+  recordOf(lease: string): Lease | null {
+    const cached = this.#records.get(lease);
+    if (cached !== undefined) return cached;
     const stored = this.#store.get(this.#keys.lease(lease));
-    return stored === undefined ? null : decodeLease(stored);
+    if (stored === undefined) return null;
+    const found = decodeLease(stored);
+    if (this.#table.expiryOf(lease) !== undefined) this.#records.set(lease, found);
+    return found;
   }
 
   /** Like {@link find}, but returns null for a lease whose `ttlMs` is 0. */
@@ -134,7 +167,7 @@ export class Leases {
     const old = this.find(lease);
     const { ttlMs, order, keyless = old?.keyless ?? null } = terms;
     if (old !== null) this.#deleteExpiry(lease, old);
-    this.#shortCount += Number(isShort(terms)) - Number(old !== null && isShort(old));
+    this.#shortCount += Number(isShort(terms)) - Number(isShort(old));
     const expiresMs = clusterMs + ttlMs;
     const writer = new ByteWriter(16).varint(ttlMs).u48(expiresMs);
     if (order !== 0 || keyless !== null) writer.varint(order);
@@ -142,6 +175,17 @@ export class Leases {
     this.#store.defer(this.#keys.lease(lease), writer.finish());
     this.#store.defer(this.#keys.leaseExpiry(expiresMs, lease), new Uint8Array(0));
     if (this.#nextExpiryMs !== null && expiresMs < this.#nextExpiryMs) this.#nextExpiryMs = expiresMs;
+  }
+
+  /** Renews a lease without rewriting `stored`, its record. Call {@link stageRenewals} before the command ends. */
+  renew(lease: string, stored: Lease, clusterMs: number): void {
+    if (!this.#table.set(lease, clusterMs + stored.ttlMs)) return;
+    this.#deleteFromIndex(lease, stored);
+    this.#records.set(lease, stored);
+  }
+
+  stageRenewals(): void {
+    this.#table.stage();
   }
 
   attach(lease: string, key: string): void {
@@ -243,16 +287,31 @@ export class Leases {
     this.#store.deferDelete(this.#keys.lease(lease));
   }
 
-  #deleteExpiry(lease: string, { expiresMs }: Lease): void {
+  #deleteExpiry(lease: string, old: Lease): void {
+    if (this.#table.delete(lease)) this.#records.delete(lease);
+    else this.#deleteFromIndex(lease, old);
+  }
+
+  #deleteFromIndex(lease: string, { expiresMs }: Lease): void {
     this.#store.deferDelete(this.#keys.leaseExpiry(expiresMs, lease));
     if (++this.#deletionCount % deletionsPerLookup === 0) this.#store.scanQueue({ ...this.#keys.range('y'), limit: 1 });
   }
 
   /** At most `limit` leases that have expired by `clusterMs`, in order of expiry. */
   listExpired(clusterMs: number, limit: number): string[] {
+    return this.#dueBy(clusterMs, limit).map(({ lease }) => lease);
+  }
+
+  #dueBy(clusterMs: number, limit: number): LeaseDue[] {
     const { from } = this.#keys.range('y');
     const expired = this.#store.scanQueue({ from, to: this.#keys.leaseExpiry(clusterMs + 1, ''), limit });
-    return expired.map(({ key }) => key.slice(from.length + 13));
+    const indexed = expired.map(({ key }) => ({
+      lease: key.slice(from.length + 13),
+      expiresMs: Number.parseInt(key.slice(from.length, from.length + 12), 16),
+    }));
+    return [...indexed, ...this.#table.dueBy(clusterMs, limit)]
+      .sort((a, b) => a.expiresMs - b.expiresMs)
+      .slice(0, limit);
   }
 
   /**
@@ -261,11 +320,7 @@ export class Leases {
    */
   hasExpired(clusterMs: number): boolean {
     if (this.#nextExpiryMs !== null && clusterMs < this.#nextExpiryMs) return false;
-    const { from, to } = this.#keys.range('y');
-    this.#nextExpiryMs = Number.POSITIVE_INFINITY;
-    for (const { key } of this.#store.scanQueue({ from, to, limit: 1 })) {
-      this.#nextExpiryMs = Number.parseInt(key.slice(from.length, from.length + 12), 16);
-    }
+    this.#nextExpiryMs = this.#dueBy(clusterMsMax, 1)[0]?.expiresMs ?? Number.POSITIVE_INFINITY;
     return clusterMs >= this.#nextExpiryMs;
   }
 
