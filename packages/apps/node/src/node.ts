@@ -265,6 +265,7 @@ export class SkerryNode {
       },
       watchReady: (handle) => this.#loop?.watchReady(handle),
       watchProgress: (handle) => this.#loop?.watchProgress(handle),
+      localLeaseKeys: (request) => this.#replica?.localLeaseKeys(request) ?? null,
       msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
     };
   }

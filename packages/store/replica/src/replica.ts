@@ -314,7 +314,18 @@ export class Replica {
     const { quietRenewalCount } = this.#turn;
     this.#turn.now = now;
     this.#router.request(handle, request);
-    return request.operation.kind !== 'leaseKeepAlive' || this.#turn.quietRenewalCount === quietRenewalCount;
+    const { operation } = request;
+    const quietCount = this.#turn.quietRenewalCount - quietRenewalCount;
+    // After a split, a renewal goes to several partitions, and any of them may need the flush.
+    if (quietCount === 0 || this.#turn.slices.isSplit) return true;
+    return operation.kind === 'renewLeases'
+      ? quietCount < operation.leases.length
+      : operation.kind !== 'leaseKeepAlive';
+  }
+
+  /** Lets the server authorize a renewal without a consistent read. Returns null if it needs that read. */
+  localLeaseKeys(request: ClientRequest): ReturnType<RequestRouter['localLeaseKeys']> {
+    return this.#router.localLeaseKeys(request);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { Latency, type NodeId } from '@skerry/base';
+import { isRenewal } from '@skerry/protocol';
 import type {
   Answer,
   ClientRequest,
@@ -140,7 +141,7 @@ export class TurnLoop {
     // This is `handleEvent` without its two closures, because it runs for every request.
     if (this.#stopped) return;
     try {
-      if (this.#now === null && request.operation.kind === 'leaseKeepAlive') return this.#renew(handle, request);
+      if (this.#now === null && isRenewal(request.operation)) return this.#renew(handle, request);
       if (this.#now === null) this.#deliverTicks((this.#now = readClocks(this.#runtime)), false);
       this.#replica.request(handle, request, this.#now);
       this.#scheduleFlush();
