@@ -2,7 +2,7 @@
 export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   timing: {
     tickMs: 'Length of one Raft tick.',
-    heartbeatTicks: 'Interval between leader heartbeats.',
+    heartbeatTicks: 'Interval between leader heartbeats, unless the partition is idle.',
     electionTicksMin:
       'Shortest election timeout. Timeouts grow on slow links and after failed elections. Must be at least twice `heartbeatTicks`.',
     electionTicksMax: 'Upper bound of the randomized election timeout. Must exceed `electionTicksMin`.',

@@ -379,7 +379,7 @@ export class Partition implements OfflineCore {
   idleTicks(): number {
     if (this.turn.schedule.isAwake(this.id) && this.hasWork) return 0;
     const ticks = this.#raft.restTicks();
-    return this.isLeader && this.quiet.isQuiet ? Math.min(ticks, this.links.ticksToBeat) : ticks;
+    return this.quiet.isQuiet ? Math.min(ticks, this.quiet.ticksToTimer) : ticks;
   }
 
   /** The disk has completed none of its waiting writes for `stalledMs`. A node does not campaign with a stalled disk. */
@@ -446,7 +446,7 @@ export class Partition implements OfflineCore {
     // 9. Send more snapshot chunks, if the turn has time left.
     this.#snapshotSender.flush();
     // 10. Work that outlasts this turn depends on the leader, so it ends the quiet.
-    if (!this.hasWork) return;
+    if (!this.hasWork) return this.quiet.trackRenewals();
     const wasQuiet = this.quiet.isQuiet;
     this.quiet.wake();
     if (wasQuiet) this.#drain();

@@ -356,7 +356,7 @@ export class RegionLinks {
     return false;
   }
 
-  /** The ticks until the next idle beat is due. An awake leader's heartbeats are frequent enough to need no timer for that. */
+  /** The ticks until the next idle beat is due. */
   get ticksToBeat(): number {
     const { state, turn } = this.#partition;
     const { timing } = turn.options;
