@@ -120,3 +120,14 @@ test('events that postpone a long sleep rarely replace its timer, and cause no w
   Object.assign(globalThis, { setTimeout: fake });
   expect([timerCount, owner.wakeUps]).toEqual([4, 3]);
 });
+
+test('the timer of a quiet follower never fires between its heartbeats', () => {
+  const { owner, event } = setUp();
+  owner.rest = 75;
+  vi.advanceTimersByTime(30);
+  for (let heartbeat = 0; heartbeat < 20; heartbeat++) {
+    vi.advanceTimersByTime(500);
+    event();
+  }
+  expect(owner.wakeUps).toBe(3);
+});

@@ -9,8 +9,8 @@ const idleTicksMin = 3;
  * A postponed timer is replaced only once it is due within this many ticks, which is more than the heartbeat interval.
  */
 const spareTicks = 7;
-/** The same as a share of a long rest. */
-const spareShare = 0.7;
+/** Only a quiet node rests this long. Its next heartbeat comes too late to replace a postponed timer. */
+const quietTicksMin = 40;
 /** Node.js timers may fire early by this much. */
 const earlyMsMax = 1;
 
@@ -104,9 +104,9 @@ export class Ticker {
     // Most events, such as the responses to a heartbeat, do not change the due time.
     if (this.#dueMs !== null && Math.abs(dueMs - this.#dueMs) < earlyMsMax) return;
     // Each heartbeat postpones a follower's timer. An early timer is harmless, so replace it only shortly before it
-    // would fire. On a quiet node, the next heartbeat comes too late for that.
-    const spareMs = Math.max(spareTicks, spareShare * ticks) * this.#tickMs;
-    if (this.#dueMs !== null && this.#dueMs < dueMs && this.#dueMs - nowMs > spareMs) return;
+    // would fire.
+    const isEarly = this.#dueMs !== null && this.#dueMs < dueMs && this.#dueMs - nowMs > spareTicks * this.#tickMs;
+    if (isEarly && ticks < quietTicksMin) return;
     this.#dueMs = dueMs;
     this.#cancelTimer();
     this.#cancelTimer = this.#runtime.setTimer(Math.max(1, dueMs - nowMs), this.#onDue);
