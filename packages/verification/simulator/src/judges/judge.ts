@@ -371,7 +371,8 @@ function listOf(machine: Machine): readonly ListEntry[] | null {
       handle,
       {
         operation: { kind: 'list', prefix: '', after, limit: 1_000, consistent: false, keysOnly: false },
-        timeoutMs: null,
+        // Without time to wait, a quiet partition responds in this flush too.
+        timeoutMs: 0,
       },
       now,
     );
