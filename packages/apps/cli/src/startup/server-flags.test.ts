@@ -1,12 +1,12 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { budgetForBursts } from './server-flags.ts';
+import { budgetForBursts, flagsOfVersion } from './server-flags.ts';
 
 afterEach(() => void vi.useRealTimers());
 
 it("V8's --interrupt-budget is raised only while many clients are connecting", () => {
   vi.useFakeTimers();
   const flags: string[] = [];
-  const onConnection = budgetForBursts((flag) => flags.push(flag));
+  const onConnection = budgetForBursts(flagsOfVersion(20).bursts, (flag) => flags.push(flag));
   const second = (connections: number) => {
     for (let n = 0; n < connections; n++) onConnection();
     vi.advanceTimersByTime(1_000);

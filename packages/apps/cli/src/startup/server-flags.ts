@@ -31,8 +31,27 @@ const serverFlags: readonly string[] = [
   '--retain-maps-for-n-gc=1000000',
 ];
 
-/** The bytecode that a function runs between two decisions whether to optimize it. `usual` is the default of V8 in Node 20. */
-const interruptBudget = { usual: 67_584, duringBurst: 400_000 };
+/** Flags that delay optimization, with V8's default and the value during a burst. */
+type BurstFlags = Readonly<Record<string, { readonly usual: number; readonly duringBurst: number }>>;
+
+/**
+ * The flags that only some major versions of Node.js have. V8 prints an error for an unknown flag, and a later version may have other
+ * defaults, so it gets none until it has been checked.
+ *
+ * The collections of V8's memory reducer discard optimized code on a node that has rested, which must then be compiled again.
+ */
+export function flagsOfVersion(major: number): { readonly always: readonly string[]; readonly bursts: BurstFlags } {
+  if (major === 20) return { always: [], bursts: { '--interrupt-budget': { usual: 67_584, duringBurst: 400_000 } } };
+  if (major < 22 || major > 26) return { always: [], bursts: {} };
+  return {
+    always: ['--memory-reducer-gc-count=0'],
+    bursts: {
+      '--invocation-count-for-maglev': { usual: 400, duringBurst: 3_000 },
+      '--invocation-count-for-turbofan': { usual: 3_000, duringBurst: 30_000 },
+    },
+  };
+}
+
 /** A burst starts with this many connections in one window, and ends with the first window that has fewer. */
 const burst = { connectionsMin: 20, windowMs: 1_000 };
 
@@ -52,9 +71,9 @@ const builtInModules = [
 
 export function setServerFlags(): void {
   for (const name of builtInModules) process.getBuiltinModule(name);
-  for (const flag of serverFlags) setFlagsFromString(flag);
-  // Later versions of V8 have no interrupt budget.
-  if (process.versions.node.startsWith('20.')) subscribe('net.server.socket', budgetForBursts(setFlagsFromString));
+  const { always, bursts } = flagsOfVersion(Number.parseInt(process.versions.node, 10));
+  for (const flag of [...serverFlags, ...always]) setFlagsFromString(flag);
+  subscribe('net.server.socket', budgetForBursts(bursts, setFlagsFromString));
 }
 
 /**
@@ -62,11 +81,13 @@ export function setServerFlags(): void {
  * often enough for V8 to optimize them, and then no more, which took a fifth of the node's CPU time. A permanently higher budget costs
  * a tenth of the write throughput.
  */
-export function budgetForBursts(setFlag: (flag: string) => void): () => void {
+export function budgetForBursts(flags: BurstFlags, setFlag: (flag: string) => void): () => void {
   let connections = 0;
   let isRaised = false;
   const raise = (isBurst: boolean): void => {
-    if (isBurst !== isRaised) setFlag(`--interrupt-budget=${interruptBudget[isBurst ? 'duringBurst' : 'usual']}`);
+    if (isBurst === isRaised) return;
+    for (const [name, { usual, duringBurst }] of Object.entries(flags))
+      setFlag(`${name}=${isBurst ? duringBurst : usual}`);
     isRaised = isBurst;
   };
   const endWindow = (): void => {
