@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FrontEndHost, RunningFrontEnd } from '@skerry/api';
-import { NumberTable } from '@skerry/base';
 import { DualServer, Pipelines, type Http2Stream, type ListenAddress, type ServerTls } from '@skerry/sockets';
 import { knownError, refusal } from './errors.ts';
 import { Member } from './member.ts';
@@ -10,19 +9,17 @@ import { Connection } from './transport/connection.ts';
 import { http1Exchange, http2Exchange } from './transport/exchange.ts';
 import { serveHttp } from './transport/gateway.ts';
 import { isGrpc, refuseGrpc, serveGrpc } from './transport/grpc.ts';
+import { OpenCalls } from './transport/open-calls.ts';
 import { Waves } from './transport/waves.ts';
 
 export interface EtcdAddress extends ListenAddress {
   readonly tls: ServerTls | null;
 }
 
-/** How often the time limits of calls are checked. */
-const tickMs = 500;
-
 /** Serves etcd's gRPC API and JSON gateway on one port. Rejects if the port cannot be opened. */
 export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promise<RunningFrontEnd> {
   const member = new Member(host);
-  const calls = new NumberTable<Call>();
+  const calls = new OpenCalls<Call>();
   const waves = new Waves();
   const { connectionsMax, requestsOpenMax, handshakeMs } = host.limits();
   const server = new DualServer({
@@ -35,9 +32,6 @@ export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promi
     onDefect: (error) => host.logError(error),
   });
   const port = await server.listen(address);
-  const timer = setInterval(() => {
-    for (const [, call] of calls.entries()) call.onTick(tickMs);
-  }, tickMs).unref();
   return {
     port,
     drain: () => {
@@ -51,7 +45,7 @@ export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promi
       return server.close();
     },
     terminate: () => {
-      clearInterval(timer);
+      calls.stopTimer();
       server.terminate();
     },
   };
@@ -59,7 +53,7 @@ export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promi
 
 function http1Listener(
   member: Member,
-  calls: NumberTable<Call>,
+  calls: OpenCalls<Call>,
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const pipelines = new Pipelines({ unreadMsMax: member.host.limits().httpUnreadMs, onCutOff: ignore });
   const connections = new WeakMap<Socket, Connection>();

@@ -1,9 +1,10 @@
 import type { Answer, ErrorCode, FrontEndCall, FrontEndCaller, FrontEndReceiver } from '@skerry/api';
-import { tokenSizeProblem, type NumberTable } from '@skerry/base';
+import { tokenSizeProblem } from '@skerry/base';
 import { errorOf, knownError, refusal, type EtcdError } from '../errors.ts';
 import type { Member } from '../member.ts';
 import type { Operation, Route, StreamCall, StreamHandler, UnaryCall } from '../services/service.ts';
 import type { Connection } from './connection.ts';
+import type { OpenCalls } from './open-calls.ts';
 
 /** A stream with `hasleader` outlasts an ordinary election. etcd waits as long. */
 const leaderlessMsMax = 3_000;
@@ -36,7 +37,7 @@ export interface CallOptions {
   readonly route: Route;
   readonly connection: Connection;
   /** Holds the call until it is closed. */
-  readonly calls: NumberTable<Call>;
+  readonly calls: OpenCalls<Call>;
   readonly token: string | null;
   /** The client's deadline. */
   readonly timeoutMs: number;
@@ -59,7 +60,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   request: unknown = null;
   readonly #id = ++lastId;
   readonly #reader: RequestReader;
-  readonly #calls: NumberTable<Call>;
+  readonly #calls: OpenCalls<Call>;
   readonly #requiresLeader: boolean;
   readonly #tokenSizeProblem: string | null;
   #handler: StreamHandler<unknown> | null = null;
