@@ -155,6 +155,10 @@ export class SkerryNode {
       storage,
       runtime,
       tickMs: this.#settings.timing.tickMs,
+      onFlushed: (effects) => {
+        this.#ruleFreshness.onTurn();
+        network.onFlushed?.(effects);
+      },
       answer: (answers, parked) => {
         gateway.setSeen(replica.seen());
         requests.park(parked);

@@ -58,6 +58,7 @@ export { Latencies, Latency } from './latency.ts';
 export { LinkedList, type Linked } from './linked-list.ts';
 export { NumberTable } from './number-table.ts';
 export { withoutNested } from './prefixes.ts';
+export { idlePollMs, Poll, type PollClock } from './poll.ts';
 export { forEachLimited, type PoolOptions } from './pool.ts';
 export { durationMsOf, parseQuantity } from './quantity.ts';
 export { readProblem } from './read-problem.ts';

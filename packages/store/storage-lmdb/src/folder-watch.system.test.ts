@@ -38,7 +38,7 @@ it.each<[string, string, (folder: string, olderJournal: Buffer) => void]>([
   ],
 ])('the storage fails, and acknowledges no more writes, when %s', async (_, text, damage) => {
   // A check that ran between the steps of a replacement would rightly find the file gone, so the test starts it afterwards.
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const { storage, failed } = await opened(5);
   const olderJournal = readFileSync(join(storage.folder, 'journal-1'));

@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Poll } from '@skerry/base';
 import { StorageLostError } from '@skerry/replica';
 import { lockFileName } from '@skerry/directory-lock';
 import { dataFileName, environmentStats, lmdbLockFileName } from './environment.ts';
@@ -8,6 +9,7 @@ import { fileIdOf, lossOf, overwritten, replaced } from './file-identity.ts';
 import { identityFileName } from './identity.ts';
 import type { FolderDisk } from './journal/disk.ts';
 import type { OpenFolder } from './open-folder.ts';
+import { pollClock } from './poll-clock.ts';
 
 export interface FolderWatchOptions extends Pick<OpenFolder, 'folder' | 'environment'> {
   readonly journal: FolderDisk;
@@ -28,7 +30,9 @@ export class FolderWatch {
   readonly #fileIds: ReadonlyMap<string, string>;
   readonly #identity: string;
   readonly #lock: string;
-  readonly #timer: NodeJS.Timeout;
+  readonly #poll: Poll;
+  /** Runs while writes wait for a check, and keeps the process alive for them. */
+  #retryTimer: NodeJS.Timeout | undefined;
   #lastTransaction: number;
   #checkedMs = performance.now();
   #isChecking = false;
@@ -44,7 +48,11 @@ export class FolderWatch {
     this.#identity = readFileSync(join(folder, identityFileName), 'utf8');
     this.#lock = readFileSync(join(folder, lockFileName), 'utf8');
     this.#lastTransaction = environmentStats(environment).lastTransaction;
-    this.#timer = setInterval(() => void this.#check(), pollMs).unref();
+    this.#poll = new Poll(pollClock, pollMs, () => void this.#check());
+  }
+
+  onWrite(): void {
+    this.#poll.wake();
   }
 
   /** True if a write may be acknowledged now. */
@@ -57,7 +65,7 @@ export class FolderWatch {
     while (!this.isConfirmed) {
       if (this.#lost !== null) throw this.#lost;
       if (this.#isClosed) throw new Error('the storage was closed before its directory could be checked');
-      this.#timer.ref();
+      this.#retryTimer ??= setInterval(() => void this.#check(), this.#options.pollMs);
       void this.#check();
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
@@ -65,7 +73,7 @@ export class FolderWatch {
 
   close(): void {
     this.#isClosed = true;
-    clearInterval(this.#timer);
+    this.#poll.stop();
     this.#wake();
   }
 
@@ -88,7 +96,8 @@ export class FolderWatch {
   }
 
   #wake(): void {
-    this.#timer.unref();
+    clearInterval(this.#retryTimer);
+    this.#retryTimer = undefined;
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 

@@ -104,6 +104,7 @@ export class LmdbStorage implements FolderStorage {
     this.space = new Space({ ...parts, onMeasured: () => this.#onMeasured() });
     this.#commits = new GroupCommit({
       commit: async (group) => {
+        this.onWrite();
         await knownKeys.during(group, () => commitGroup(parts.environment, group));
         for (const { bytes, keys } of group) this.space.recordCommit({ bytes, records: keys.length });
       },
@@ -120,10 +121,16 @@ export class LmdbStorage implements FolderStorage {
       pollMs: parts.spacePollMs,
       onFree: (free) => {
         this.space.measure(free);
+        if (this.space.isTight || this.space.isFull || this.#stalled) this.#spaceWatch.wake();
         this.onSpacePolled();
       },
     });
     this.space.measure();
+  }
+
+  /** Keeps the polls of the free space frequent. The journal calls it for its own writes. */
+  onWrite(): void {
+    this.#spaceWatch.wake();
   }
 
   get(key: string): Uint8Array | undefined {

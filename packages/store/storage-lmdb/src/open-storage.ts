@@ -19,9 +19,9 @@ export interface OpenStorageOptions extends OpenFolderOptions {
    * up to 256 MiB, but at least 16 MiB and two journal files. With 0, it reports a full disk only when a write fails.
    */
   readonly reserveBytes?: number;
-  /** The interval between checks of the free disk space. Default 1 s. */
+  /** The interval between checks of the free disk space, while there are writes or space is short. Default 1 s. */
   readonly spacePollMs?: number;
-  /** The interval between checks that the directory still has the open files. Default 1 s. */
+  /** The interval between checks that the directory still has the open files, while there are writes. Default 1 s. */
   readonly filePollMs?: number;
   readonly groupCommitLimits?: Partial<GroupCommitLimits>;
   /** The size of each journal file. Default 8 MiB. */
@@ -68,6 +68,10 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
       onFull,
       onWaiting,
       watch,
+      onWrite: () => {
+        watch.onWrite();
+        tree.onWrite();
+      },
       onFailed,
     });
     tree.onSpacePolled = () => storage.reclaimSpace();

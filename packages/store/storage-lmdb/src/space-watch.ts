@@ -1,5 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
+import { Poll } from '@skerry/base';
+import { pollClock } from './poll-clock.ts';
 
 /** Returns the free bytes available to this user on the file system of `path`, or null if that cannot be determined. */
 export function freeBytes(path: string): number | null {
@@ -21,19 +23,22 @@ export interface SpaceWatchOptions {
 /** Polls the free disk space asynchronously, without keeping the process alive. */
 export class SpaceWatch {
   readonly #options: SpaceWatchOptions;
-  readonly #timer: NodeJS.Timeout;
+  readonly #poll: Poll;
   #looking = false;
   #closed = false;
 
   constructor(options: SpaceWatchOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => void this.#look(), options.pollMs);
-    this.#timer.unref();
+    this.#poll = new Poll(pollClock, options.pollMs, () => void this.#look());
+  }
+
+  wake(): void {
+    this.#poll.wake();
   }
 
   close(): void {
     this.#closed = true;
-    clearInterval(this.#timer);
+    this.#poll.stop();
   }
 
   async #look(): Promise<void> {

@@ -29,6 +29,8 @@ import type { LinkedRegions } from '../links/region-link.ts';
 import { addBackupRoutes } from './backup.ts';
 import { addDevRoutes } from './console/dev-cluster.ts';
 import { addEventRoutes, addPageRoutes } from './console/routes.ts';
+import { lagSampleMs } from './event-loop-lag.ts';
+import type { StatusPolls } from './status-polls.ts';
 import { collectLeasedKeys } from './eviction-preview.ts';
 import type { Metrics } from './metrics.ts';
 import { spaceProblem } from './space.ts';
@@ -54,6 +56,7 @@ export interface AdminApiOptions {
   readonly requests: OpenRequests;
   readonly access: NodeAccess;
   readonly metrics: Metrics;
+  readonly polls: StatusPolls;
   readonly status: () => NodeStatus;
   /** The fields of `/status` other than the replica's status. */
   readonly describe: (rights: Rights) => object;
@@ -160,7 +163,8 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   });
   addDevRoutes(app, { dataFolder: config.dataFolder, faultInjection: config.unsafeFaultInjection });
   addPageRoutes(app, options);
-  const lastEvent = addEventRoutes(app, () => ({
+  app.addHook('onListen', async () => options.polls.add(lagSampleMs, (lateMs) => options.metrics.lag.record(lateMs)));
+  const lastEvent = addEventRoutes(app, options.polls, () => ({
     status: options.status(),
     regions: options.regions().map(withLagKnown),
     votingRegions:

@@ -1,5 +1,7 @@
 import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { timerMsMax } from '@skerry/base';
+import { EventLoopLag } from './event-loop-lag.ts';
 import type { NodeStatus, OutOfServiceReplica, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
 import type { Rights } from '@skerry/node';
@@ -29,7 +31,6 @@ export interface MetricSources {
 }
 
 const prefix = 'skerry_';
-const lagSampleMs = 500;
 const labelKeysMax = 3;
 
 /** Renders the metrics in the Prometheus text format. All names start with `skerry_`, and values are in base units. */
@@ -38,6 +39,7 @@ export class Metrics {
   readonly #rollouts: RolloutMetrics;
   /** The gauges with the label `remote_region`. */
   readonly #regionGauges: Set<Gauge> = new Set();
+  readonly lag: EventLoopLag;
   readonly sources: MetricSources;
 
   constructor(sources: MetricSources) {
@@ -46,9 +48,9 @@ export class Metrics {
     this.#registry.setDefaultLabels(sources.labels);
     for (const [name, source] of Object.entries(sources.latencies))
       this.#registry.registerMetric(histogramOf(name, source, prefix));
-    // The event-loop lag monitor wakes the process at this interval (default: 10 ms), and includes the interval in its
-    // measurements.
-    collectDefaultMetrics({ register: this.#registry, prefix, eventLoopMonitoringPrecision: lagSampleMs });
+    // The library has no option to turn its monitor off.
+    collectDefaultMetrics({ register: this.#registry, prefix, eventLoopMonitoringPrecision: timerMsMax });
+    this.lag = new EventLoopLag(this.#registry, prefix);
   }
 
   get contentType(): string {
@@ -63,6 +65,7 @@ export class Metrics {
       for (const [labelValue, count] of counts) this.#set(name, count, { [label]: labelValue });
     }
     this.#setStorage(await this.sources.storage());
+    this.lag.publish();
     this.#setPartitions(this.sources.status());
     // Regions are evicted and removed, so no series may remain from an earlier scrape.
     for (const gauge of this.#regionGauges) gauge.reset();

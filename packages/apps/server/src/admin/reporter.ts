@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import type { ReplicaLike } from '@skerry/node';
 import { statusChanges, type StatusSnapshot } from './status-changes.ts';
+import type { StatusPolls } from './status-polls.ts';
 
 const everyMs = 1_000;
 
@@ -28,16 +29,16 @@ export function statusSnapshotOf(status: StatusSnapshot['status'], replica: Repl
   };
 }
 
-/** Logs changes of the node's status, starting from `before`. It polls once a second, so it misses shorter changes. */
+/** Logs changes of the node's status, starting from `before`. It polls at most once a second, so it misses shorter changes. */
 export function logStatusChanges(
   before: StatusSnapshot,
   takeSnapshot: () => StatusSnapshot,
-  log: Logger,
-): NodeJS.Timeout {
+  { log, polls }: { readonly log: Logger; readonly polls: StatusPolls },
+): void {
   let last = before;
-  return setInterval(() => {
+  polls.add(everyMs, () => {
     const now = takeSnapshot();
     for (const { level, text } of statusChanges(last, now)) log[level](text);
     last = now;
-  }, everyMs).unref();
+  });
 }

@@ -6,6 +6,7 @@ import type { FastifyInstance } from 'fastify';
 import {
   SkerryNode,
   fatalOf,
+  systemRuntime,
   type NodeAccess,
   type Fatal,
   type NotReadyReason,
@@ -19,6 +20,7 @@ import { configuredRegions, unconfiguredRegionWarnings } from '../admin/unnamed-
 import { visibleTo } from '../admin/out-of-service.ts';
 import { addRelay } from '../admin/relay.ts';
 import { statusSnapshotOf, logStatusChanges } from '../admin/reporter.ts';
+import { StatusPolls } from '../admin/status-polls.ts';
 import { BackgroundScrub } from './background-scrub.ts';
 import { exposureWarning } from '../network/exposure.ts';
 import { FrontEnds, type FrontEndUrls } from '../front-ends/front-ends.ts';
@@ -64,7 +66,7 @@ export class NodeServer {
   readonly #frontEnds: FrontEnds;
   readonly #admin: FastifyInstance;
   readonly #scrub: BackgroundScrub;
-  #statusLogTimer: NodeJS.Timeout | undefined;
+  readonly #polls = new StatusPolls(systemRuntime);
   readonly #node: NodeId;
   readonly #adminErrorCounts: Map<ErrorCode, number> = new Map();
   #mesh: PeerMesh | null = null;
@@ -142,6 +144,7 @@ export class NodeServer {
     this.#admin = makeAdminApi({
       config,
       node: core,
+      polls: this.#polls,
       started: () => {
         const [replica, loop, mesh, links] = [core.replica, core.loop, this.#mesh, this.#links];
         return replica && loop && mesh && links && { replica, loop, mesh, links };
@@ -248,7 +251,7 @@ export class NodeServer {
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
     const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#core.replica);
-    this.#statusLogTimer = logStatusChanges({ ...snapshot(), restoreAwaits: [] }, snapshot, log);
+    logStatusChanges({ ...snapshot(), restoreAwaits: [] }, snapshot, { log, polls: this.#polls });
     const loop = this.#core.attach(replica, {
       send: (to, messages) => this.#mesh?.send(to, messages),
       link: (effects) => this.#links?.performEffects(effects),
@@ -269,6 +272,7 @@ export class NodeServer {
         if (this.#mesh !== null && this.#stopped === null) this.#parts.onUnfit();
       },
       onLives: (lives) => this.#links?.setLives(lives),
+      onFlushed: (effects) => this.#polls.onTurn(effects),
       onFatal: (fatal) => this.#abort(fatal),
     });
     if (replica.historyConflict !== null) return this.#standAside(loop);
@@ -283,8 +287,14 @@ export class NodeServer {
       clusterVersion: () => replica.clusterVersion,
       limits: config.peerLimits,
       events: {
-        peerUp: (node, theirs) => loop.peerUp(node, theirs),
-        peerDown: (node, reset) => loop.peerDown(node, reset),
+        peerUp: (node, theirs) => {
+          this.#polls.wake();
+          loop.peerUp(node, theirs);
+        },
+        peerDown: (node, reset) => {
+          this.#polls.wake();
+          loop.peerDown(node, reset);
+        },
         receive: (from, messages) => {
           // The replica must have a relayed announcement before the gate releases that region's frames.
           loop.receive(from, messages);
@@ -320,6 +330,7 @@ export class NodeServer {
   }
 
   setStorageFull(full: boolean, isStalled: boolean): void {
+    this.#polls.wake();
     this.#storageFull = full;
     this.#storageStalled = isStalled;
     const effect = isStalled ? 'rejecting writes, and its reserve is used up' : 'rejecting writes that need space';
@@ -421,7 +432,7 @@ export class NodeServer {
 
   #stopBackground(): void {
     this.#scrub.stop();
-    clearInterval(this.#statusLogTimer);
+    this.#polls.stop();
     this.#parts.certificates?.stop();
     this.#core.stopBackground();
     this.#peerListener?.close();

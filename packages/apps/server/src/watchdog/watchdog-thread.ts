@@ -4,7 +4,7 @@ import type { WatchdogThreadData } from './watchdog.ts';
 
 // An `import` of a built-in module evaluates all its lazy exports.
 const fs = process.getBuiltinModule('node:fs');
-const { node, cpuMsMax, markerPath, mark } = process.getBuiltinModule('node:worker_threads')
+const { node, cpuMsMax, markerPath, mark, activity } = process.getBuiltinModule('node:worker_threads')
   .workerData as WatchdogThreadData;
 
 const pollMs = Math.min(1_000, cpuMsMax / 4);
@@ -19,6 +19,7 @@ const timer = setInterval(() => {
   const entry = markedEntry(mark);
   if (entry === null) {
     watched = null;
+    if (Atomics.exchange(activity, 0, 0) === 0) Atomics.wait(activity, 0, 0);
     return;
   }
   const { user, system } = process.cpuUsage();

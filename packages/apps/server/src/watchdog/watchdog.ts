@@ -16,6 +16,8 @@ export interface WatchdogSettings {
 export interface WatchdogThreadData extends WatchdogSettings {
   /** The mark of the entry that the main thread is applying, in shared memory. */
   readonly mark: Float64Array;
+  /** Each entry sets this shared flag to 1. The thread clears it, and sleeps while it stays 0. */
+  readonly activity: Int32Array;
 }
 
 /** Ends the process when one log entry has used too much CPU time. A thread does that, because the main thread is then stuck. */
@@ -29,14 +31,16 @@ export class Watchdog {
 
   /** After `onFailure`, for example for lack of file descriptors, a later entry starts the thread again. */
   constructor(settings: WatchdogSettings, onFailure: (error: Error) => void) {
-    this.#data = { ...settings, mark: new Float64Array(new SharedArrayBuffer(markBytes)) };
+    const activity = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    this.#data = { ...settings, activity, mark: new Float64Array(new SharedArrayBuffer(markBytes)) };
     this.#onFailure = onFailure;
   }
 
   enter(partition: number, index: number): void {
-    const { mark } = this.#data;
+    const { mark, activity } = this.#data;
     mark[0] = partition;
     mark[1] = index;
+    if (Atomics.exchange(activity, 0, 1) === 0) Atomics.notify(activity, 0);
     this.#wasUsed = true;
     // A thread starts without the help of the event loop, so it also watches this entry.
     if (this.#timer === null) this.#start();

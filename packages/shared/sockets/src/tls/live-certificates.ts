@@ -1,8 +1,7 @@
 import { statSync } from 'node:fs';
 import { CertificateError, readCertificates, type CertificateFiles, type Certificates } from './certificates.ts';
+import { pollFiles } from './file-poll.ts';
 import { trialHandshake, type Rejections } from './trial-handshake.ts';
-
-const pollMs = 1_000;
 
 /** Certificates that have completed a trial handshake. */
 export interface TestedCertificates extends Certificates {
@@ -34,7 +33,7 @@ export class LiveCertificates {
   #signature = '';
   #lastRefusal = '';
   #isLoading = false;
-  #timer: NodeJS.Timeout | undefined;
+  #stopPolling: (() => void) | undefined;
   #events: CertificateEvents | null = null;
 
   private constructor(files: CertificateFiles, check: CertificateCheck, current: TestedCertificates) {
@@ -63,10 +62,11 @@ export class LiveCertificates {
 
   watch(events: CertificateEvents): void {
     this.#events = events;
-    this.#timer ??= setInterval(() => {
+    this.#stopPolling ??= pollFiles(pathsOf(this.#files), () => {
       this.#events?.polled?.();
       void this.look();
-    }, pollMs).unref();
+      return this.#isLoading || this.#lastRefusal !== '';
+    });
   }
 
   /**
@@ -97,7 +97,7 @@ export class LiveCertificates {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#stopPolling?.();
   }
 }
 

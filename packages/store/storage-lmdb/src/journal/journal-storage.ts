@@ -42,6 +42,8 @@ export interface JournalStorageOptions extends OpenJournal {
   readonly space?: Space;
   /** Holds back acknowledgments while the files may be lost. Default: none, for a journal that is not in a directory. */
   readonly watch?: FolderWatch;
+  /** Called before each write to the journal. */
+  readonly onWrite?: () => void;
   /** Called when a checkpoint fails permanently. */
   readonly onFailed: (failure: StorageFailedError) => void;
 }
@@ -98,6 +100,7 @@ export class JournalStorage implements FolderStorage {
   readonly #reader: StorageReader;
   readonly #commits: GroupCommit<JournalBatch>;
   readonly #onFailed: JournalStorageOptions['onFailed'];
+  readonly #onWrite: JournalStorageOptions['onWrite'];
   readonly #watch: FolderWatch | undefined;
   /** The running checkpoint, or null if there is none. */
   #carrying: Promise<void> | null = null;
@@ -136,6 +139,7 @@ export class JournalStorage implements FolderStorage {
       },
       limits: { ...options.limits, groupBytesMax: Math.min(groupBytesMax, options.limits.groupBytesMax) },
     });
+    this.#onWrite = options.onWrite;
     this.#space = options.space;
     if (this.#space !== undefined) {
       this.#space.journalUse = () => ({
@@ -233,6 +237,7 @@ export class JournalStorage implements FolderStorage {
     if (this.#treeFailure !== null) throw this.#treeFailure;
     const endsFile = this.#earlyEnd === 'due';
     if (!endsFile && group.every(({ bytes }) => bytes === 0)) return;
+    this.#onWrite?.();
     const contents = group.map(({ content }) => content);
     const file = await this.#journal.append(contents, { endsFile, savesSpace: this.#space?.isTight === true });
     if (endsFile) this.#earlyEnd = 'none';

@@ -1,9 +1,8 @@
-import { utf8Decode, utf8Encode } from '@skerry/base';
+import { Poll, utf8Decode, utf8Encode } from '@skerry/base';
 import { parseRecordKey, readInstanceReport, recordsUnder, rolloutKeys, timeOfVersion } from '@skerry/delivery-records';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { RequestOwner } from '../../requests/open-request.ts';
 import type { Log } from '../../runtime/log.ts';
-import type { CancelTimer } from '../../runtime/runtime.ts';
 import { RecordStore, type RecordStoreOptions } from '../purge/record-store.ts';
 import { Roster, vanishedKeepMs } from './roster.ts';
 
@@ -36,8 +35,8 @@ interface Loading {
 }
 
 const tickMs = 1_000;
-/** Quiet prefixes are visited, and failed writes are repeated, only on every tenth tick. */
-const ticksPerRound = 10;
+/** Quiet prefixes are visited, and failed writes are repeated, only once in this time. */
+const roundMs = 10_000;
 /** A standby drops its unsaved changes after this time, because the writer has stored its own version of them. */
 const standbyKeepMs = 30_000;
 const reportsPrefix = recordsUnder('report', '');
@@ -59,8 +58,8 @@ export class DepartureTracker implements RequestOwner {
   #request: RequestHandle | null = null;
   /** Set while the watch delivers a state. */
   #loading: Loading | null = null;
-  #cancelTimer: CancelTimer | undefined;
-  #ticks = 0;
+  #poll: Poll | undefined;
+  #lastRoundMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isWriting = false;
   #lastError: string | null = null;
@@ -72,12 +71,12 @@ export class DepartureTracker implements RequestOwner {
 
   start(): void {
     if (this.#isStopped) return;
-    this.#cancelTimer = this.#options.runtime.setRepeatingTimer(tickMs, () => this.#tick());
+    this.#poll = new Poll(this.#options.runtime, tickMs, () => this.#tick());
     this.#tick();
   }
 
   stop(): void {
-    this.#cancelTimer?.();
+    this.#poll?.stop();
     this.#isStopped = true;
     this.#forget();
   }
@@ -85,6 +84,7 @@ export class DepartureTracker implements RequestOwner {
   onAnswer(_tag: number, answer: NodeAnswer): void {
     const { requests } = this.#options;
     if (this.#request === null) return;
+    this.#poll?.wake();
     if (answer.kind === 'list' && !answer.timeout) {
       const operation = { kind: 'watch', key: reportsPrefix, prefix: true, cursor: '' } as const;
       this.#loading = null;
@@ -97,13 +97,17 @@ export class DepartureTracker implements RequestOwner {
   }
 
   #tick(): void {
-    const isRound = this.#ticks++ % ticksPerRound === 0;
-    if (!isRound && this.#request !== null && this.#active.size === 0) return;
+    const nowMs = this.#options.runtime.nowMs();
+    const isRound = nowMs - this.#lastRoundMs > roundMs - tickMs / 2;
+    if (isRound) this.#lastRoundMs = nowMs;
+    if (this.#request === null || this.#active.size > 0) this.#poll?.wake();
+    else if (!isRound) return;
     const role = this.#options.role();
     if (role === 'none') return this.#forget();
     if (this.#request === null) return this.#catchUp();
     if (this.#loading !== null) return;
     const writes = [...(isRound ? this.#prefixes.keys() : this.#active)].filter((prefix) => this.#visit(prefix, role));
+    if (this.#active.size > 0) this.#poll?.wake();
     if (role === 'writer' && !this.#isWriting && (isRound || this.#lastError === null))
       void this.#write(writes, isRound);
   }

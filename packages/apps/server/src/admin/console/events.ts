@@ -130,6 +130,12 @@ export class EventLog {
   }
 }
 
+/** True if the passage of time alone can change the node's state, as when an election, a sync or another region times out. */
+export function isUnsettled({ status, regions, isNatsConnected, storagePendingMs }: Observation): boolean {
+  if (storagePendingMs > 0 || regions.length > 1 || isNatsConnected !== null) return true;
+  return status.partitions.some(({ role, leader, quorum }) => role !== 'elsewhere' && (leader === null || !quorum));
+}
+
 /** The nodes of the region, which are the members of partition 0 because every node hosts that partition. */
 function membersOf({ partitions: [first] }: NodeStatus): string[] {
   return [...(first?.voters ?? []), ...(first?.learners ?? [])];

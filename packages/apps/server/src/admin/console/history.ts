@@ -1,3 +1,5 @@
+import { idlePollMs, Poll } from '@skerry/base';
+import { systemRuntime } from '@skerry/node';
 import { regionHealth } from '../region-health.ts';
 import type { MetricSources } from '../metrics.ts';
 import type { Percentiles, LatencySummary } from './percentiles.ts';
@@ -33,7 +35,7 @@ export interface Sample {
   };
 }
 
-export const sampleEveryMs = 5_000;
+export const sampleEveryMs: number = idlePollMs;
 const samplesMax = 181;
 
 /** The last 15 minutes of a node's main metrics, so that the console needs no Prometheus. */
@@ -41,7 +43,7 @@ export class MetricsHistory {
   readonly #sources: MetricSources;
   readonly #percentiles: Percentiles;
   readonly #samples: Sample[] = [];
-  #timer: NodeJS.Timeout | undefined;
+  #poll: Poll | undefined;
 
   constructor(sources: MetricSources, percentiles: Percentiles) {
     this.#sources = sources;
@@ -52,12 +54,11 @@ export class MetricsHistory {
     const sample = (): void => void this.sample(Date.now()).catch(() => {});
     // The first sample is the baseline for the totals, so that the charts include the elections at startup.
     sample();
-    this.#timer = setInterval(sample, sampleEveryMs);
-    this.#timer.unref();
+    this.#poll = new Poll(systemRuntime, sampleEveryMs, sample);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#poll?.stop();
   }
 
   /** Returns the samples taken after `afterMs`, oldest first. */

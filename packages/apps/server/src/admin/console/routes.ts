@@ -4,7 +4,8 @@ import type { OpenRequests } from '@skerry/node';
 import { HttpError } from '../../http/problem.ts';
 import { readParameters } from '../../http/parameters.ts';
 import type { Metrics } from '../metrics.ts';
-import { EventLog, observeEveryMs, type Observation } from './events.ts';
+import type { StatusPolls } from '../status-polls.ts';
+import { EventLog, isUnsettled, observeEveryMs, type Observation } from './events.ts';
 import { ConsoleFiles } from './files.ts';
 import { MetricsHistory, sampleEveryMs } from './history.ts';
 import { Percentiles } from './percentiles.ts';
@@ -62,17 +63,19 @@ export function addPageRoutes(app: FastifyInstance, options: PageOptions): void 
 /** Serves the events for the console's timeline. The returned function tells `/status` whether there are new events to fetch. */
 export function addEventRoutes(
   app: FastifyInstance,
+  polls: StatusPolls,
   observe: () => Observation,
 ): () => { readonly run: string; readonly id: number } {
   // Event ids start again at 1 in each run of the process.
   const run = randomUUID();
   const log = new EventLog(performance.now());
-  let timer: NodeJS.Timeout | undefined;
-  app.addHook('onListen', async () => {
-    timer = setInterval(() => log.observe(observe(), performance.now()), observeEveryMs).unref();
-  });
-  // `onClose` waits for open requests, and the storage that an observation reads closes meanwhile.
-  app.addHook('preClose', async () => clearInterval(timer));
+  app.addHook('onListen', async () =>
+    polls.add(observeEveryMs, () => {
+      const observation = observe();
+      log.observe(observation, performance.now());
+      if (isUnsettled(observation)) polls.wake();
+    }),
+  );
   app.get('/admin/events', async ({ url }) => {
     const { after = '0' } = readParameters(url, ['after']);
     if (!/^\d{1,15}$/.test(after)) throw new HttpError('BAD_REQUEST', 'after: must be the id of an event');

@@ -41,7 +41,8 @@ export class RuleFreshness {
   /** The writes that wait for the first comparison after a restart, in order. Null at any other time. */
   #waiting: (() => void)[] | null = null;
   #startedMs = 0;
-  #isStopped = false;
+  /** While the table is current, the node's turns keep it so (`following`), and no timer runs. */
+  #phase: 'new' | 'following' | 'polling' | 'stopped' = 'new';
 
   constructor(options: FreshnessOptions) {
     this.#options = options;
@@ -60,8 +61,13 @@ export class RuleFreshness {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#phase = 'stopped';
     this.#endStartup();
+  }
+
+  /** Call this after each turn of the node, because any of them can be a contact with the leader. */
+  onTurn(): void {
+    if (this.#phase === 'following' && !this.#extend(this.#options.nowMs())) this.#checkAfter(0);
   }
 
   isCurrent(nowMs: number): boolean {
@@ -95,18 +101,33 @@ export class RuleFreshness {
     if (this.isCurrentNow || waitMs < compareMs / 4) return;
     this.#isDegraded = true;
     this.#currentUntilMs = nowMs() + gapMs;
+    if (this.#phase === 'following') this.#checkAfter(checkEveryMs);
+  }
+
+  /** Extends the time for which the table is current. Returns false if that time has passed. */
+  #extend(now: number): boolean {
+    const { stalenessMs, gapMs, hasPeers } = this.#options;
+    if (hasPeers() && now >= this.#currentUntilMs) return false;
+    const silentMs = !hasPeers() || this.#isDegraded ? 0 : (stalenessMs() ?? Number.POSITIVE_INFINITY);
+    this.#currentUntilMs = Math.max(this.#currentUntilMs, now - silentMs + gapMs);
+    return true;
   }
 
   #check(): void {
-    if (this.#isStopped) return;
-    const { nowMs, stalenessMs, gapMs, schedule, hasPeers } = this.#options;
-    const [now, silentMs = Number.POSITIVE_INFINITY] = [nowMs(), stalenessMs()];
-    const [hasLeader, hasLapsed] = [silentMs < gapMs, now >= this.#currentUntilMs];
-    if (!hasPeers() || (this.#isDegraded && !hasLapsed)) this.#currentUntilMs = now + gapMs;
-    else if (!hasLapsed) this.#currentUntilMs = Math.max(this.#currentUntilMs, now - silentMs + gapMs);
-    if (hasPeers() && hasLeader && (hasLapsed || this.#isDegraded)) void this.#compare();
+    if (this.#phase === 'stopped') return;
+    const { nowMs, stalenessMs, gapMs, hasPeers } = this.#options;
+    const now = nowMs();
+    const hasLeader = (stalenessMs() ?? Number.POSITIVE_INFINITY) < gapMs;
+    const needsComparison = !this.#extend(now) || (this.#isDegraded && hasPeers());
+    if (needsComparison || this.isStarting) this.#checkAfter(checkEveryMs);
+    else this.#phase = 'following';
+    if (hasLeader && needsComparison) void this.#compare();
     if (now - this.#startedMs >= (hasLeader ? startupMs.max : startupMs.withoutLeader)) this.#endStartup();
-    schedule(checkEveryMs, () => this.#check());
+  }
+
+  #checkAfter(delayMs: number): void {
+    this.#phase = 'polling';
+    this.#options.schedule(delayMs, () => this.#check());
   }
 
   /** Concurrent callers share one comparison. */

@@ -61,6 +61,8 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 } = {}) {
     nowMs,
     schedule,
   });
+  // The node has a turn for each heartbeat of a quiet partition.
+  setInterval(() => freshness.onTurn(), 500);
   const access = { audit: null, hasLoadedRules: true, nowMs, clusterVersion: () => clusterVersion };
   const requests: OpenRequests = new OpenRequests(
     { request: (handle, request) => serve(handle, request, nowMs()), cancel: () => {}, watchReady: () => {} },
@@ -91,6 +93,15 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 } = {}) {
   const sequences = () => passed.map(({ id }) => id?.sequence);
   return { table, region, passed, sequences, answers, send, start, source };
 }
+
+it('a node that follows its leader needs no timer to keep its rules current', async () => {
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  setUp();
+  await pass(10_000);
+  const count = timers.mock.calls.length;
+  timers.mockRestore();
+  expect(count).toBe(0);
+});
 
 it('a write of an uncovered key reaches the replica immediately, at any time', async () => {
   const { table, send, sequences } = setUp();
