@@ -77,17 +77,13 @@ interface Comparison {
   readonly id: string;
   readonly measure: string;
   readonly peer: string;
+  /** The ID of the peer's figure, if both are absolute values instead of one ratio. */
+  readonly peerId?: string;
 }
 
 const writes = { id: 'set-vs-etcd', measure: 'Consistent writes per second', peer: 'etcd' } as const;
 const reads = { id: 'get-vs-etcd', measure: 'Consistent reads per second', peer: 'etcd' } as const;
 const etcdApiWrites = { id: 'etcd-port-set-vs-etcd', measure: 'Writes per second, etcd API', peer: 'etcd' } as const;
-const latency = { id: 'single-set-latency-vs-etcd', measure: 'Latency of sequential writes', peer: 'etcd' } as const;
-const quorumlessWrites = {
-  id: 'weak-set-vs-redis-always',
-  measure: 'Quorum-less writes per second',
-  peer: 'Redis with fsync',
-} as const;
 
 const throughputComparisons: readonly (Comparison & { readonly id: FigureId })[] = [
   writes,
@@ -96,8 +92,12 @@ const throughputComparisons: readonly (Comparison & { readonly id: FigureId })[]
   reads,
   { id: 'etcd-port-get-vs-etcd', measure: 'Reads per second, etcd API', peer: 'etcd' },
   { id: 'local-get-vs-redis', measure: 'Local reads per second', peer: 'Redis' },
-  quorumlessWrites,
-  latency,
+  {
+    id: 'weak-set-vs-redis-always',
+    measure: 'Quorum-less writes per second, three nodes',
+    peer: 'one Redis server with fsync',
+  },
+  { id: 'single-set-latency-vs-etcd', measure: 'Latency of back-to-back writes', peer: 'etcd' },
 ];
 
 /** The figures that a reader who compares stores looks for first, whether good or bad. */
@@ -107,14 +107,21 @@ const headlineComparisons: readonly Comparison[] = [
   reads,
   { id: 'event-native', measure: 'Server CPU per watch event', peer: 'etcd' },
   { id: 'join-native', measure: 'Server CPU per starting instance', peer: 'etcd' },
-  latency,
   { id: 'idle-fleet-vs-etcd', measure: 'Server CPU for 2,000 idle instances', peer: 'etcd' },
   { id: 'idle-vs-etcd', measure: 'CPU of idle nodes', peer: 'etcd' },
-  quorumlessWrites,
+  { id: 'idle-memory', peerId: 'idle-memory-etcd', measure: 'Memory of an idle node', peer: 'etcd' },
+  {
+    id: 'rare-write',
+    peerId: 'rare-write-etcd',
+    measure: 'Latency of rare sequential writes, new cluster',
+    peer: 'etcd',
+  },
+  { id: 'quorumless-latency', measure: 'Latency of back-to-back quorum-less writes', peer: 'consistent writes' },
+  { id: 'one-node-vs-redis', measure: 'Quorum-less writes per second, one node', peer: 'Redis with fsync' },
 ];
 
 /** The scenarios of registered instances that those figures come from. */
-const headlineScenarios: readonly ScenarioName[] = ['idle', 'empty'];
+const headlineScenarios: readonly ScenarioName[] = ['idle', 'empty', 'rare-writes', 'serial-writes', 'one-node'];
 
 /** Names each release and Node.js version that was measured. */
 function buildsOf(runs: readonly Saved[], records: readonly ScenarioRecord[]): string {
@@ -132,10 +139,14 @@ function versionOf({ systems }: Saved): string | undefined {
 
 /** Leaves out a comparison that was not measured. */
 function comparisonTable(comparisons: readonly Comparison[], figures: readonly Figure<string>[]): string {
-  const rows = comparisons.flatMap(({ id, measure, peer }) => {
+  const rows = comparisons.flatMap(({ id, measure, peer, peerId }) => {
     const figure = figures.find((candidate) => candidate.id === id);
     if (figure === undefined || figure.value === null) return [];
-    return [`| ${measure} | ${shown(figure, figure.value)} ${peer} | ${outcomeOf(figure.value, figure)} |`];
+    const ours = shown(figure, figure.value);
+    if (peerId === undefined) return [`| ${measure} | ${ours} ${peer} | ${outcomeOf(figure.value, figure)} |`];
+    const theirs = figures.find((candidate) => candidate.id === peerId)?.value ?? null;
+    if (theirs === null) return [];
+    return [`| ${measure} | ${ours}; ${peer} ${shown(figure, theirs)} | ${outcomeOf(figure.value / theirs, figure)} |`];
   });
   return ['| Measure | Skerry | Result |', '| --- | --- | --- |', ...rows].join('\n');
 }

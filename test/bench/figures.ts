@@ -35,7 +35,7 @@ export const figureKinds = {
     ...higher,
   },
   'weak-set-vs-redis-always': {
-    label: 'quorum-less set throughput, relative to one Redis server with `appendfsync always`',
+    label: 'quorum-less set throughput of three nodes, relative to one Redis server with `appendfsync always`',
     ...noTarget,
     ...higher,
   },

@@ -74,7 +74,7 @@ export async function matrix(
 }
 
 export function fleet(flags: Flags, context: ModeContext): AsyncGenerator<Results, void, undefined> {
-  requireGo(context.systems.filter(({ runsOnNode }) => runsOnNode !== true));
+  requireGo(context.systems.filter(({ id, runsOnNode }) => runsOnNode !== true && !id.startsWith('redis')));
   return runFleet(context.systems, { ...flags, ...context });
 }
 

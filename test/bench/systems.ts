@@ -4,6 +4,7 @@ import type { SystemUnderTest } from './clusters/cluster.ts';
 import { etcdSystem } from './clusters/etcd.ts';
 import { knowsSyncAlways, natsSystem } from './clusters/nats.ts';
 import { redisSystem } from './clusters/redis.ts';
+import { secureFleetSystem } from './clusters/secure-skerry.ts';
 import { skerrySystem } from './clusters/skerry.ts';
 import type { Flags } from './flags.ts';
 import { buildGoGenerator } from './lib/go-generator.ts';
@@ -30,7 +31,7 @@ export async function installedSystems(flags: Flags, say: (line: string) => void
   const build = { partitions: flags.partitions, goGenerator };
   const systems = systemsOfBuild('skerry', repositoryRoot, build);
   const isFleet = flags.experiment === 'fleet';
-  if (isFleet) systems.push(slowHeartbeatSystem(flags.partitions));
+  if (isFleet) systems.push(secureFleetSystem(systems[0]?.version ?? ''));
   if (flags.against !== null) systems.push(...(await baselineSystems(flags.against, build, isFleet)));
   else if ((flags.quick || flags.only !== null) && wants('baseline')) {
     try {
@@ -72,13 +73,6 @@ function systemsOfBuild(id: string, directory: string, { partitions, goGenerator
   const native = skerrySystem(id, directory, { partitions });
   if (goGenerator === null || (partitions ?? 1) > 1) return [native];
   return [native, skerrySystem(`${id}-etcd`, directory, { partitions, goGenerator })];
-}
-
-/** The election timeout is the shortest that this heartbeat allows. */
-function slowHeartbeatSystem(partitions: number | null): SystemUnderTest {
-  const timing = { heartbeatTicks: 25, electionTicksMin: 50, electionTicksMax: 100 };
-  const system = skerrySystem('skerry-slow-heartbeat', repositoryRoot, { partitions, settings: { timing } });
-  return { ...system, settings: 'a heartbeat of 250 ms, and an election timeout of 500 to 1,000 ms' };
 }
 
 /**

@@ -8,6 +8,7 @@ import {
 import { generate, sectionEnd, sectionOf, sectionStart, type Files, type Page } from '../../infra/generate/page.ts';
 import type { Elections } from '../bench/experiments/election.ts';
 import { figuresOf } from '../bench/figures.ts';
+import { scenarios } from '../bench/fleet/scenarios.ts';
 import { fleetDataOf } from '../bench/fleet/testing.ts';
 
 function filesOf(texts: Record<string, string>): Files {
@@ -55,7 +56,7 @@ describe('benchmark text', () => {
     const figures = figuresOf({
       'set-vs-etcd': { value: 7, note: 'a note' },
       'etcd-port-set-vs-etcd': { value: 1.02 },
-      'weak-set-vs-redis-always': { value: 0.2 },
+      'get-vs-etcd': { value: 0.2 },
       heap: { value: 900 },
       'set-vs-previous': { value: 2 },
       'ramp-success': { value: 0.92 },
@@ -82,7 +83,7 @@ describe('benchmark text', () => {
     expect(rows.slice(2)).toEqual([
       '| Consistent writes per second | 7× etcd | better |',
       '| Writes per second, etcd API | 1.02× etcd | about equal |',
-      '| Quorum-less writes per second | 0.2× Redis with fsync | **worse** |',
+      '| Consistent reads per second | 0.2× etcd | **worse** |',
     ]);
   });
 
@@ -113,6 +114,21 @@ describe('benchmark text', () => {
       /1\.8\.0 on Node\.js 26\.1\.0, and Skerry 1\.7\.0 on Node\.js 20\.1\.0\.[^]*hints/,
     );
     expect(withBusy('capacity')).not.toMatch(/1\.7\.0|hints/);
+  });
+
+  test('in the README gives the memory of both systems', () => {
+    const files = savedWith(0.1);
+    const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
+    const setup = { ...scenarios.empty, scenario: 'empty', nodes: 3 };
+    const records = Object.entries({ skerry: 76, etcd: 9 }).map(([system, memoryMiB]) => ({
+      setup,
+      system,
+      description: system,
+      run,
+      turns: [{ system, round: 1, result: { memoryMiB } }],
+    }));
+    files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, ...fleetDataOf({ skerry: [{}] }), records }));
+    expect(headlineFigures(files)).toContain('| Memory of an idle node | 76 MiB; etcd 9 MiB | **worse** |');
   });
 
   test('mentions targets neither in the README nor on the performance page', () => {

@@ -1,14 +1,15 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { pathToFileURL } from 'node:url';
-import type { Client, Lease } from '@skerry/client';
+import type { Client, ConnectOptions, Lease } from '@skerry/client';
+import { rolloutKeys } from '@skerry/delivery-records';
 import type * as recipes from '@skerry/recipes';
 import { inParallel } from '../../scenarios/lib/in-parallel.ts';
 import { pause } from '../../support/harness/until.ts';
 import { keyOf } from '../lib/keys.ts';
 import type { Target } from '../sessions/session.ts';
-import { clientLibrary } from '../sessions/skerry.ts';
 import { censusOf, type InstanceState } from './counting.ts';
 import type { ExpiryLoad, ProbeLoad, ProbeOutcome, RegistrationLoad, RegistrationOrder } from './orders.ts';
+import { connectWithOwnClock } from './own-clock.ts';
 
 // Registered instances, the probe and expiring leases in the Node generator. `go-generator/registered.go` is the
 // counterpart for etcd.
@@ -50,8 +51,20 @@ export async function respond(order: RegistrationOrder): Promise<unknown> {
   }
 }
 
-async function open(target: Servers, endpoints: readonly string[] = target.endpoints): Promise<Client> {
-  return (await clientLibrary(target)).connect({ endpoints });
+function open(target: Servers, options: Partial<ConnectOptions> = {}): Promise<Client> {
+  return connectWithOwnClock(target, { endpoints: target.endpoints, ...target.credentials, ...options });
+}
+
+interface InstanceKeys {
+  readonly watched: string;
+  readonly report: string;
+}
+
+/** A restricted token may write only real reports. Otherwise, the keys are the same as for etcd. */
+function keysOf({ instanceAccess }: Servers, index: number): InstanceKeys {
+  if (instanceAccess === undefined) return { watched: 'rollout/current', report: `instances/${keyOf(index)}` };
+  const keys = rolloutKeys(instanceAccess.prefix);
+  return { watched: keys.current, report: keys.report(String(index)) };
 }
 
 async function startInstances(target: Servers, load: RegistrationLoad): Promise<void> {
@@ -59,10 +72,13 @@ async function startInstances(target: Servers, load: RegistrationLoad): Promise<
     const index = load.first + offset;
     const at = index % target.endpoints.length;
     const endpoints = [...target.endpoints.slice(at), ...target.endpoints.slice(0, at)];
+    const options = {
+      endpoints: load.hasOneEndpoint ? endpoints.slice(0, 1) : endpoints,
+      ...(target.instanceAccess && { accessToken: target.instanceAccess.accessToken }),
+    };
     let db: Client | null = null;
-    for (let retries = 0; db === null; retries++)
-      db = await open(target, load.hasOneEndpoint ? endpoints.slice(0, 1) : endpoints).catch(() => backOff(retries));
-    const instance = new RegisteredInstance(db, `instances/${keyOf(index)}`, load.ttlMs);
+    for (let retries = 0; db === null; retries++) db = await open(target, options).catch(() => backOff(retries));
+    const instance = new RegisteredInstance(db, keysOf(target, index), load.ttlMs);
     states.push(instance.state);
     await new Promise<void>((onRegistered) => void instance.run(onRegistered));
   });
@@ -77,12 +93,12 @@ async function backOff(retries: number): Promise<null> {
 class RegisteredInstance {
   readonly state: InstanceState = { hasJoined: false, confirmedMs: 0, lostMs: 0 };
   readonly #db: Client;
-  readonly #key: string;
+  readonly #keys: InstanceKeys;
   readonly #ttlMs: number;
 
-  constructor(db: Client, key: string, ttlMs: number) {
+  constructor(db: Client, keys: InstanceKeys, ttlMs: number) {
     this.#db = db;
-    this.#key = key;
+    this.#keys = keys;
     this.#ttlMs = ttlMs;
   }
 
@@ -104,18 +120,19 @@ class RegisteredInstance {
   async #watchAndLease(signal: AbortSignal): Promise<Lease> {
     await new Promise<void>((onLoaded, onError) => {
       const follow = async (): Promise<void> => {
-        for await (const { reset } of this.#db.watch('rollout/current', { cursor: '', as: 'bytes', signal }))
+        for await (const { reset } of this.#db.watch(this.#keys.watched, { cursor: '', as: 'bytes', signal }))
           if (reset === 'last') onLoaded();
       };
       follow().catch(onError);
     });
-    return this.#db.lease(this.#ttlMs, { key: this.#key, signal });
+    return this.#db.lease(this.#ttlMs, { key: this.#keys.report, signal });
   }
 
   /** Ends when the lease is lost. */
   async #hold(lease: Lease, onRegistered: () => void): Promise<void> {
     const options = { lease: lease.id, failover: false, signal: lease.lost };
-    for (let retries = 0; !(await this.#db.set(this.#key, report, options)).valid; retries++) await backOff(retries);
+    for (let retries = 0; !(await this.#db.set(this.#keys.report, report, options)).valid; retries++)
+      await backOff(retries);
     this.state.hasJoined = true;
     onRegistered();
     do this.state.confirmedMs = Date.now();

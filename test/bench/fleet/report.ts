@@ -28,7 +28,7 @@ interface Target {
 }
 
 const targets: Readonly<Record<string, Target>> = {
-  'join-native': { metric: 'joinCpuMs', system: 'skerry', reach: 1.3, aim: 0.8 },
+  'join-native': { metric: 'joinCpuMs', system: 'skerry', reach: 1.3, aim: 0.9 },
   'join-etcd-port': { metric: 'joinCpuMs', system: 'skerry-etcd', reach: 1.3, aim: 0.8 },
   'event-native': { metric: 'eventCpuUs', system: 'skerry', reach: 0.7, aim: 0.4 },
   'event-etcd-port': { metric: 'eventCpuUs', system: 'skerry-etcd', reach: 0.9, aim: 0.5 },

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { pause } from '../../support/harness/until.ts';
 import { createTestDirectory } from '../../support/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
+import { ownMemoryMiB } from '../experiments/memory.ts';
 import type { Flags } from '../flags.ts';
 import type { Circumstances } from '../lib/machine.ts';
 import { descriptionOf, type Results, type SystemDescription } from '../lib/results.ts';
+import { sum } from '../lib/statistics.ts';
 import { takeTurns, type Turn, type TurnOptions } from '../lib/turns.ts';
 import { measureWatchers, type FleetData } from './measure.ts';
 import { mergeRecords, type ScenarioRecord, type Setup } from './records.ts';
@@ -58,8 +60,8 @@ function runnableScenarios({ fleet, say }: Options): ScenarioName[] {
   });
 }
 
-function setupOf(scenario: ScenarioName, { fleet, nodes }: Options): Setup {
-  const { instances, seconds, warmUpSeconds } = scenarios[scenario];
+function setupOf(scenario: ScenarioName, { fleet, ...options }: Options): Setup {
+  const { instances, seconds, warmUpSeconds, nodes = options.nodes }: Scenario = scenarios[scenario];
   return {
     scenario,
     nodes,
@@ -71,10 +73,8 @@ function setupOf(scenario: ScenarioName, { fleet, nodes }: Options): Setup {
 
 /** 0 if the scenario does not measure the system. */
 function roundsOf(name: ScenarioName, system: string, { only, fleet }: Options): number {
-  const { rounds }: Scenario = scenarios[name];
-  const isCapable =
-    name === 'watchers' || name === 'empty' || name === 'reads' || /^(skerry|baseline|etcd)/.test(system);
-  if (!isCapable || (only === null && !(system in rounds))) return 0;
+  const { rounds, capable = /^(skerry|baseline|etcd)/ }: Scenario = scenarios[name];
+  if (!capable.test(system) || (only === null && !(system in rounds))) return 0;
   return fleet.rounds ?? rounds[system] ?? rounds['skerry'] ?? 1;
 }
 
@@ -84,7 +84,7 @@ async function measureGroup(
   systems: readonly SystemUnderTest[],
   options: Options,
 ): Promise<ScenarioTurn[]> {
-  const { nodes, profile, starting } = options;
+  const { profile, starting } = options;
   const rounds = Math.max(0, ...names.flatMap((name) => systems.map(({ id }) => roundsOf(name, id, options))));
   const turns: ScenarioTurn[] = [];
   await takeTurns(systems, { ...options, rounds }, async (system, { round, folder: parent }) => {
@@ -92,7 +92,7 @@ async function measureGroup(
       const folder = createTestDirectory('stage', parent);
       const profilePrefix = profile === null ? null : `${profile}/${system.id}-round-${round}`;
       const nodeArgs = scenario === 'expiry' ? turnProbeArgs(folder) : [];
-      return Stage.start(system, { nodes, folder, nodeArgs, profilePrefix });
+      return Stage.start(system, { nodes: setupOf(scenario, options).nodes, folder, nodeArgs, profilePrefix });
     };
     let stage: Stage | null = null;
     for (const scenario of names.filter((name) => round <= roundsOf(name, system.id, options))) {
@@ -129,7 +129,8 @@ async function measureEmpty(systems: readonly SystemUnderTest[], options: Option
     for (let round = 1; round <= options.rounds; round++) {
       const window = pause(1_000 * seconds).then(() => ({}));
       const measuring = stages.map(async (stage) => {
-        const result = await stage.phase(`${scenario}-${round}`, () => window);
+        const cpu = await stage.phase(`${scenario}-${round}`, () => window);
+        const result = { ...cpu, memoryMiB: sum(stage.nodeIds.map(ownMemoryMiB)) / stage.nodeIds.length };
         return { scenario, system: stage.measured.system.id, round, result };
       });
       for (const turn of await Promise.all(measuring)) turns.push(announced(turn, options));

@@ -47,14 +47,22 @@ test('neither a smaller run nor a run with a failed round meets a target', () =>
 
 test('the capacity is the largest fleet that lost no lease', () => {
   const records = [
-    recordOf({ scenario: 'capacity' }, 'skerry', [{ joined: 7_000, lost: 0 }]),
+    recordOf({ scenario: 'capacity', instances: 7_000 }, 'skerry', [{ joined: 7_000, lost: 0 }]),
     recordOf({ scenario: 'capacity', instances: 10_000 }, 'skerry', [{ joined: 10_000, lost: 1 }]),
   ];
-  expect(figureOf(records, 'capacity')).toMatchObject({ value: 7_000, verdict: 'reach' });
+  expect(figureOf(records, 'capacity')).toMatchObject({ value: 7_000, verdict: 'missed' });
 });
 
 test('a rerun replaces only its own system, and the page says which bounds hold', () => {
   const saved = ['skerry', 'etcd'].map((system) => recordOf({ scenario: 'recovery' }, system, [{ backSeconds: 17 }]));
   const merged = mergeRecords(saved, [recordOf({ scenario: 'recovery' }, 'skerry', [{ backSeconds: 20 }])]);
   expect(scenarioSections(merged).join('\n')).toMatch(/\| 20 s +\| ≤ 25 s +\| yes +\| ≤ 17 s +\| \*\*no\*\* /);
+});
+
+test('a ratio needs both systems from the same run', () => {
+  const ours = recordOf({ scenario: 'empty' }, 'skerry', [{ serverCpu: 1 }]);
+  const theirs = recordOf({ scenario: 'empty' }, 'etcd', [{ serverCpu: 2 }]);
+  expect(figureOf([ours, theirs], 'idle-vs-etcd')).toMatchObject({ value: 0.5, verdict: 'reach' });
+  const earlier = { ...theirs, run: { ...run, startedAt: 'yesterday' } };
+  expect(figureOf([ours, earlier], 'idle-vs-etcd')?.verdict).toBe('not measured');
 });

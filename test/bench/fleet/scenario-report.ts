@@ -12,6 +12,7 @@ import {
   scenarios,
   waitSecondsMax,
   type Metric,
+  type Scenario,
   type ScenarioName,
 } from './scenarios.ts';
 
@@ -25,12 +26,12 @@ interface Target {
   /** Default `skerry`. */
   readonly system?: string;
   /** With a peer, the figure is the ratio to that system. */
-  readonly peer?: 'etcd' | 'baseline';
+  readonly peer?: keyof typeof peerNames;
   readonly reach?: number;
   readonly aim?: number | 'etcd';
 }
 
-const slow = 'skerry-slow-heartbeat';
+const peerNames = { etcd: 'etcd', baseline: 'the baseline', 'redis-always': 'one Redis server with fsync' } as const;
 
 const targets: Readonly<Record<string, Target>> = {
   'idle-entries': { label: '2,000 idle instances: log entries a second', of: ['idle', 'entriesPerSecond'], reach: 5 },
@@ -43,8 +44,14 @@ const targets: Readonly<Record<string, Target>> = {
     label: '2,000 idle instances: server CPU',
     of: ['idle', 'serverCpu'],
     peer: 'etcd',
-    reach: 3,
-    aim: 1,
+    reach: 1.2,
+    aim: 0.7,
+  },
+  'idle-fleet-secure': {
+    label: '2,000 idle instances, with access control and TLS only in Skerry: server CPU',
+    of: ['idle', 'serverCpu'],
+    system: 'skerry-secure',
+    peer: 'etcd',
   },
   'idle-fleet-old-clients': {
     label: '2,000 idle instances with baseline clients: server CPU',
@@ -55,8 +62,7 @@ const targets: Readonly<Record<string, Target>> = {
   capacity: {
     label: 'idle instances that join, and keep their leases for two minutes',
     of: ['capacity', 'joined'],
-    reach: 7_000,
-    aim: 10_000,
+    reach: 10_000,
   },
   'pause-lost': {
     label: 'all nodes pause for 10 s: leases lost of 2,000',
@@ -113,33 +119,59 @@ const targets: Readonly<Record<string, Target>> = {
     peer: 'etcd',
     reach: 1,
   },
-  'idle-vs-previous': { label: 'CPU of idle nodes', of: ['empty', 'serverCpu'], peer: 'baseline', reach: 1 },
-  'idle-vs-etcd': { label: 'CPU of idle nodes', of: ['empty', 'serverCpu'], peer: 'etcd', aim: 1.5 },
-  'slow-heartbeat-idle': {
-    label: 'a heartbeat of 250 ms: CPU of idle nodes',
+  'idle-vs-previous': {
+    label: 'no clients, settled: server CPU',
     of: ['empty', 'serverCpu'],
-    system: slow,
+    peer: 'baseline',
+    reach: 1,
+  },
+  'idle-vs-etcd': {
+    label: 'no clients, settled: server CPU',
+    of: ['empty', 'serverCpu'],
     peer: 'etcd',
+    reach: 0.8,
+    aim: 0.4,
   },
-  'slow-heartbeat-killed': {
-    label: 'a heartbeat of 250 ms: longest gap after a killed leader',
-    of: ['killed-leader', 'gapMs'],
-    system: slow,
+  'idle-memory': { label: 'no clients, settled: memory of a node', of: ['empty', 'memoryMiB'] },
+  'idle-memory-etcd': {
+    label: 'no clients, settled: memory of an etcd node',
+    of: ['empty', 'memoryMiB'],
+    system: 'etcd',
   },
-  'slow-heartbeat-paused': {
-    label: 'a heartbeat of 250 ms: longest gap after a paused leader',
-    of: ['paused-leader', 'gapMs'],
-    system: slow,
+  'rare-write': { label: 'rare writes on a new cluster: median latency', of: ['rare-writes', 'writeMs'] },
+  'rare-write-etcd': {
+    label: 'rare writes on a new etcd cluster: median latency',
+    of: ['rare-writes', 'writeMs'],
+    system: 'etcd',
+  },
+  'quorumless-latency': {
+    label: 'latency of back-to-back quorum-less writes, relative to consistent ones',
+    of: ['serial-writes', 'latencyRatio'],
+    reach: 0.5,
+    aim: 0.3,
+  },
+  'one-node-vs-redis': {
+    label: 'one node only: quorum-less writes a second',
+    of: ['one-node', 'writesPerSecond'],
+    peer: 'redis-always',
   },
 };
 
-const units: Readonly<Partial<Record<Metric, FigureKind['unit']>>> = { backSeconds: 's', gapMs: 'ms', turnMs: 'ms' };
+const units: Readonly<Partial<Record<Metric, FigureKind['unit']>>> = {
+  backSeconds: 's',
+  gapMs: 'ms',
+  turnMs: 'ms',
+  writeMs: 'ms',
+  latencyRatio: 'ratio',
+  memoryMiB: 'MiB',
+};
+const higherIsBetter: ReadonlySet<Metric> = new Set(['joined', 'readsPerSecond', 'writesPerSecond']);
 
 /** Only a run with the default parameters counts for a target. The size of `capacity` is its result. */
 function isStandard(setup: Setup): boolean {
   const { scenario } = setup;
   const instances = scenario === 'capacity' ? setup.instances : scenarios[scenario].instances;
-  return keyOfSetup(setup) === keyOfSetup({ ...scenarios[scenario], scenario, nodes: 3, instances });
+  return keyOfSetup(setup) === keyOfSetup({ nodes: 3, ...scenarios[scenario], scenario, instances });
 }
 
 function standardRecords(records: Records, scenario: ScenarioName, system: string): Records {
@@ -161,7 +193,9 @@ function findingFor(records: Records, { of: [scenario, metric], system = 'skerry
     const { median, max } = spreadOf([...ours.values()]);
     return { value: reach === 0 ? max : median };
   }
-  const theirs = [...valuesOf(standardRecords(records, scenario, peer), metric)];
+  // The speed of a machine changes between runs, so a ratio needs both sides from the same run.
+  const peers = standardRecords(records, scenario, peer).filter(({ run }) => run.startedAt === own[0]?.run.startedAt);
+  const theirs = [...valuesOf(peers, metric)];
   // A peer that loses no lease counts as losing one, so that the round has a ratio.
   const divisors = theirs.map(([round, value]) => [round, metric === 'lost' ? Math.max(1, value) : value] as const);
   return ratioByRound(ours, new Map(divisors));
@@ -186,11 +220,11 @@ export function scenarioFigures(records: Records): Figure<string>[] {
       aim = reach,
     } = target;
     const kind: FigureKind = {
-      label: peer === undefined ? label : `${label}, relative to ${peer === 'etcd' ? peer : 'the baseline'}`,
+      label: peer === undefined ? label : `${label}, relative to ${peerNames[peer]}`,
       reach,
       aim: aim === 'etcd' ? findingFor(records, { ...target, system: 'etcd' }).value : aim,
       unit: peer === undefined ? (units[metric] ?? 'count') : 'ratio',
-      lowerIsBetter: metric !== 'joined' && metric !== 'readsPerSecond',
+      lowerIsBetter: !higherIsBetter.has(metric),
     };
     return judged(id, kind, findingFor(records, target));
   });
@@ -203,7 +237,7 @@ function measuredFigures(records: Records): (Figure<string> & { readonly value: 
 /** The measured figures without their targets. */
 export function summaryTable(records: Records): string {
   const rows = measuredFigures(records).map((figure) => [figure.label, shown(figure, figure.value)]);
-  return textTable(['three nodes', 'Skerry'], rows);
+  return textTable(['three nodes', 'measured'], rows);
 }
 
 function targetTable(records: Records): string[] {
@@ -229,9 +263,9 @@ const method = [
 /** The records of one setup. */
 function setupSection(records: Records): string[] {
   const { scenario, nodes, instances, seconds, warmUpSeconds } = (records[0] as ScenarioRecord).setup;
-  const noun = scenario === 'expiry' ? 'leases' : scenario === 'reads' ? 'keys' : 'instances';
+  const { noun = 'instances' }: Scenario = scenarios[scenario];
   const parameters = [
-    `${nodes} nodes`,
+    nodes === 1 ? '1 node' : `${nodes} nodes`,
     ...(instances === 0 ? [] : [`${instances.toLocaleString('en')} ${noun}`]),
     ...(warmUpSeconds === 0 ? [] : [`${warmUpSeconds} s of warm-up`]),
     ...(seconds === 0 ? [] : [`a duration of ${seconds} s`]),

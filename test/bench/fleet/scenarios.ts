@@ -15,6 +15,12 @@ export const metricLabels = {
   expirySeconds: 'time until all keys are deleted, s',
   terms: 'new Raft terms',
   readsPerSecond: 'consistent reads a second',
+  writeMs: 'median latency of a consistent write, ms',
+  writeMsMax: 'max latency of a consistent write, ms',
+  quorumlessMs: 'median latency of a quorum-less write, ms',
+  latencyRatio: 'quorum-less latency, relative to consistent',
+  writesPerSecond: 'writes a second',
+  memoryMiB: 'memory of a node, MiB',
   serverCpu: 'CPU of all servers, % of a core',
   generatorCpu: 'CPU of the generator, % of a core',
 } as const;
@@ -31,6 +37,12 @@ export interface Scenario {
   readonly group: string;
   /** The number of instances, leases or keys. */
   readonly instances: number;
+  /** What `instances` counts, if not instances. */
+  readonly noun?: 'leases' | 'keys';
+  /** Replaces `--nodes`. */
+  readonly nodes?: number;
+  /** Matches the systems that can run it. Default: Skerry and etcd. */
+  readonly capable?: RegExp;
   /** The length of the measurement or of the disturbance. */
   readonly seconds: number;
   /** The time before it. */
@@ -40,12 +52,14 @@ export interface Scenario {
 }
 
 export const leaseTtlMs = 15_000;
+export const rareWritesPerSecond = 5;
 export const probeTiming = { intervalMs: 100, timeoutMs: 2_000 } as const;
 /** The longest wait for a fleet to join or to recover. */
 export const waitSecondsMax = 90;
 
 const once = { skerry: 1, etcd: 1 };
 const thrice = { skerry: 3, etcd: 3 };
+const anySystem = /./;
 const shared = { group: 'shared', instances: 2_000, warmUpSeconds: 1 };
 
 export const scenarios = {
@@ -53,20 +67,24 @@ export const scenarios = {
     title: 'Instances load and watch a prefix, and receive --writes (40)',
     method: '',
     group: 'watchers',
+    capable: /^(?!skerry-secure|redis)/,
     instances: 2_000,
     seconds: 0,
     warmUpSeconds: 0,
     rounds: { ...thrice, 'skerry-etcd': 3, baseline: 3, 'nats-always': 3 },
   },
   empty: {
-    title: 'Idle nodes without instances',
-    method: 'The clusters of all systems run side by side, and each round is one window.',
+    title: 'Settled nodes without clients',
+    method:
+      'The clusters of all systems run side by side, and each round is one window. Memory is anonymous resident memory, as the mean of the nodes.',
     group: 'empty',
+    capable: anySystem,
     instances: 0,
-    seconds: 8,
+    // A multiple of the interval of idle polls, so that each window has equally many.
+    seconds: 10,
     // This outlasts a burst of work about 30 s after a node's start.
-    warmUpSeconds: 40,
-    rounds: { ...thrice, 'skerry-slow-heartbeat': 3, baseline: 3 },
+    warmUpSeconds: 60,
+    rounds: { ...thrice, baseline: 3 },
   },
   idle: {
     title: 'Idle instances',
@@ -74,14 +92,14 @@ export const scenarios = {
     ...shared,
     seconds: 15,
     warmUpSeconds: 15,
-    rounds: { ...thrice, 'baseline-clients': 1 },
+    rounds: { ...thrice, 'baseline-clients': 1, 'skerry-secure': 1 },
   },
   'paused-leader': {
     title: 'The leader pauses',
     method: 'The leader resumes early if every instance has renewed without it.',
     ...shared,
     seconds: 20,
-    rounds: { ...thrice, 'skerry-slow-heartbeat': 1 },
+    rounds: thrice,
   },
   pause: {
     title: 'All nodes pause for less than the TTL',
@@ -109,7 +127,7 @@ export const scenarios = {
     method: 'The leader is not restarted.',
     ...shared,
     seconds: 0,
-    rounds: { ...thrice, 'skerry-slow-heartbeat': 1 },
+    rounds: thrice,
   },
   recovery: {
     title: 'All nodes pause, and each has a quarter of a core',
@@ -126,6 +144,7 @@ export const scenarios = {
     method:
       "One client grants the leases, with a key each and TTLs that end at the same time (within a second for etcd). A turn is one iteration of a node's event loop.",
     group: 'expiry',
+    noun: 'leases',
     instances: 10_000,
     seconds: 0,
     warmUpSeconds: 30,
@@ -135,16 +154,52 @@ export const scenarios = {
     title: 'Consistent reads after a write',
     method: 'One connection makes one write, and then keeps 256 reads in flight.',
     group: 'reads',
+    noun: 'keys',
+    capable: anySystem,
     instances: 10_000,
     seconds: 3,
     warmUpSeconds: 5,
     rounds: thrice,
   },
+  'rare-writes': {
+    title: 'Rare writes on a new cluster',
+    method: `The cluster only rests during the warm-up. One client then makes ${rareWritesPerSecond} consistent writes a second, each timed from when it was due.`,
+    group: 'writes',
+    instances: 10_000,
+    noun: 'keys',
+    seconds: 8,
+    warmUpSeconds: 2,
+    rounds: thrice,
+  },
+  'serial-writes': {
+    title: 'Back-to-back writes',
+    method:
+      'One client has one write in flight. Three windows of consistent writes alternate with three of quorum-less writes.',
+    group: 'writes',
+    instances: 10_000,
+    noun: 'keys',
+    capable: /^(skerry|baseline)(?!-etcd)/,
+    seconds: 6,
+    warmUpSeconds: 8,
+    rounds: { skerry: 3 },
+  },
+  'one-node': {
+    title: 'Quorum-less writes on one node',
+    method: 'Each system is one server that syncs before it responds. One Node.js client keeps 256 writes in flight.',
+    group: 'one-node',
+    instances: 10_000,
+    noun: 'keys',
+    nodes: 1,
+    capable: /^(skerry|baseline|redis)(?!-etcd)/,
+    seconds: 3,
+    warmUpSeconds: 5,
+    rounds: { skerry: 3, 'redis-always': 3 },
+  },
   capacity: {
     title: 'Many instances join and keep their leases',
     method: 'Each client is given one endpoint. Lost leases count from the first join. There is no probe.',
     group: 'capacity',
-    instances: 7_000,
+    instances: 10_000,
     seconds: 120,
     warmUpSeconds: 0,
     rounds: once,

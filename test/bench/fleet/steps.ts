@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { pause } from '../../support/harness/until.ts';
 import type { RaftState } from '../clusters/cluster.ts';
-import type { ClosedRun } from '../generator.ts';
-import { warmUp } from '../lib/warm-up.ts';
+import { quorumlessRate, rareWrites, reads, serialWrites } from './call-steps.ts';
 import { longestTurnMs, probeSummaryOf } from './counting.ts';
 import type { Setup } from './records.ts';
 import { waitSecondsMax, type Metrics, type ScenarioName } from './scenarios.ts';
@@ -23,6 +22,9 @@ export const steps: Readonly<Record<StagedName, Step>> = {
   recovery: withFleet(recovery),
   expiry,
   reads,
+  'rare-writes': rareWrites,
+  'serial-writes': serialWrites,
+  'one-node': quorumlessRate,
   capacity,
 };
 
@@ -185,18 +187,4 @@ async function expiry(stage: Stage, setup: Setup): Promise<Metrics> {
     return { metrics: { expirySeconds, ...turns } };
   });
   return { ...metrics, terms: growthOf('term', before, await stage.raftStates()) };
-}
-
-async function reads(stage: Stage, { scenario, instances: keys, seconds, warmUpSeconds }: Setup): Promise<Metrics> {
-  const { measured } = stage;
-  const load = { workload: 'get', keys, valueBytes: 256, distribution: 'uniform', seed: 1, inFlight: 256 } as const;
-  const run: ClosedRun = { kind: 'closed', ...load, warmUpMs: 200, measureMs: 1_000 * seconds };
-  await measured.fill(keys, run.valueBytes);
-  await warmUp([measured], run, { ms: 1_000 * warmUpSeconds });
-  await measured.fill(1, run.valueBytes);
-  return stage.phase(scenario, async () => {
-    const measurement = (await measured.measureNow(run))?.[0];
-    if (measurement?.failed !== 0) throw new Error(`reads failed: ${measurement?.firstError}`);
-    return { readsPerSecond: measurement.perSecond };
-  });
 }

@@ -79,7 +79,8 @@ const systemNames: Readonly<Record<string, string>> = {
   baseline: 'baseline, native',
   'baseline-etcd': 'baseline, etcd port',
   'baseline-clients': 'Skerry, baseline clients',
-  'skerry-slow-heartbeat': 'Skerry, 250 ms heartbeat',
+  'skerry-secure': 'Skerry, access control and TLS',
+  'redis-always': 'Redis with fsync',
   'nats-always': 'NATS KV',
 };
 

@@ -39,4 +39,6 @@ export interface Target {
   readonly expiresInMs?: number;
   /** The CA to trust and the access token to present to Skerry. Default: none. */
   readonly credentials?: { readonly tls: { readonly ca: string }; readonly accessToken: string };
+  /** A restricted token for the instances of a fleet, and the prefix on which it may read, watch and report. */
+  readonly instanceAccess?: { readonly accessToken: string; readonly prefix: string };
 }
