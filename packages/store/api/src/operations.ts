@@ -236,6 +236,8 @@ export interface ClientRequest {
    * true for a request with a timeout. Only the server sets it.
    */
   readonly needsTicket?: boolean;
+  /** Marks a read for the node's metrics, which must not wake a quiet partition. Only the server sets it. */
+  readonly isMonitoring?: true;
 }
 
 /**

@@ -54,7 +54,11 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
       takeCensus({
         ask: (request) =>
           new Promise((resolve) =>
-            requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
+            requests.open(
+              { onAnswer: (_, answer) => resolve(answer), isBackground: true },
+              { isMonitoring: true, ...request },
+              null,
+            ),
           ),
         regions,
         listLimitMax: () => config.limits.listLimitMax,

@@ -30,8 +30,8 @@ export class WakeStage {
   }
 
   enter(open: OpenRequest): void {
-    const { operation, timeoutMs } = open.request;
-    const awaited = isActivity(operation) ? this.#wake(open) : null;
+    const { operation, timeoutMs, isMonitoring } = open.request;
+    const awaited = isMonitoring !== true && isActivity(operation) ? this.#wake(open) : null;
     if (awaited === null || !isLocalRead(operation)) return this.#proceed(open);
     const { now, options } = this.#turn;
     // The wait ends in the first tick after `untilMs`.
