@@ -31,7 +31,14 @@ interface FillOrder {
 
 /** A load on the open target. */
 export type Run = WorkloadOptions & { readonly workload: WorkloadName } & (
-    | { readonly kind: 'closed'; readonly inFlight: number; readonly warmUpMs: number; readonly measureMs: number }
+    | {
+        readonly kind: 'closed';
+        readonly inFlight: number;
+        readonly warmUpMs: number;
+        readonly measureMs: number;
+        /** Each caller rests this long after a response. Default 0. */
+        readonly pauseMs?: number;
+      }
     | { readonly kind: 'open'; readonly steps: readonly Step[]; readonly drainMs: number }
   );
 

@@ -1,10 +1,10 @@
 import { pause } from '../../support/harness/until.ts';
-import type { ClosedRun, Run } from '../generator.ts';
+import type { ClosedRun } from '../generator.ts';
 import type { Measurement } from '../lib/measured-system.ts';
 import { ratioByPairs, spreadOf } from '../lib/statistics.ts';
 import { warmUp } from '../lib/warm-up.ts';
 import type { Setup } from './records.ts';
-import { rareWritesPerSecond, type Metrics } from './scenarios.ts';
+import { rareWritePauseMs, type Metrics } from './scenarios.ts';
 import type { Stage } from './stage.ts';
 
 // The scenarios that measure the calls of one client, without a fleet.
@@ -14,7 +14,7 @@ function closedRun({ instances: keys, seconds }: Setup, load: Pick<ClosedRun, 'w
   return { kind: 'closed', keys, valueBytes: 256, distribution: 'uniform', seed: 1, ...times, ...load };
 }
 
-async function measure({ measured }: Stage, run: Run): Promise<Measurement> {
+async function measure({ measured }: Stage, run: ClosedRun): Promise<Measurement> {
   const measurement = (await measured.measureNow(run))?.[0];
   if (measurement?.failed !== 0) throw new Error(`calls of ${run.workload} failed: ${measurement?.firstError}`);
   return measurement;
@@ -34,8 +34,7 @@ export async function reads(stage: Stage, setup: Setup): Promise<Metrics> {
 
 export async function rareWrites(stage: Stage, setup: Setup): Promise<Metrics> {
   await pause(1_000 * setup.warmUpSeconds);
-  const steps = [{ callsPerSecond: rareWritesPerSecond, durationMs: 1_000 * setup.seconds }];
-  const run: Run = { ...closedRun(setup, { workload: 'set', inFlight: 1 }), kind: 'open', steps, drainMs: 1_000 };
+  const run = { ...closedRun(setup, { workload: 'set', inFlight: 1 }), warmUpMs: 0, pauseMs: rareWritePauseMs };
   return stage.phase(setup.scenario, async () => {
     const { p50Ms, maxMs } = (await measure(stage, run)).latency;
     return { writeMs: p50Ms, writeMsMax: maxMs };

@@ -52,7 +52,8 @@ export interface Scenario {
 }
 
 export const leaseTtlMs = 15_000;
-export const rareWritesPerSecond = 5;
+/** Long enough for a partition to fall quiet. */
+export const rareWritePauseMs = 1_500;
 export const probeTiming = { intervalMs: 100, timeoutMs: 2_000 } as const;
 /** The longest wait for a fleet to join or to recover. */
 export const waitSecondsMax = 90;
@@ -163,11 +164,11 @@ export const scenarios = {
   },
   'rare-writes': {
     title: 'Rare writes on a new cluster',
-    method: `The cluster only rests during the warm-up. One client then makes ${rareWritesPerSecond} consistent writes a second, each timed from when it was due.`,
+    method: `The cluster only rests during the warm-up. One client then makes consistent writes, with a pause of ${rareWritePauseMs / 1_000} s after each.`,
     group: 'writes',
     instances: 10_000,
     noun: 'keys',
-    seconds: 8,
+    seconds: 10,
     warmUpSeconds: 2,
     rounds: thrice,
   },

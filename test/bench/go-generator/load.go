@@ -25,6 +25,7 @@ type runOptions struct {
 	Keys, ValueBytes, InFlight   int
 	Seed                         uint64
 	WarmUpMs, MeasureMs, DrainMs float64
+	PauseMs                      float64
 	Steps                        []step
 }
 
@@ -77,6 +78,10 @@ func closedLoop(call workload, options runOptions) *timings {
 					result.record(err, end.Sub(start), end.Sub(opens))
 				}
 				start = end
+				if options.PauseMs > 0 {
+					time.Sleep(duration(options.PauseMs))
+					start = time.Now()
+				}
 			}
 		})
 	}

@@ -109,7 +109,13 @@ export class Tally {
  */
 export async function closedLoop(
   call: Call,
-  { inFlight, warmUpMs, measureMs, onEdge }: Window & { readonly inFlight: number },
+  {
+    inFlight,
+    warmUpMs,
+    measureMs,
+    onEdge,
+    pauseMs = 0,
+  }: Window & { readonly inFlight: number; readonly pauseMs?: number },
   time: LoadTime = realTime,
 ): Promise<LoadResult> {
   const openMs = time.now() + warmUpMs;
@@ -144,7 +150,8 @@ export async function closedLoop(
         if (error === null) tally.succeed(endMs - startMs, endMs - openMs);
         else tally.fail(error);
       }
-      startMs = endMs;
+      if (pauseMs > 0) await new Promise<void>((resolve) => time.after(pauseMs, resolve));
+      startMs = pauseMs > 0 ? time.now() : endMs;
     }
   };
   await Promise.all(Array.from({ length: inFlight }, caller));
