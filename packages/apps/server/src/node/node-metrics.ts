@@ -61,6 +61,8 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
             ),
           ),
         regions,
+        isAtRest: () =>
+          started().replica?.isQuiet === true && sources.status().partitions.every(({ quorum }) => quorum),
         listLimitMax: () => config.limits.listLimitMax,
         stated,
       }),
