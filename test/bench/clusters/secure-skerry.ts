@@ -42,14 +42,14 @@ export function secureFleetSystem(version: string): SystemUnderTest {
 async function startForFleet(options: StartOptions): Promise<RunningCluster> {
   const { adminUrls, target, ...cluster } = await start(options, true);
   const ca = target.credentials?.tls.ca ?? '';
+  const statusOf = async (url: string): Promise<Status> => JSON.parse(await call(`${url}/status`, { ca })) as Status;
+  for (const url of adminUrls)
+    await until(`${url} to be finalized`, async () => (await statusOf(url)).upgrade?.state === 'finalized');
   const [prefix, access] = ['shop/', `${target.endpoints[0]}/v1/access`];
   const rules = [{ prefix, allow: ['read', 'watch', 'report'] }];
   await call(`${access}/roles/shop`, { ca, method: 'PUT', body: { rules } });
   const body = { name: 'shop', roles: ['shop'], endMs: null };
   const { token } = JSON.parse(await call(`${access}/tokens`, { ca, method: 'POST', body })) as { token: string };
-  const statusOf = async (url: string): Promise<Status> => JSON.parse(await call(`${url}/status`, { ca })) as Status;
-  for (const url of adminUrls)
-    await until(`${url} to be finalized`, async () => (await statusOf(url)).upgrade?.state === 'finalized');
   const raftStateOf = async (url: string): Promise<RaftState> => {
     const { role, term, commit } = (await statusOf(url)).partitions[0] as Status['partitions'][number];
     const syncs = /^skerry_storage_syncs_total\S* (\d+)$/m.exec(await call(`${url}/metrics`, { ca }))?.[1];

@@ -125,6 +125,7 @@ async function measureEmpty(systems: readonly SystemUnderTest[], options: Option
       const profilePrefix = options.profile === null ? null : `${options.profile}/${system.id}`;
       stages.push(await Stage.start(system, { nodes, folder, nodeArgs: [], profilePrefix }));
     }
+    for (const { measured } of stages) await measured.disconnect();
     await pause(1_000 * warmUpSeconds);
     for (let round = 1; round <= options.rounds; round++) {
       const window = pause(1_000 * seconds).then(() => ({}));

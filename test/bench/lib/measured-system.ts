@@ -111,6 +111,11 @@ export class MeasuredSystem {
     );
   }
 
+  /** Stops the generator, so that the servers have no client. */
+  async disconnect(): Promise<void> {
+    await this.#generator.stop();
+  }
+
   ask<Outcome>(query: Query, timeoutMs: number): Promise<Outcome> {
     return this.#generator.ask(query, timeoutMs);
   }
