@@ -37,8 +37,8 @@ export interface Scenario {
   readonly group: string;
   /** The number of instances, leases or keys. */
   readonly instances: number;
-  /** What `instances` counts, if not instances. */
-  readonly noun?: 'leases' | 'keys';
+  /** What `instances` counts. Default: instances. */
+  readonly noun?: 'instances' | 'leases' | 'keys';
   /** Replaces `--nodes`. */
   readonly nodes?: number;
   /** Matches the systems that can run it. Default: Skerry and etcd. */

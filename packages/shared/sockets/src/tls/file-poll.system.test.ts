@@ -10,7 +10,7 @@ it('unchanged files are checked every 5 s, and a changed one within a second', a
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   const directory = createTestDirectory('file-poll');
   const path = join(directory, 'cert.pem');
-  const check = vi.fn(() => false);
+  const check = vi.fn<() => boolean>(() => false);
   const stop = pollFiles([path], check);
   const witness = watch(directory);
   onTestFinished(() => {
