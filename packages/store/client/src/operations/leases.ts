@@ -19,6 +19,7 @@ export class Leases {
     this.#calls = calls;
     this.#renewals = new Renewals({
       partitionCount: () => calls.partitionCount,
+      endOfTurn: (run) => host.endOfTurn(run),
       ask: (operation, options) => calls.renew(operation, options),
     });
   }

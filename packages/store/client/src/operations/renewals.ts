@@ -35,6 +35,7 @@ interface Group {
 
 interface RenewalsHost {
   readonly partitionCount: () => number;
+  readonly endOfTurn: (run: () => void) => void;
   readonly ask: (operation: Operation | ControlOperation, options: RenewalOptions) => Promise<CallResult>;
 }
 
@@ -71,8 +72,13 @@ export class Renewals {
       // Resolve on abort without waiting for the batch, because its other leases may have more time left.
       signal.addEventListener('abort', () => resolve(false), { once: true });
     });
-    if (group.asking < askingMax) void this.#askInTurn(group);
+    // The leases on the grid become due together. If earlier ones are waiting, a request will follow for them anyway.
+    if (due.length === 1) this.#host.endOfTurn(this.#askIfRoom.bind(this, group));
     return renewed;
+  }
+
+  #askIfRoom(group: Group): void {
+    while (group.due.length > 0 && group.asking < askingMax) void this.#askInTurn(group);
   }
 
   async #askInTurn(group: Group): Promise<void> {
