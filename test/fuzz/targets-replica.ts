@@ -120,7 +120,7 @@ function keptTargets(records: ReadonlyMap<string, Uint8Array>): Target[] {
   const last = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
   return [
     reads('session', /^s\/0000\/[01]\/c\/[^/]+$/, (store, key) =>
-      new Sessions(keys, store, false).find(clientId(last(key))),
+      new Sessions(keys, store, () => false).find(clientId(last(key))),
     ),
     reads('lease', /^s\/0000\/[01]\/e\//, (store, key) => new Leases(keys, store, () => true).find(last(key))),
     reads('member', /^s\/0000\/[01]\/n\//, (store, key) => new Members(keys, store).find(nodeId(last(key)))),

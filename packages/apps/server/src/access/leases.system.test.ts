@@ -1,6 +1,8 @@
 import { clientId, utf8Encode } from '@skerry/base';
 import { partitionOf, type RequestMessage } from '@skerry/protocol';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../testing/until.ts';
+import { Replica } from '@skerry/replica';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, TokenClient } from '../testing/secure-region.ts';
 import { TestRegion } from '../testing/region.ts';
 import { TestClient } from '../testing/test-client.ts';
@@ -72,6 +74,25 @@ describe('a lease in a region of three nodes', () => {
     await other.ask({ kind: 'leaseGrant', lease: 'mine', key: 'b/m', ttlMs });
     const answer = await other.ask({ kind: 'renewLeases', leases: ['theirs', 'mine'], key: 'b/m' });
     expect(answer).toEqual({ kind: 'renewed', ended: ['theirs'], timeout: false });
+  });
+
+  test('is renewed without a consistent read, but not by another token or a revoked one', async () => {
+    const holder = await secure.connect(await secure.token('holder', [{ prefix: 'a/', allow: all }]));
+    const renewal = { kind: 'leaseKeepAlive', lease: 'held', key: 'a/held' } as const;
+    await holder.ask({ ...renewal, kind: 'leaseGrant', ttlMs });
+    await outcomesOf(holder, [renewal, renewal]);
+    const request = vi.spyOn(Replica.prototype, 'request');
+    const served = (): string[] =>
+      request.mock.calls.map(([, { operation }]) => operation.kind).filter((kind) => /lease/i.test(kind));
+    expect(await holder.ask(renewal)).toMatchObject({ outcome: 'applied' });
+    expect(served()).toEqual(['leaseKeepAlive']);
+    expect(outcomeOf(await other.ask({ ...renewal, key: 'b/own' }))).toBe('FORBIDDEN');
+    await secure.http('DELETE /v1/access/tokens/holder');
+    request.mockClear();
+    holder.socket.request(99, { kind: 'renewLeases', leases: ['held'], key: 'a/held' });
+    await until('the node closes the connection', () => holder.socket.of('goodbye').length > 0);
+    expect(served()).toEqual([]);
+    request.mockRestore();
   });
 
   test('cannot be taken over by a grant that uses a client ID reserved for nodes', async () => {

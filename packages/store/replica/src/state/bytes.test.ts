@@ -148,6 +148,9 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   ],
   leaseDrain: [{ kind: 'leaseDrain', id, lease: 'l' }],
   leaseKeepAlive: [{ kind: 'leaseKeepAlive', id, lease: 'l' }],
+  leaseRenewals: [
+    { kind: 'leaseRenewals', id, waitMs: 200, endedByMs: 300, renewals: [{ lease: 'l', authorizedAtMs: 400 }] },
+  ],
   leaseRevoke: [{ kind: 'leaseRevoke', id, lease: 'l' }],
   promote: [
     {

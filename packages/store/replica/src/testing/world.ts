@@ -344,6 +344,7 @@ export class World {
       after,
       idempotency,
       author,
+      ...ofRenewal
     }: {
       timeoutMs?: number | null;
       client?: string;
@@ -356,6 +357,8 @@ export class World {
       after?: After;
       idempotency?: Idempotency;
       author?: string;
+      needsTicket?: boolean;
+      authorizedAtMs?: number;
     } = {},
   ): Call {
     const handle = this.#nextHandle++;
@@ -374,6 +377,7 @@ export class World {
         ...(regions !== undefined && { regions }),
         ...(after && { after }),
         ...(author !== undefined && { author }),
+        ...ofRenewal,
       },
       this.#now(machine),
     );

@@ -1,20 +1,7 @@
-import type { Operation } from '@skerry/api';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { stateAt } from '../../testing/leases.ts';
-import { World, type Call, type WorldOptions } from '../../testing/world.ts';
-
-const renew = (lease: string): Operation => ({ kind: 'leaseKeepAlive', lease, key: 'k' });
-const isRenewed = ({ answer }: Call): boolean => answer?.kind === 'lease' && answer.outcome === 'applied';
-
-function withLeases(count: number, ttlMs: number, options: WorldOptions = {}) {
-  const world = new World(options);
-  const leader = world.awaitLeader();
-  world.run(1_000);
-  const leases = Array.from({ length: count }, (_, index) => `l${index}`);
-  const grants = leases.map((lease) => world.call(leader, { kind: 'leaseGrant', lease, ttlMs, key: 'k' }));
-  world.until(() => grants.every(({ answer }) => answer !== undefined));
-  return { world, leader, follower: world.names.find((name) => name !== leader)!, leases };
-}
+import { isRenewed, renew, withLeases } from '../../testing/renewals.ts';
+import type { Call, World } from '../../testing/world.ts';
 
 /** Renews one lease every `everyMs`, through all nodes in turn, and returns the longest time until a response. */
 function renewInTurn(
@@ -43,7 +30,7 @@ function renewInTurn(
 const commitMs = 8;
 
 describe('the renewals of a fleet', () => {
-  it.each([5, 6] as const)(
+  it.each([6, 7] as const)(
     'share five entries a second, and as many syncs, at cluster version 0.%i',
     (initialRelease) => {
       const { world, leader, leases } = withLeases(500, 15_000, { initialRelease });
@@ -56,11 +43,22 @@ describe('the renewals of a fleet', () => {
     },
   );
 
-  it('wait for at most a twentieth of their TTL', () => {
-    const { world, leases } = withLeases(50, 2_000);
+  it.each([6, 7] as const)('wait for at most a twentieth of their TTL at cluster version 0.%i', (initialRelease) => {
+    const { world, leases } = withLeases(50, 2_000, { initialRelease });
     const longestMs = renewInTurn(world, leases, { everyMs: 4, count: 250 });
     expect(longestMs).toBeGreaterThan(50);
     expect(longestMs).toBeLessThanOrEqual(100 + commitMs);
+  });
+
+  it('cost each node one command for each entry, and write no record for each lease', () => {
+    const { world, leader, leases } = withLeases(300, 15_000);
+    renewInTurn(world, leases, { everyMs: 2, count: 300 });
+    const state = stateAt(world, leader);
+    const apply = vi.spyOn(state, 'apply');
+    const writes = (['defer', 'deferLazy', 'deferDelete'] as const).map((name) => vi.spyOn(state.store, name));
+    renewInTurn(world, leases, { everyMs: 2, count: 600 });
+    expect(Math.max(...apply.mock.calls.map(([, , { commands }]) => commands.length))).toBe(3);
+    expect(writes.flatMap(({ mock }) => mock.calls.map(([key]) => key)).length).toBeLessThan(100);
   });
 
   it('let the nodes rest while they wait', () => {
