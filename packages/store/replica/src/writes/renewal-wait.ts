@@ -10,7 +10,13 @@ const shares = { forward: 0.16, entry: 0.84 };
  * The same for `leaseRenewals`. It tells the leader how much time is left, so the two waits can overlap: both count from the
  * last entry, and a follower forwards once, just before the next.
  */
-const overlappingShares = { forward: 0.72, entry: 0.82 };
+const overlappingShares = { forward: 0.66, entry: 0.82 };
+/**
+ * Clients renew in bursts, 250 ms apart. While batches have several renewals and follow each other within `burstGapMsMax`,
+ * the first of a burst waits this long for the others. The entries then fall into step with the bursts.
+ */
+const burstMs = { forward: 40, entry: 70 };
+const burstGapMsMax = 1_000;
 /** This many renewals justify an entry of their own. An etcd client's stream has no more in progress. */
 const renewalsMax = 256;
 /**
@@ -35,6 +41,9 @@ export class RenewalWait {
   #limitMs: number = Number.POSITIVE_INFINITY;
   /** The time of the timer that is in force. */
   #timerMs: number = Number.POSITIVE_INFINITY;
+  /** The period lasts at least until this time; see {@link burstMs}. */
+  #burstEndMs: number = Number.NEGATIVE_INFINITY;
+  #previousCount = 0;
   #isOver = false;
   #renewalCount = 0;
 
@@ -60,7 +69,7 @@ export class RenewalWait {
     if (command === null) return this.end();
     if (command.kind === 'leaseRenewals') {
       // The sender has checked the leases, and counts on no more than this wait.
-      this.#join(command.renewals.length, overlappingShares[this.#place] * waitMsMax, command.waitMs);
+      this.#join(1, overlappingShares[this.#place] * waitMsMax, command.waitMs);
       return;
     }
     const waitMs = shares[this.#place] * this.#waitMsOf(command.lease);
@@ -83,7 +92,10 @@ export class RenewalWait {
 
   /** Call it when the queue is empty again. */
   recordSend(): void {
-    if (this.#renewalCount > 0) this.restartPeriod();
+    if (this.#renewalCount > 0) {
+      this.restartPeriod();
+      this.#previousCount = this.#renewalCount;
+    }
     this.#renewalCount = 0;
     this.#isOver = false;
     this.#periodMs = this.#limitMs = this.#timerMs = Number.POSITIVE_INFINITY;
@@ -95,9 +107,14 @@ export class RenewalWait {
   }
 
   #join(count: number, periodMs: number, waitMs: number): boolean {
+    const { monoMs } = this.#partition.turn.now;
+    if (this.#renewalCount === 0) {
+      const expectsBurst = this.#previousCount > 1 && monoMs - this.#sinceMs < burstGapMsMax;
+      this.#burstEndMs = expectsBurst ? monoMs + burstMs[this.#place] : Number.NEGATIVE_INFINITY;
+    }
     this.#renewalCount += count;
     this.#periodMs = Math.min(this.#periodMs, periodMs);
-    this.#limitMs = Math.min(this.#limitMs, this.#partition.turn.now.monoMs + waitMs);
+    this.#limitMs = Math.min(this.#limitMs, monoMs + waitMs);
     if (this.#renewalCount >= renewalsMax) this.end();
     return this.#review();
   }
@@ -106,7 +123,7 @@ export class RenewalWait {
   #review(): boolean {
     const { turn, id } = this.#partition;
     const { tickMs } = turn.options.timing;
-    const endMs = this.#sinceMs + this.#periodMs;
+    const endMs = Math.max(this.#sinceMs + this.#periodMs, this.#burstEndMs);
     this.#isOver ||= turn.now.monoMs >= endMs || turn.now.monoMs + tickMs > this.#limitMs;
     if (this.#isOver) {
       turn.schedule.wake(id);

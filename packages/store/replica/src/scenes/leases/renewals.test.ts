@@ -61,6 +61,21 @@ describe('the renewals of a fleet', () => {
     expect(writes.flatMap(({ mock }) => mock.calls.map(([key]) => key)).length).toBeLessThan(100);
   });
 
+  it('share one entry for each burst if their clients renew on a grid', () => {
+    const { world, leader, leases } = withLeases(30, 15_000);
+    const burst = (): void => {
+      for (const [at, lease] of leases.entries()) {
+        world.call(world.names[at % 3]!, renew(lease));
+        world.step();
+      }
+      world.run(250 - leases.length);
+    };
+    for (let i = 0; i < 8; i++) burst();
+    const before = stateAt(world, leader).applied;
+    for (let i = 0; i < 12; i++) burst();
+    expect(stateAt(world, leader).applied - before).toBe(12);
+  });
+
   it('let the nodes rest while they wait', () => {
     const { world, leader, follower, leases } = withLeases(3, 15_000);
     world.settle(world.call(leader, renew(leases[0]!)));
