@@ -670,9 +670,9 @@ export class Replica {
    * interval, which is half a second if the node {@link isQuiet}.
    */
   idleTicks(): number {
-    if (this.#router.hasWork || this.#voters.openCount > 0 || this.#turn.disks.isWriting) return 0;
+    if (this.#router.hasWork || this.#voters.openCount > 0) return 0;
     const turn = this.#turn;
-    if (turn.storageStalled) return 0;
+    if (turn.storageStalled || (turn.disks.isWriting && !this.isQuiet)) return 0;
     const untilStep = this.#hasBackgroundWork ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
     const untilTimer = Math.min(turn.link.ticksToRelease, this.#gossipMembership.idleTicks());
     return turn.ticksToDeadline(Math.min(untilStep, untilTimer, turn.schedule.idleTicks()));
@@ -681,7 +681,7 @@ export class Replica {
   /** True while work advances by a step in each tick. The unsaved state of a quiet node is only renewals, which can wait. */
   get #hasBackgroundWork(): boolean {
     if (!this.isQuiet) return this.#turn.store.deferredCount > 0;
-    return this.#host.regionState.hashes.isScrubbing || this.#historyReads.isIndexing;
+    return this.#turn.disks.isWriting || this.#host.regionState.hashes.isScrubbing || this.#historyReads.isIndexing;
   }
 
   /** True if all replicas of this node are quiet; see `group/quiet.ts`. */
