@@ -23,7 +23,7 @@ describe('a lease', () => {
     expect(lease?.lost.aborted).toBe(false);
   });
 
-  it('of 15 s is renewed every 5 s, on a grid of the wall clock', async () => {
+  it('of 15 s is renewed every 4.5 s, on a grid of the wall clock', async () => {
     const cluster = new FakeCluster();
     const wallMs = (): number => cluster.host.nowMs() + 1_234;
     Object.assign(cluster.host, { wallMs });
@@ -36,7 +36,7 @@ describe('a lease', () => {
     void db.lease(15_000, { key: 'k' });
     await cluster.host.advance(16_000);
     const firstMs = 250 * Math.round(times[0]! / 250);
-    expect(times).toEqual([firstMs, firstMs + 5_000, firstMs + 10_000]);
+    expect(times).toEqual([firstMs, firstMs + 4_500, firstMs + 9_000]);
   });
 
   it('is forgotten by its client once it is stopped', async () => {

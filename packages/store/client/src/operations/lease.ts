@@ -6,6 +6,11 @@ import { SkerryError } from '../errors.ts';
 const gridMs = 250;
 /** A shorter lease would be renewed noticeably more often on the grid. */
 const gridTtlMsMin = 20 * gridMs;
+/**
+ * On the grid, a lease is renewed after this share of its TTL. It must survive an outage of two thirds, and a full third
+ * would leave no time for the renewal itself.
+ */
+const gridRenewalShare = 0.3;
 /** A timer that fires this much too early must not move the next renewal back by a whole step. */
 const earlyTimerMs = 5;
 
@@ -130,9 +135,10 @@ export class Lease {
   #schedule({ isFirst }: { readonly isFirst: boolean }): void {
     const nowMs = this.#host.nowMs();
     const usesGrid = this.ttlMs >= gridTtlMsMin;
-    // Renew after a third of the TTL. A random point from a quarter on spreads out the leases that were granted together.
-    const left = 2 / 3 + (isFirst || !usesGrid ? randomFloat(this.#host.random) / 12 : 0);
-    let renewMs = this.#validUntilMs - left * this.ttlMs;
+    const latestShare = usesGrid ? gridRenewalShare : 1 / 3;
+    // A random point from a quarter of the TTL on spreads out the leases that were granted together.
+    const spread = isFirst || !usesGrid ? randomFloat(this.#host.random) * (latestShare - 1 / 4) : 0;
+    let renewMs = this.#validUntilMs - (1 - latestShare + spread) * this.ttlMs;
     if (usesGrid) {
       const wallMs = (this.#host.wallMs?.() ?? nowMs) + renewMs - nowMs;
       renewMs += Math.floor((wallMs + earlyTimerMs) / gridMs) * gridMs - wallMs;
