@@ -122,7 +122,9 @@ function keptTargets(records: ReadonlyMap<string, Uint8Array>): Target[] {
     reads('session', /^s\/0000\/[01]\/c\/[^/]+$/, (store, key) =>
       new Sessions(keys, store, () => false).find(clientId(last(key))),
     ),
-    reads('lease', /^s\/0000\/[01]\/e\//, (store, key) => new Leases(keys, store, () => true).find(last(key))),
+    reads('lease', /^s\/0000\/[01]\/e\//, (store, key) =>
+      new Leases(keys, store, { owns: () => true, clusterMs: 0 }).find(last(key)),
+    ),
     reads('member', /^s\/0000\/[01]\/n\//, (store, key) => new Members(keys, store).find(nodeId(last(key)))),
     reads('digests', /^s\/0000\/[01]\/b\//, (store) => new Digests(keys, store).encode()),
   ];

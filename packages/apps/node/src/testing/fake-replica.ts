@@ -248,6 +248,10 @@ export class FakeReplica implements ReplicaLike {
     return { release: '0.7', clusterVersion: '0.7', state: 'finalized', obstacles: [], regions: [] };
   }
 
+  localLeaseKeys(): null {
+    return null;
+  }
+
   msSinceOtherWriter(): number {
     return Infinity;
   }
