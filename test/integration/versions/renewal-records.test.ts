@@ -34,5 +34,6 @@ test('renewed leases keep their keys and their bytes', () => {
 test('the recorded leases expire at the time of their page', () => {
   const store = new StagedStore(new MemoryStorage());
   for (const [key, value] of Object.entries(fixture.records)) store.put(key, Buffer.from(value, 'hex'));
+  expect(leasesIn(store).find('a')).toMatchObject({ ttlMs: 4_096, expiresMs: 4_352 });
   expect([4_351, 4_352].map((clusterMs) => leasesIn(store).listExpired(clusterMs, 9))).toEqual([[], ['b', 'a']]);
 });
