@@ -7,11 +7,11 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'The leader responds to the renewal of a live lease when it queues the command, instead of after the commit.',
     edits: [
       {
-        file: 'packages/store/replica/src/writes/writes.ts',
-        find: '    if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);',
-        replace: `    const renewed = command.kind === 'leaseKeepAlive' ? this.#partition.state.leases.findLive(command.lease) : null;
-    if (renewed !== null && this.#partition.isLeader) tell(waiter, { kind: 'lease', ttlMs: renewed.ttlMs });
-    if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);`,
+        file: 'packages/store/replica/src/writes/renewals.ts',
+        find: '    this.#queue.push(waiting);',
+        replace: `    const renewed = this.#partition.isLeader ? this.#partition.state.leases.findLive(leases[0] ?? '') : null;
+    if (renewed !== null) respond(waiting, [{ kind: 'lease', ttlMs: renewed.ttlMs }]);
+    this.#queue.push(renewed === null ? waiting : { ...waiting, caller: { open: true, answer: () => {} } });`,
       },
     ],
     caughtBy: plan('load-465'),

@@ -99,7 +99,7 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/split-copy.ts',
-        find: "new Set('HIJKLMNPcrxzeytagvdw')",
+        find: "new Set('HIJKLMNPYcrxzeytagvdw')",
         replace: "new Set('eytagvdw')",
       },
     ],
