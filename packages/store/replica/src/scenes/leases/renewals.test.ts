@@ -111,8 +111,9 @@ describe('a renewal', () => {
     },
   );
 
-  it('that waits on the leader is committed before the expiry of its lease, even after a pause beyond its TTL', () => {
-    const { world, leader } = withLeases(1, 15_000);
+  // Many leases expire in steps, and one by a single command.
+  it.each([1, 200])('that waits on the leader precedes the expiry of %i leases after a long pause', (count) => {
+    const { world, leader } = withLeases(count, 15_000);
     world.settle(world.call(leader, renew('l0')));
     const waiting = world.call(leader, renew('l0'));
     world.run(commitMs);
