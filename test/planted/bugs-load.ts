@@ -31,7 +31,7 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'if (command !== null) proposals.proposeTogether([command]);',
       },
     ],
-    caughtBy: plan('load-465'),
+    caughtBy: plan('load-880120'),
   },
   {
     name: 'slow-leader-always-resigns',
