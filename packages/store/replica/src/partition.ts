@@ -446,7 +446,7 @@ export class Partition implements OfflineCore {
     // 9. Send more snapshot chunks, if the turn has time left.
     this.#snapshotSender.flush();
     // 10. Work that outlasts this turn depends on the leader, so it ends the quiet.
-    if (!this.hasWork) return this.quiet.trackRenewals();
+    if (!this.hasWork) return;
     const wasQuiet = this.quiet.isQuiet;
     this.quiet.wake();
     if (wasQuiet) this.#drain();

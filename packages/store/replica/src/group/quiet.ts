@@ -12,7 +12,7 @@ const expiryLeadMs = 2_000;
 interface QuietHost extends PartitionCore {
   readonly deadlineSweep: { readonly dueInMs: number };
   readonly links: { readonly isBeatOverdue: boolean; readonly ticksToBeat: number };
-  readonly writes: { readonly waitingCount: number };
+  readonly writes: { readonly oldestRenewalMs: number | null };
   /** True if this node forwards the partition's requests to other nodes. */
   readonly isRemote: boolean;
   replicas(): readonly NodeId[];
@@ -29,8 +29,6 @@ export class Quiet {
   readonly #group: Pick<Raft, 'isQuiet'>;
   #activeMs: number;
   #wasQuiet = false;
-  /** Set while renewals wait for a quiet leader. The group wakes at `dueMs`, unless an entry after `applied` arrives. */
-  #unanswered: { readonly applied: number; readonly dueMs: number } | null = null;
   #wokeMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: QuietHost, group: Pick<Raft, 'isQuiet'>) {
@@ -70,7 +68,7 @@ export class Quiet {
   /** Call it in every flush of the partition, before Raft's output is taken. */
   review(): void {
     const { isLeader, turn } = this.#partition;
-    if (this.isQuiet && (this.#isActive || this.#isRenewalOverdue)) this.#partition.raft.wake();
+    if (this.isQuiet && (this.#isActive || this.#renewalOverdueInMs <= 0)) this.#partition.raft.wake();
     if (this.#wasQuiet && !this.isQuiet) {
       this.#wokeMs = turn.now.monoMs;
       // On a follower, this would make the members keep each other awake.
@@ -79,24 +77,17 @@ export class Quiet {
     this.#wasQuiet = this.isQuiet;
   }
 
-  /** Call it after the partition's components were flushed. Every write other than a renewal has ended the quiet by then. */
-  trackRenewals(): void {
-    const { writes, state, turn } = this.#partition;
+  /** The time until a renewal has waited for a whole election timeout, which wakes the group. */
+  get #renewalOverdueInMs(): number {
+    const { writes, turn } = this.#partition;
     const { electionTicksMax, tickMs } = turn.options.timing;
-    if (!this.isQuiet || writes.waitingCount === 0) this.#unanswered = null;
-    else if (this.#unanswered?.applied !== state.applied)
-      this.#unanswered = { applied: state.applied, dueMs: turn.now.monoMs + electionTicksMax * tickMs };
-  }
-
-  get #isRenewalOverdue(): boolean {
-    return this.#unanswered !== null && this.#partition.turn.now.monoMs >= this.#unanswered.dueMs;
+    return (writes.oldestRenewalMs ?? Infinity) + electionTicksMax * tickMs - turn.now.monoMs;
   }
 
   /** The ticks until a quiet replica has a timer due that an awake one would check with its heartbeats. */
   get ticksToTimer(): number {
     const { isLeader, links, turn } = this.#partition;
-    const renewalMs = (this.#unanswered?.dueMs ?? Infinity) - turn.now.monoMs;
-    const renewalTicks = Math.max(1, Math.ceil(renewalMs / turn.options.timing.tickMs));
+    const renewalTicks = Math.max(1, Math.ceil(this.#renewalOverdueInMs / turn.options.timing.tickMs));
     return isLeader ? Math.min(renewalTicks, links.ticksToBeat) : renewalTicks;
   }
 

@@ -173,7 +173,7 @@ test('watches and the renewals of a lease of 10 s leave the partition quiet', ()
   const { world, leader, follower } = quietWorld();
   world.settle(world.call(leader, grant(10_000)));
   world.run(2_000);
-  world.call(follower, { kind: 'watch', key: 'k', prefix: false, cursor: null } as Operation);
+  world.call(follower, { kind: 'watch', key: 'k', prefix: false, cursor: null });
   for (const name of [leader, follower, leader, follower]) {
     const call = world.call(name, renewal);
     expect(quietMsOf(world, leader, 3_000)).toBe(3_000);
@@ -181,18 +181,15 @@ test('watches and the renewals of a lease of 10 s leave the partition quiet', ()
   }
 });
 
-test.each([null, 5_000])(
-  'an unanswered renewal with a timeout of %s ms wakes the partition after 400 ms',
-  (timeoutMs) => {
-    const { world, leader, follower } = quietWorld();
-    world.settle(world.call(leader, grant(10_000)));
-    world.run(2_030);
-    world.pause(leader);
-    const call = world.call(follower, renewal, { timeoutMs });
-    expect(quietMsOf(world, follower, 500)).toSatisfy((ms: number) => ms >= 390 && ms <= 420);
-    expect(world.settle(call, 400)).toMatchObject({ kind: 'lease', timeout: false });
-  },
-);
+test.each([null, 5_000])('a stalled renewal with a timeout of %s ms wakes the partition after 400 ms', (timeoutMs) => {
+  const { world, leader, follower } = quietWorld();
+  world.settle(world.call(leader, grant(10_000)));
+  world.run(2_030);
+  world.pause(leader);
+  const call = world.call(follower, renewal, { timeoutMs });
+  expect(quietMsOf(world, follower, 500)).toSatisfy((ms: number) => ms >= 390 && ms <= 420);
+  expect(world.settle(call, 400)).toMatchObject({ kind: 'lease', timeout: false });
+});
 
 test('a lease of less than 10 s keeps its partition awake until it ends', () => {
   const { world, leader } = quietWorld();

@@ -68,7 +68,7 @@ export class Renewals {
     return this.#queue.length;
   }
 
-  /** The monotonic time at which the oldest unanswered request arrived, or null if there is none. */
+  /** The monotonic time at which the oldest open request arrived, or null if there is none. */
   get oldestArrivalMs(): number | null {
     let oldestMs = this.#queue.find(isOpen)?.arrivedMs ?? Number.POSITIVE_INFINITY;
     for (const batch of this.#batches.values())

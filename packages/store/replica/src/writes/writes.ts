@@ -78,7 +78,7 @@ export class Writes {
     return this.#waiting.size + this.renewals.queuedCount;
   }
 
-  /** The monotonic time at which this node's oldest unanswered renewal arrived, or null if there is none. */
+  /** The monotonic time at which this node's oldest open renewal arrived, or null if there is none. */
   get oldestRenewalMs(): number | null {
     const sharedMs = this.renewals.oldestArrivalMs;
     for (const { sinceMs, waiters } of this.#waiting.renewals)

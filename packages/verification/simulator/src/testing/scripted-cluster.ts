@@ -114,7 +114,7 @@ export class ScriptedCluster {
   leaseCount(region: number): number {
     const [machine] = this.#world(region).machines.values();
     const states = machine?.replica?.partitionsForTests.map(({ state }) => state) ?? [];
-    return states.flatMap(({ store, keys }) => [...store.scan(keys.range('y'))]).length;
+    return states.flatMap(({ leases }) => leases.namesFrom('')).length;
   }
 
   async run(ms: number): Promise<void> {
