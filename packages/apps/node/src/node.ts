@@ -114,6 +114,12 @@ export class SkerryNode {
     this.readiness = new Readiness([this.gateway], log);
   }
 
+  /** The replica, for figures that depend on the time. */
+  observeReplica(): ReplicaLike | null {
+    if (this.#loop !== null) this.#replica?.observeAt(this.#loop.now);
+    return this.#replica;
+  }
+
   /** Null until {@link attach}. */
   get replica(): ReplicaLike | null {
     return this.#replica;

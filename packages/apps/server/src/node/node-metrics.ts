@@ -74,6 +74,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
     },
     numbers: () => {
       const { replica, loop, mesh, links } = started();
+      if (loop !== null) replica?.observeAt(loop.now);
       return {
         ...replica?.metrics(),
         ...mesh?.metrics(),

@@ -127,7 +127,7 @@ export class NodeServer {
       ...forApis,
       status: () => this.status(),
       isRegionRemoved: () => core.isRegionRemoved,
-      stalenessMs: () => core.replica?.stalenessMs,
+      stalenessMs: () => core.observeReplica()?.stalenessMs,
       directory: () => core.directory,
       regions: () => this.#regions(),
     });
