@@ -57,6 +57,8 @@ interface GenerationHash {
  * equal state at equal applied index, region logs in order and without gaps (I10), and timestamps within their limits.
  */
 export class Observer {
+  /** The nodes whose election timeout has run out, since a checker last cleared the set. */
+  readonly campaigners: Set<string> = new Set();
   readonly violations: RunViolation[] = [];
   /** Every committed change that any node applied, by partition and index. */
   readonly committed: Committed[] = [];
@@ -115,6 +117,7 @@ export class Observer {
     }
     if (message.kind !== 'raft') return;
     const { kind, term } = message.message;
+    if (kind === 'preVote') this.campaigners.add(machine.name);
     if (kind !== 'append' && kind !== 'commit' && kind !== 'heartbeat' && kind !== 'snapshot') return;
     const { partition } = message;
     const claim = this.#leaders.claims({ partition, term, node: machine.name });

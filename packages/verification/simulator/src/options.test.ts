@@ -4,6 +4,7 @@ import { drawPlan, options } from './options.ts';
 import type { Plan } from './plan.ts';
 
 const names = options.map(({ name }) => name);
+const workloads = options.filter(({ kind }) => kind === 'workload').map(({ name }) => name);
 const pairs = names.flatMap((a, at) => names.slice(at + 1).map((b) => [a, b] as const));
 const seeds = [1, 2, 3, 4, 5, 6];
 
@@ -13,11 +14,12 @@ const allBut = (...kept: string[]): string[] => names.filter((name) => !kept.inc
 const refusals: readonly (readonly [string, readonly string[], string])[] = [
   ['age', allBut('age', 'upgrade'), 'scripted scenario'],
   ['identity', allBut('identity'), 'scripted scenario'],
+  ['idle', workloads.filter((name) => name !== 'idle'), 'keep the partitions awake'],
   ['front-ends', ['sessions', 'splits', 'placement', 'bank'], 'need a region with one partition'],
   ['survivors', ['users', 'rollouts', 'repositories', 'restarts', 'guards'], 'loses acknowledged writes'],
   ['survivors', ['sessions', 'instances'], 'were lost'],
   ['survivors', ['topologies'], 'without --force'],
-  ['survivors', ['load'], 'ends its leases'],
+  ['survivors', ['load', 'idle'], 'ends its leases'],
   ['survivors', ['older-disks'], 'other disks of its region are intact'],
   ['survivors', ['divergence'], 'bring back the wrong bytes'],
   ['survivors', ['placement'], 'holds every partition'],

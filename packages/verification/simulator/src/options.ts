@@ -13,6 +13,7 @@ import { frontEnds } from './front-ends/option.ts';
 import { guards } from './guards/option.ts';
 import { history } from './history/option.ts';
 import { identity } from './identity/option.ts';
+import { idle } from './idle/option.ts';
 import { instances } from './instances/option.ts';
 import { load } from './load/option.ts';
 import type { Plan } from './plan.ts';
@@ -32,6 +33,7 @@ import { voters } from './voters/option.ts';
 export const options: readonly Option[] = [
   age,
   identity,
+  idle,
   divergence,
   halts,
   fullDisks,

@@ -309,6 +309,21 @@ export const sometimesNames = [
   'lease renewed on a full disk',
   'writes resumed after deletes',
   'writes resumed after remote deletes',
+  'replica fell quiet',
+  'replica fell quiet after an upgrade',
+  'quiet replica woke',
+  'write left a frozen quiet leader',
+  'write woke the followers of a frozen leader',
+  'fresh local read on a quiet partition',
+  'stale local read on a quiet partition',
+  'long leases outlived a frozen quiet leader',
+  'short leases outlived a frozen leader',
+  'global lock outlived a frozen leader',
+  'key expired under a frozen leader',
+  'leases checked after a restart of a quiet region',
+  'quiet node crashed',
+  'quiet leader frozen among other faults',
+  'quiet region crashed',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -84,6 +84,11 @@ export class DeadlinesRun implements Workload {
     await this.#watches?.checkEvents();
   }
 
+  /** Begins a further story, for a workload that sets the pace itself. */
+  begin(story: 'any' | 'dormant'): void {
+    this.#follow(this.#stories[story]());
+  }
+
   #follow(story: Promise<unknown>): void {
     this.#openCount++;
     void story

@@ -54,6 +54,16 @@ export class Stories {
     }
   }
 
+  /** Nobody uses a key for seconds, so that its partition can fall quiet. It is then read just before or after its deadline. */
+  async dormant(): Promise<void> {
+    const key = this.#calls.newKey('dormant', this.#drawType());
+    const ms = randomInt(this.#random, 4_000, 7_000);
+    const world = randomPick(this.#random, this.#system.worlds);
+    if (!(await this.#change(key, { kind: 'write', expiry: within(ms) }, world))) return;
+    await sleep(this.#system, ms + randomPick(this.#random, [-300, lateMsMax + 200]));
+    await Promise.all([this.#read(key), this.#read(key)]);
+  }
+
   /** Transactions write two registers with one duration, and read them around the deadline. They must find both or neither. */
   async pair({ near: world }: Sides): Promise<void> {
     const calls = this.#calls;

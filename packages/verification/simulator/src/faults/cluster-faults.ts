@@ -49,7 +49,7 @@ export class ClusterFaults {
       return { members, nodes: new Suspendable(() => new Faults(world, random.fork(), members)) };
     });
     const random = streamOf(plan.seed, 'faults of links');
-    const crash = (world: World): void => this.#of(world).nodes.active?.crashAll();
+    const crash = (world: World): void => void this.crashAll(world);
     this.#links = links && new Suspendable(() => new LinkFaults(system, links, { random: random.fork(), crash }));
   }
 
@@ -70,6 +70,21 @@ export class ClusterFaults {
     return () => {
       for (const faults of suspended.splice(0)) faults.resume();
     };
+  }
+
+  /** Pauses a node. Returns false if the faults of its region are suspended. */
+  pause(machine: Machine, forMs: number): boolean {
+    const { active } = this.#of(this.#system.world(machine.region)).nodes;
+    if (active !== null) this.#system.trace.line(`fault pause ${machine.name} ${forMs}`);
+    active?.pause(machine, forMs);
+    return active !== null;
+  }
+
+  /** Crashes and restarts all nodes of a region. Returns false if its faults are suspended. */
+  crashAll(world: World): boolean {
+    const { active } = this.#of(world).nodes;
+    active?.crashAll();
+    return active !== null;
   }
 
   /** Begins the eviction of a random region. Returns false if none is possible now. */

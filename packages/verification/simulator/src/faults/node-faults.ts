@@ -68,6 +68,13 @@ export class Faults {
     for (const machine of this.#world.machines.values()) this.#crash(machine, randomChance(this.#random, 0.5));
   }
 
+  pause(machine: Machine, forMs: number): void {
+    if (!machine.isUp) return;
+    this.#world.sometimes.saw('process paused');
+    machine.pause();
+    this.#later(forMs, () => machine.resume());
+  }
+
   #make(kind: FaultKind, random: SeededRandom): void {
     if (this.#world.isGone) return;
     const { network, sometimes, trace } = this.#world;
@@ -90,10 +97,7 @@ export class Faults {
         for (const one of this.#world.machines.values()) this.#crash(one, randomChance(random, 0.5), random);
         return;
       case 'pause':
-        if (!machine.isUp) return;
-        sometimes.saw('process paused');
-        machine.pause();
-        return this.#later(forMs, () => machine.resume());
+        return this.pause(machine, forMs);
       case 'cut':
         return this.#split(forMs, random);
       case 'oneWayCut':

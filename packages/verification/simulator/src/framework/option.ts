@@ -36,6 +36,8 @@ export interface Option {
   readonly cannotTolerate?: Readonly<Partial<Record<Hazard, string>>>;
   /** The reason for each other option, by name, that cannot run with this one. One side of a pair declares it. */
   readonly refuses?: Readonly<Record<string, string>>;
+  /** The reason why this workload runs only with disturbances. */
+  readonly refusesWorkloads?: string;
   /** The options, by name, that may run with this one although it is a scenario or cannot tolerate their hazards. */
   readonly accepts?: readonly string[];
   /** True for a workload that records its calls in the journal. */

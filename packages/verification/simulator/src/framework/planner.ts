@@ -15,6 +15,7 @@ export function refusalOf(a: Option, b: Option): string | null {
 function objectionOf(option: Option, other: Option): string | null {
   if (option === other || option.accepts?.includes(other.name) === true) return null;
   if (option.kind === 'scenario') return `--${option.name} is a scripted scenario, with its own cluster and faults`;
+  if (option.refusesWorkloads !== undefined && other.kind === 'workload') return option.refusesWorkloads;
   const [reason = null] = (other.causes ?? []).flatMap((hazard) => option.cannotTolerate?.[hazard] ?? []);
   return option.refuses?.[other.name] ?? reason;
 }

@@ -8,9 +8,8 @@ import type { World } from '../world.ts';
 import { ConnectionChecker } from './connection-checker.ts';
 import { LateRenewals } from './late-renewals.ts';
 import type { LeaseChecker } from './lease-checker.ts';
-import { announcementKey, Member } from './member.ts';
+import { announcementKey, Member, type LockUse } from './member.ts';
 
-const ttlsMs = [2_000, 5_000, 5_000, 10_000, 15_000, 15_000];
 const contenderCount = 3;
 /** The bandwidth of the last member's link, which is 320 kbit/s. */
 const slowBytesPerMs = 40;
@@ -22,6 +21,9 @@ interface FleetOptions {
   /** Distinguishes the keys and announcements of successive fleets. */
   readonly name: string;
   readonly memberCount: number;
+  /** Each lease has one of these TTLs. */
+  readonly ttlsMs: readonly number[];
+  readonly lock: LockUse;
   readonly fail: (invariant: string, message: string) => void;
 }
 
@@ -36,7 +38,7 @@ export class Fleet {
   #announcementCount = 0;
 
   constructor(system: System, options: FleetOptions) {
-    const { callers, random, memberCount, checker, fail } = options;
+    const { callers, random, memberCount, ttlsMs, lock, checker, fail } = options;
     const home = system.worlds[0] as World;
     this.#world = home;
     this.#options = options;
@@ -54,12 +56,17 @@ export class Fleet {
       });
       this.connections.add(process.process, name);
       const own = Array.from({ length: randomChance(random, 0.1) ? 4 : 1 }, () => randomPick(random, ttlsMs));
-      return new Member({ name, process, random: random.fork(), checker, ttlsMs: own });
+      return new Member({ name, process, random: random.fork(), checker, ttlsMs: own, lock });
     });
   }
 
   get heldLeases(): Lease[] {
     return this.members.flatMap(({ leases }) => [...leases.values()].filter(({ held }) => held));
+  }
+
+  /** The current hold of the lock, or null if no member has it. */
+  get hold(): Hold | null {
+    return this.#lastHold?.held === true ? this.#lastHold : null;
   }
 
   /** The members that lack a lease, or whose watch has not delivered the last announcement. */

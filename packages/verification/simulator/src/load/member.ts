@@ -9,6 +9,14 @@ import type { LeaseChecker } from './lease-checker.ts';
 export const announcementKey = 'load/announcement';
 const retryMs = 100;
 
+/** The regional lock for which members compete. */
+export interface LockUse {
+  readonly name: string;
+  readonly ttlMs: number;
+  /** Resolves when the holder should release the lock. By default, that takes 0.5 to 4 s. */
+  readonly keep?: (hold: Hold) => Promise<void>;
+}
+
 export interface MemberOptions {
   readonly name: string;
   readonly process: RoamingProcess;
@@ -16,6 +24,7 @@ export interface MemberOptions {
   readonly checker: LeaseChecker;
   /** The member keeps one lease and one key for each of these TTLs. */
   readonly ttlsMs: readonly number[];
+  readonly lock: LockUse;
 }
 
 /** A real client that keeps keys on leases, replaces lost leases, and watches a key. */
@@ -54,6 +63,7 @@ export class Member {
     endpoints.push(...endpoints.splice(0, randomInt(random, 0, endpoints.length - 1)));
     await process.sleep(randomInt(random, 1, 500));
     const db = (this.#db = await process.connect({ endpoints, failover: false }));
+    if (this.#isStopped) return db.close();
     const tasks = [this.#watch(db), ...ttlsMs.map((ttlMs, at) => this.#stayRegistered(`load/${name}/${at}`, ttlMs))];
     if (onHold !== null) tasks.push(this.#compete(db, onHold));
     await Promise.all(tasks).catch((error: unknown) => {
@@ -104,11 +114,12 @@ export class Member {
 
   async #compete(db: Client, onHold: (hold: Hold) => void): Promise<void> {
     const { process, random } = this.#options;
+    const { name, ttlMs, keep } = this.#options.lock;
     const watched = { get: db.get.bind(db), swap: db.swap.bind(db), watch: db.watch.bind(db), lease: this.#lease };
     while (!this.#isStopped) {
-      const hold = await lock(watched, 'fleet', { ttlMs: 3_000 });
+      const hold = await lock(watched, name, { ttlMs });
       onHold(hold);
-      await process.sleep(randomInt(random, 500, 4_000));
+      await (keep?.(hold) ?? process.sleep(randomInt(random, 500, 4_000)));
       await hold.release();
       await process.sleep(retryMs);
     }

@@ -84,6 +84,8 @@ export class LoadRun implements Workload {
       name: isOnlyFault ? 'a' : 'b',
       checker: this.#checker,
       memberCount: this.#plan.memberCount,
+      ttlsMs: [2_000, 5_000, 5_000, 10_000, 15_000, 15_000],
+      lock: { name: 'fleet', ttlMs: 3_000 },
       random: this.#random.fork(),
     });
     this.#fleets.push(fleet);

@@ -33,6 +33,10 @@ interface GlobalLocksOptions {
   readonly random: SeededRandom;
   /** The regions in which contenders may run. */
   readonly homes: readonly World[];
+  /** The default is the longest TTL that the plan allows. */
+  readonly ttlMs?: number;
+  /** Multiplies the time between the faults of the contenders. */
+  readonly faultPace?: number;
 }
 
 /** Real clients compete in a global election while they are paused and cut off. Their holds are compared in true time (I20). */
@@ -41,6 +45,7 @@ export class GlobalLocks {
   readonly #system: System;
   readonly #random: SeededRandom;
   readonly #ttlMs: number;
+  readonly #faultPace: number;
   readonly #contenders: readonly Contender[];
   /** The holds whose holders have neither released them nor been told of their loss. */
   readonly #open = new Set<Tenure>();
@@ -49,10 +54,11 @@ export class GlobalLocks {
   #isHealed = false;
   #isVoid = false;
 
-  constructor(system: System, { doors, random, homes }: GlobalLocksOptions) {
+  constructor(system: System, { doors, random, homes, ttlMs, faultPace = 1 }: GlobalLocksOptions) {
     this.#system = system;
     this.#random = random;
-    this.#ttlMs = system.plan.timing.globalLockTtlMsMax ?? 1_000;
+    this.#faultPace = faultPace;
+    this.#ttlMs = ttlMs ?? system.plan.timing.globalLockTtlMsMax ?? 1_000;
     const delayMs = { min: 0.5, max: randomPick(random, [2, this.#ttlMs / 25]) };
     this.#contenders = randomShuffle(random, [...homes])
       .slice(0, randomInt(random, 2, contendersMax))
@@ -169,7 +175,7 @@ export class GlobalLocks {
   #injectFaults(): void {
     const { queue, worlds, trace } = this.#system;
     const random = this.#random;
-    queue.after(randomInt(random, 100, 1_500), () => {
+    queue.after(this.#faultPace * randomInt(random, 100, 1_500), () => {
       if (this.#isHealed) return;
       const anyone = randomPick(random, this.#contenders);
       const { name, process } = randomChance(random, 0.5) ? anyone : (this.#last?.contender ?? anyone);
