@@ -16,6 +16,7 @@ import { failingDisks } from './faults/failing-disks.ts';
 import { failoverHungDisk } from './faults/failover-hung-disk.ts';
 import { failoverKill } from './faults/failover-kill.ts';
 import { failoverPause } from './faults/failover-pause.ts';
+import { failoverQuiet } from './faults/failover-quiet.ts';
 import { finalizedUpgrade } from './upgrades/finalized-upgrade.ts';
 import { fleet } from './scale/fleet/scenario.ts';
 import { fullDisk } from './faults/full-disk.ts';
@@ -71,6 +72,7 @@ import { wideAreaLines } from './faults/wide-area-lines/scenario.ts';
 export const scenarios: readonly Scenario[] = [
   failoverKill,
   failoverPause,
+  failoverQuiet,
   failoverHungDisk,
   handOver,
   rollingRestart,

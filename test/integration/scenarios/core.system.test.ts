@@ -1,6 +1,7 @@
 import { test } from 'vitest';
 import { datacenterOutage } from '../../scenarios/faults/datacenter-outage/scenario.ts';
 import { failoverKill } from '../../scenarios/faults/failover-kill.ts';
+import { failoverQuiet } from '../../scenarios/faults/failover-quiet.ts';
 import { powerCut } from '../../scenarios/faults/power-cut.ts';
 import { quorumless } from '../../scenarios/faults/quorumless.ts';
 import { rollingRestart } from '../../scenarios/faults/rolling-restart.ts';
@@ -8,6 +9,8 @@ import { runCheck, runShort } from './run-check.ts';
 
 test('a region whose leader is killed loses no acknowledged write, and applies none twice', (context) =>
   runCheck(context, failoverKill, 1));
+test('an idle region whose leader freezes accepts a write through any node, and keeps its leases and locks', (context) =>
+  runCheck(context, failoverQuiet, 1));
 test('a region has every acknowledged write after a power cut', (context) => runCheck(context, powerCut, 1));
 test('the last running node of a region serves reads and quorum-less writes, and the writes are committed when the other nodes return', (context) =>
   runCheck(context, quorumless, 2));

@@ -1,7 +1,7 @@
 /** The scenarios that inject each kind of fault. README.md in the parent directory describes the rows. */
 export const faultTable: Readonly<Record<string, readonly string[]>> = {
   F1: ['kills', 'bank', 'kill-points', 'failover-kill', 'holders-away'],
-  F2: ['pauses', 'failover-pause'],
+  F2: ['pauses', 'failover-pause', 'failover-quiet'],
   F3: ['partitions', 'minority', 'region-cut', 'broker-faults'],
   F4: ['bad-lines', 'slow-line', 'wide-area-lines', 'partitions'],
   F5: ['power-cut', 'power-cut-some'],
