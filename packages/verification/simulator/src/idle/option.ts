@@ -5,6 +5,9 @@ import type { Drawing, Option } from '../framework/option.ts';
 import { coarseTicks, type Plan } from '../plan.ts';
 import { episodes, longTtlMs, shortTtlMs } from './plan.ts';
 
+/** A direct link notices a silent node after 1.1 s, and then dials another one. */
+const redialAfterMs = 1_400;
+
 export const idle: Option = {
   name: 'idle',
   help: 'partitions fall quiet between rare calls, while clients keep leases and locks, leaders freeze and regions restart',
@@ -43,7 +46,7 @@ function shape(plan: Plan, { random }: Drawing): Plan {
     turnMsMax: Math.min(plan.turnMsMax, 1),
     timing: randomChance(random, 0.7) ? coarseTicks : {},
     limits: { logKeepEntries, snapshotChunkBytes },
-    link: { ...plan.link, delayMs: { min: 1, max: randomPick(random, [5, 40]) }, faultEveryMs: 4_000 },
+    link: { ...plan.link, delayMs: { min: 1, max: randomPick(random, [5, 40]) }, faultEveryMs: 4_000, redialAfterMs },
   };
 }
 

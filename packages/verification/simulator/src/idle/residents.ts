@@ -44,6 +44,8 @@ export class Residents {
   /** Starts clients whose leases and lock keep their partitions awake. The caller stops them. */
   startShortFleet(): Fleet {
     const fleet = this.#newFleet(2, [shortTtlMs]);
+    // The listeners have only one watcher.
+    this.callers.doors.watcher = this.fleet.connections;
     fleet.start();
     return fleet;
   }

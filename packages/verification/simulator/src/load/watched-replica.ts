@@ -57,6 +57,9 @@ export class WatchedReplica extends Replica {
       const command = decodeCommand(new ByteReader(bytes));
       if (command.kind === 'leaseKeepAlive')
         this.#watcher.onRenewal(this, { lease: command.lease, id: command.id, handle: null }, now);
+      if (command.kind === 'leaseRenewals')
+        for (const { lease } of command.renewals)
+          this.#watcher.onRenewal(this, { lease, id: command.id, handle: null }, now);
     }
     super.receive(from, message, now);
   }

@@ -139,6 +139,10 @@ export class Machine {
     return this.#process?.isPaused === true;
   }
 
+  get pausedMs(): number {
+    return this.#process?.pausedMs ?? 0;
+  }
+
   get isUp(): boolean {
     return this.replica !== null;
   }

@@ -24,6 +24,7 @@ export class NodeProcess implements NodeRuntime {
   readonly #held: (() => void)[] = [];
   readonly #immediates: (() => void)[] = [];
   #turnCount = 0;
+  #pausedAtMs = 0;
 
   constructor(options: NodeProcessOptions) {
     this.#options = options;
@@ -33,6 +34,11 @@ export class NodeProcess implements NodeRuntime {
 
   get isPaused(): boolean {
     return this.#state === 'paused';
+  }
+
+  /** The length of the current pause so far, or 0. */
+  get pausedMs(): number {
+    return this.isPaused ? this.#options.queue.nowMs - this.#pausedAtMs : 0;
   }
 
   get hasExited(): boolean {
@@ -99,6 +105,7 @@ export class NodeProcess implements NodeRuntime {
   }
 
   pause(): void {
+    if (!this.isPaused) this.#pausedAtMs = this.#options.queue.nowMs;
     this.#state = 'paused';
     this.#options.cpu?.pause();
   }

@@ -41,6 +41,8 @@ export interface LinkShape {
   readonly frameFaultChance: number;
   /** If true, nodes notice a cut and its end immediately, and not after a timeout and a new dial. */
   readonly isNoticedImmediately?: boolean;
+  /** A sender leaves a node that has been paused for this long. If absent, it stays, which is worse than any real link. */
+  readonly redialAfterMs?: number;
 }
 
 export interface LinksOptions {
@@ -283,7 +285,9 @@ export class Links {
     const name = `${sender?.name ?? ''}|${to}`;
     const known = sender === null ? undefined : this.#targets.get(name);
     const { machines, members } = this.#region(to);
-    const takes = (machine: Machine): boolean => machine.isUp && !machine.isStranded && members.has(machine.name);
+    const { redialAfterMs = Infinity } = this.#options.shape;
+    const takes = (machine: Machine): boolean =>
+      machine.isUp && !machine.isStranded && members.has(machine.name) && machine.pausedMs < redialAfterMs;
     if (known !== undefined && takes(known) && !randomChance(random, 0.01)) return known;
     const able = [...machines.values()].filter(takes);
     if (able.length === 0) return null;
