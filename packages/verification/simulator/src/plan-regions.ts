@@ -114,6 +114,8 @@ export interface LinkPlan {
   readonly delayMs: Range;
   /** The bandwidth in each direction; 125 is 1 Mbit/s. If absent, it is unlimited. */
   readonly bytesPerMs?: number;
+  /** A sender leaves a node that has been paused for this long. If absent, it stays. */
+  readonly redialAfterMs?: number;
   /** True if the link has a durable log, as with NATS. Otherwise it carries only frames. */
   readonly hasLog: boolean;
   readonly faults: ReadonlySet<LinkFaultKind>;

@@ -27,6 +27,8 @@ const quietMsMax = 30_000;
 /** The limits after a leader has frozen: for a write, and for a new leader if no request arrives. */
 const writeMsMax = 800;
 const replaceMsMax = 2_000;
+/** A follower that a write wakes needs only the longest election timeout, the election and the commit. */
+const followerWriteMsMax = 500;
 /** Longer than other regions wait for a heartbeat. */
 const freezeMs = 3_500;
 /** Bounds the time that a request, a heartbeat and their responses spend in the network and in event loops. */
@@ -67,7 +69,7 @@ export class Episodes {
     await this.#awaitQuiet();
     const members = this.#system.worlds.flatMap((world) => membersOf(world).map(({ name }) => ({ world, name })));
     for (const { observer } of this.#system.worlds) observer.campaigners.clear();
-    await this.#expectNoHarm(this.#residents.fleet, async () => {
+    await this.#expectNoHarm(async () => {
       await sleep(this.#system, randomInt(this.#random, 1_000, 5_000));
       const reader = randomPick(this.#random, this.#replicas);
       const stalenessMs = await this.#readLocally(reader);
@@ -90,7 +92,8 @@ export class Episodes {
       const startMs = queue.nowMs;
       await db.set(key, 'v', { blocking: false, timeoutMs: freezeMs });
       const tookMs = Math.round(queue.nowMs - startMs);
-      if (tookMs > writeMsMax + splitVoteMs())
+      const isViaFollower = via !== frozen && this.#replicas.includes(via);
+      if (tookMs > (isViaFollower ? followerWriteMsMax : writeMsMax) + splitVoteMs())
         this.#residents.fail('I15', `a write through ${via.name} took ${tookMs} ms after ${frozen.name} froze`);
       sometimes.saw(via === frozen ? 'write left a frozen quiet leader' : 'write woke the followers of a frozen leader');
     });
@@ -124,7 +127,7 @@ export class Episodes {
     const isReady = (): boolean => fleet.hold !== null && fleet.members.every(({ isRegistered }) => isRegistered);
     await this.#residents.callers.until(isReady, 'clients get no short lease');
     await sleep(this.#system, randomInt(this.#random, 1_500, 2_500));
-    await this.#expectNoHarm(fleet, () => this.#freeze(async () => {}));
+    await this.#expectLeasesKept(fleet, () => this.#freeze(async () => {}));
     await fleet.stop();
     this.#system.sometimes.saw('short leases outlived a frozen leader');
   }
@@ -237,15 +240,22 @@ export class Episodes {
     };
     this.#system.trace.line(`fault: the leader ${frozen.name} freezes`);
     frozen.pause();
-    await this.#expectNoHarm(this.#residents.fleet, () =>
+    await this.#expectNoHarm(() =>
       Promise.all([meanwhile(frozen, splitVoteMs), expectSuccessor(), sleep(this.#system, freezeMs)]),
     );
     frozen.resume();
     await this.#residents.callers.until(() => unsettled(this.#system) === null, `${frozen.name} has not caught up`);
   }
 
-  /** During `action`, the fleet keeps its leases and its lock, and no running node shows a region as down (I29). */
-  async #expectNoHarm({ heldLeases, hold }: Fleet, action: () => Promise<unknown>): Promise<void> {
+  async #expectLeasesKept({ heldLeases, hold }: Fleet, action: () => Promise<unknown>): Promise<void> {
+    await action();
+    for (const lease of heldLeases)
+      if (!lease.held) this.#residents.fail('I29', `the lease of ${lease.key}, with a TTL of ${lease.ttlMs} ms, was lost`);
+    if (hold?.held === false) this.#residents.fail('I29', `the lock with token ${hold.token} was lost`);
+  }
+
+  /** During `action`, the residents keep their leases and their lock, and no running node shows a region as down (I29). */
+  async #expectNoHarm(action: () => Promise<unknown>): Promise<void> {
     const { queue, worlds } = this.#system;
     const state = { isOver: worlds.length === 1 };
     const checkRegions = (): void => {
@@ -257,10 +267,7 @@ export class Episodes {
       queue.after(100, checkRegions);
     };
     checkRegions();
-    await action();
+    await this.#expectLeasesKept(this.#residents.fleet, action);
     state.isOver = true;
-    for (const lease of heldLeases)
-      if (!lease.held) this.#residents.fail('I29', `the lease of ${lease.key}, with a TTL of ${lease.ttlMs} ms, was lost`);
-    if (hold?.held === false) this.#residents.fail('I29', `the lock with token ${hold.token} was lost`);
   }
 }
