@@ -92,7 +92,10 @@ async function keepLeases(region: Region, ttlMs: number, { trials, short, say }:
     await Promise.all(holders.map(({ db }) => db.close()));
     say(`trial ${trial}: ${violations.length} leases and locks of ${ttlMs} ms lost so far`);
   }
-  return report([{ name: `lost leases and locks of ${ttlMs} ms`, value: violations.length, unit: 'count' }], violations);
+  return report(
+    [{ name: `lost leases and locks of ${ttlMs} ms`, value: violations.length, unit: 'count' }],
+    violations,
+  );
 }
 
 /** A client with the default settings, which connects to `node` first. */

@@ -8,6 +8,7 @@ import {
   type NodeId,
 } from '@skerry/base';
 import type { Range } from '@skerry/testing/internal';
+import { holdersIn } from '../placement.ts';
 import type { Plan } from '../plan.ts';
 import { Probes } from '../faults/probes.ts';
 import { atLeast } from '../framework/needs.ts';
@@ -97,7 +98,9 @@ async function play({ system, faults, random }: Run): Promise<RunViolation[]> {
   if (plan.faults.size > 0) await sleep(system, plan.safetyMs);
   const resume = faults.suspend(world);
   const isReady = (): boolean =>
-    !faults.isChangingMembers(world) && [...world.machines.values()].every(({ isUp, paused }) => isUp && !paused);
+    !faults.isChangingMembers(world) &&
+    hasAllVoters(world) &&
+    [...world.machines.values()].every(({ isUp, paused }) => isUp && !paused);
   let message: string | null = null;
   for (let left = plan.lastingFaults ?? 0; left > 0 && message === null; left--) {
     await sleep(system, randomPick(random, [0, 1_500, 1_500]));
@@ -105,6 +108,15 @@ async function play({ system, faults, random }: Run): Promise<RunViolation[]> {
   }
   resume();
   return message === null ? [] : [{ invariant: 'I15', message }];
+}
+
+/** A rebuilt node is admitted before it votes again. Until then, a fault among the others could take away the majority. */
+function hasAllVoters(world: World): boolean {
+  const holders = holdersIn(world, 0);
+  return holders.every((name) => {
+    const config = world.machine(name).replica?.partitionsForTests[0]?.config;
+    return config?.voters.length === holders.length && config.votersOutgoing.length === 0;
+  });
 }
 
 /** I15: while a fault lasts, every running member completes calls, without any retry. Returns the problem, or null. */

@@ -95,7 +95,9 @@ export class Episodes {
       const isViaFollower = via !== frozen && this.#replicas.includes(via);
       if (tookMs > (isViaFollower ? followerWriteMsMax : writeMsMax) + splitVoteMs())
         this.#residents.fail('I15', `a write through ${via.name} took ${tookMs} ms after ${frozen.name} froze`);
-      sometimes.saw(via === frozen ? 'write left a frozen quiet leader' : 'write woke the followers of a frozen leader');
+      sometimes.saw(
+        via === frozen ? 'write left a frozen quiet leader' : 'write woke the followers of a frozen leader',
+      );
     });
   }
 
@@ -217,7 +219,8 @@ export class Episodes {
     const startMs = queue.nowMs;
     const reply = await this.#requests.read({ world: this.#world, node }, { kind: 'get', key, consistent: false });
     const tookMs = Math.round(queue.nowMs - startMs);
-    if (tookMs > this.#heartbeatMs + transitMs) this.#residents.fail('I15', `a local read on ${node} took ${tookMs} ms`);
+    if (tookMs > this.#heartbeatMs + transitMs)
+      this.#residents.fail('I15', `a local read on ${node} took ${tookMs} ms`);
     return (reply?.answer.kind === 'key' ? reply.answer.stalenessMs : undefined) ?? Infinity;
   }
 
@@ -250,7 +253,8 @@ export class Episodes {
   async #expectLeasesKept({ heldLeases, hold }: Fleet, action: () => Promise<unknown>): Promise<void> {
     await action();
     for (const lease of heldLeases)
-      if (!lease.held) this.#residents.fail('I29', `the lease of ${lease.key}, with a TTL of ${lease.ttlMs} ms, was lost`);
+      if (!lease.held)
+        this.#residents.fail('I29', `the lease of ${lease.key}, with a TTL of ${lease.ttlMs} ms, was lost`);
     if (hold?.held === false) this.#residents.fail('I29', `the lock with token ${hold.token} was lost`);
   }
 

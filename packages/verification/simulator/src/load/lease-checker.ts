@@ -82,6 +82,7 @@ export class LeaseChecker implements ReplicaWatcher {
       clusterTime,
       canPropose,
     } of leader.partitionsForTests) {
+      if (partition !== (renewal.partition ?? partition)) continue;
       // Until a leader has applied an entry of its own term, its log may hold an expiry from before the renewal.
       if (!isLeader || !canPropose || state.header.term !== term) continue;
       const lease = state.leases.findLive(renewal.lease);

@@ -19,6 +19,8 @@ export interface Renewal {
   readonly id: { readonly client: NonNullable<ClientRequest['id']>['client']; readonly sequence: number } | null;
   /** The client's request, or null if the renewal was forwarded. */
   readonly handle: RequestHandle | null;
+  /** After a split, several partitions have a copy of the lease, and a forwarded renewal is for only this one. */
+  readonly partition?: number;
 }
 
 export interface ReplicaWatcher {
@@ -53,15 +55,19 @@ export class WatchedReplica extends Replica {
   }
 
   override receive(from: NodeId, message: PeerMessage, now: Now): void {
-    for (const bytes of message.kind === 'forward' ? message.commands : []) {
-      const command = decodeCommand(new ByteReader(bytes));
-      if (command.kind === 'leaseKeepAlive')
-        this.#watcher.onRenewal(this, { lease: command.lease, id: command.id, handle: null }, now);
-      if (command.kind === 'leaseRenewals')
-        for (const { lease } of command.renewals)
-          this.#watcher.onRenewal(this, { lease, id: command.id, handle: null }, now);
-    }
+    if (message.kind === 'forward') this.#reportForwarded(message, now);
     super.receive(from, message, now);
+  }
+
+  #reportForwarded(message: Extract<PeerMessage, { kind: 'forward' }>, now: Now): void {
+    const partition = this.partitionsForTests[0]?.turn.slices.idOf(message.partition) ?? null;
+    if (partition === null) return;
+    for (const bytes of message.commands) {
+      const command = decodeCommand(new ByteReader(bytes));
+      if (command.kind !== 'leaseKeepAlive' && command.kind !== 'leaseRenewals') continue;
+      for (const { lease } of command.kind === 'leaseRenewals' ? command.renewals : [command])
+        this.#watcher.onRenewal(this, { lease, id: command.id, handle: null, partition }, now);
+    }
   }
 
   override flush(now: Now, hasTime?: (slice: TimeSlice) => boolean): Effects | null {
