@@ -5,6 +5,7 @@ import { deadlineBugs } from './bugs-deadlines.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
 import { identityBugs } from './bugs-identity.ts';
+import { idleBugs } from './bugs-idle.ts';
 import { instanceBugs } from './bugs-instances.ts';
 import { loadBugs } from './bugs-load.ts';
 import { lockBugs } from './bugs-locks.ts';
@@ -47,6 +48,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...identityBugs,
   ...storageBugs,
   ...loadBugs,
+  ...idleBugs,
   ...slowLinkBugs,
   ...ruleBugs,
   ...deadlineBugs,

@@ -1,0 +1,34 @@
+import { plan, type PlantedBug } from './lib/bug.ts';
+
+/** Bugs that show only after a time with nothing but renewals and watches. */
+export const idleBugs: readonly PlantedBug[] = [
+  {
+    name: 'follower-sleeps-through-request',
+    what: 'A quiet follower forwards a write without waking, so it notices a frozen leader late.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/requests/wake-stage.ts',
+        find: '      partition.quiet.wake();',
+        replace: '      if (partition.isLeader || isLocalRead(open.request.operation)) partition.quiet.wake();',
+      },
+      {
+        file: 'packages/store/replica/src/partition.ts',
+        find: 'if (!this.hasWork) return this.quiet.trackRenewals();',
+        replace: 'if (!this.hasWork || !this.isLeader) return this.quiet.trackRenewals();',
+      },
+    ],
+    caughtBy: plan('idle-92686530'),
+  },
+  {
+    name: 'lease-ends-early-after-restart',
+    what: 'A restarted node takes the expiry of a lease from its grant, and not from its last renewal.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/leases/expiry-table.ts',
+        find: '      for (const lease of page.leases) this.#pageOfLease.set(lease, page);',
+        replace: '',
+      },
+    ],
+    caughtBy: plan('idle-314500'),
+  },
+];
