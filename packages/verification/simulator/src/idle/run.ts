@@ -1,9 +1,11 @@
 import { randomChance, randomInt, randomPick } from '@skerry/base';
 import type { DeadlinesPlan } from '../deadlines/plan.ts';
 import { DeadlinesRun } from '../deadlines/run.ts';
+import { membersOf } from '../fleet/region-state.ts';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
 import { leaderOf } from '../load/leader.ts';
+import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { GlobalLocks } from '../voters/global-locks.ts';
 import { Episodes } from './episodes.ts';
@@ -77,6 +79,7 @@ export class IdleRun implements Workload {
 
   async finish(): Promise<void> {
     await Promise.all([this.#deadlines.finish(), this.#residents.expectRecovery('the last fault')]);
+    await this.#residents.callers.until(() => allRegionsVote(this.#run.system), 'some region does not vote');
     await this.#locks?.finish(this.#residents.callers);
     await this.#locks?.close();
   }
@@ -116,4 +119,13 @@ export class IdleRun implements Workload {
     if (kind === 'restart' && faults.crashAll(world)) system.sometimes.saw('quiet region crashed');
     await sleep(system, randomInt(random, 0, 1_500));
   }
+}
+
+/** An evicted region votes again only some time after its return. The last checks of global locks assume fixed voters. */
+function allRegionsVote({ worlds }: System): boolean {
+  if (worlds.length === 1) return true;
+  return worlds.flatMap(membersOf).every(({ replica }) => {
+    const view = replica?.votingRegions();
+    return view?.mayVote === true && view.voters.filter(({ counts }) => counts).length === worlds.length;
+  });
 }

@@ -6,12 +6,17 @@ import type { System } from '../system.ts';
 const writeMethods = ['set', 'swap', 'txn', 'lease'] as const;
 const retryMs = 200;
 
+/** True if the run's real clients can meet a full disk, and should then wait. */
+export function waitsForSpace({ plan }: System): boolean {
+  return plan.fullDisks !== undefined || (plan.idle !== undefined && plan.faults.has('diskFull'));
+}
+
 /**
- * With `--full-disks`, returns the client of an application that repeats a write until there is space, as the error advises.
+ * If {@link waitsForSpace}, returns the client of an application that repeats a write until there is space, as the error advises.
  * Most workloads rely on a blocking write to succeed in the end.
  */
 export function waitingForSpace(system: System, db: Client): Client {
-  if (system.plan.fullDisks === undefined) return db;
+  if (!waitsForSpace(system)) return db;
   const repeating =
     (name: (typeof writeMethods)[number]) =>
     (...parameters: unknown[]): unknown => {

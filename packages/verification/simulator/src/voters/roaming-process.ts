@@ -8,7 +8,7 @@ import {
   type ClientListeners,
   type Roads,
 } from '@skerry/testing/internal';
-import { waitingForSpace } from '../shared-fate/patient-client.ts';
+import { waitingForSpace, waitsForSpace } from '../shared-fate/patient-client.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
@@ -75,7 +75,7 @@ export class RoamingProcess {
   connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const connected = this.connectPlainly(options);
     // A further promise would change the order of events in stored plans.
-    if (this.#system.plan.fullDisks === undefined) return connected;
+    if (!waitsForSpace(this.#system)) return connected;
     return connected.then((db) => waitingForSpace(this.#system, db));
   }
 
