@@ -10,7 +10,7 @@ const quietHeartbeatMs = 500;
 /** A shorter lease keeps its partition awake. */
 const quietTtlMsMin = 10_000;
 /** Longer than a partition without requests takes to fall quiet. */
-const restMs = 1_300;
+const restMs = 1_600;
 
 type Variant = (region: Region, context: ScenarioContext) => Promise<Report>;
 
@@ -104,8 +104,12 @@ function clientOf(region: Region, node: RegionNode): Promise<Client> {
 }
 
 async function untilQuiet({ nodes }: Region): Promise<void> {
-  for (const node of nodes)
-    await until(`${node.name} to fall quiet`, async () => (await node.metric('skerry_partitions_quiet')) === 1);
+  await until('the region to fall quiet', async () => {
+    // A scrape of a node that is awake makes a consistent read, so frequent scrapes would keep it awake.
+    await pause(restMs);
+    const counts = await Promise.all(nodes.map((node) => node.metric('skerry_partitions_quiet')));
+    return counts.every((count) => count === 1);
+  });
   // The freeze begins anywhere between two heartbeats.
   await pause(Math.random() * quietHeartbeatMs);
 }
