@@ -13,8 +13,8 @@ export const idleBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/store/replica/src/partition.ts',
-        find: 'if (!this.hasWork) return this.quiet.trackRenewals();',
-        replace: 'if (!this.hasWork || !this.isLeader) return this.quiet.trackRenewals();',
+        find: 'if (!this.hasWork) return;',
+        replace: 'if (!this.hasWork || !this.isLeader) return;',
       },
     ],
     caughtBy: plan('idle-92686530'),
