@@ -59,7 +59,7 @@ describe('the fault scenarios', () => {
     expect(scenarios.map(({ name }) => name).filter((name) => !inTiers.has(name))).toEqual([]);
   });
 
-  it('include exactly five that run in CI', () => {
-    expect(importedBy('.system.test.ts')).toHaveLength(5);
+  it('include exactly six that run in CI', () => {
+    expect(importedBy('.system.test.ts')).toHaveLength(6);
   });
 });

@@ -1,6 +1,8 @@
-import type { Operation } from '@skerry/api';
+import type { ClientRequest } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../testing/world.ts';
+
+type Operation = ClientRequest['operation'];
 
 /** One Raft round through a follower fits into this time. */
 const roundMs = 12;
