@@ -1,4 +1,5 @@
 import { renameSync } from 'node:fs';
+import { expect } from 'vitest';
 import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 export interface TwoClusters {
@@ -23,6 +24,8 @@ export async function twoClusters(): Promise<TwoClusters> {
       cluster,
       ...(cluster === 'test' && { dataFolder: `${dataFolder}.test` }),
     });
+    // Until its election, a node that was killed just after a write serves watches from the state before that write.
+    expect((await skerry(endpoint, ['get', 'shop/db'])).out.trim()).toBe(cluster);
   };
   return { endpoint, switchTo };
 }
