@@ -23,6 +23,8 @@ test('the alerts and the dashboard query only metrics that a node or an agent ex
   const scrape = async (): Promise<string> => (await fetch(`${dev.nodes()[0]?.admin ?? ''}/metrics`)).text();
   // A scrape does not wait long for the counts of instances.
   await expect.poll(scrape, { timeout: 30_000 }).toMatch(/^skerry_instances/m);
+  // The other region's clock is unknown until a beat has made its round trip, which can take a second on an idle link.
+  await expect.poll(scrape, { timeout: 30_000 }).toMatch(/^skerry_region_clock_offset_seconds/m);
   const known = new Set(Array.from((await scrape()).matchAll(/^(skerry_\w+)/gm), ([, name]) => name));
   // A node exports this metric only after its first conflict.
   known.add('skerry_conflicts_recorded_total');
