@@ -105,8 +105,6 @@ function clientOf(region: Region, node: RegionNode): Promise<Client> {
 
 async function untilQuiet({ nodes }: Region): Promise<void> {
   await until('the region to fall quiet', async () => {
-    // A scrape of a node that is awake makes a consistent read, so frequent scrapes would keep it awake.
-    await pause(restMs);
     const counts = await Promise.all(nodes.map((node) => node.metric('skerry_partitions_quiet')));
     return counts.every((count) => count === 1);
   });

@@ -9,6 +9,7 @@ import {
   type OpenRequests,
 } from '@skerry/node';
 import { Metrics } from '../admin/metrics.ts';
+import { CensusFreshness } from '../delivery/services/metrics/census-freshness.ts';
 import { takeCensus, type StatedInstances } from '../delivery/services/metrics/rollout-census.ts';
 import { certificateMetrics } from './certificates.ts';
 import type { FrontEnds } from '../front-ends/front-ends.ts';
@@ -43,6 +44,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
   const { requests, gateway, started } = sources;
   const regions = (): readonly RegionStatus[] => started().replica?.regions() ?? [];
   const stated: StatedInstances = new Map();
+  const freshness = new CensusFreshness({ status: sources.status, isQuiet: () => started().replica?.isQuiet === true });
   return new Metrics({
     labels: { region: config.region, node: config.node },
     status: sources.status,
@@ -61,8 +63,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
             ),
           ),
         regions,
-        isAtRest: () =>
-          started().replica?.isQuiet === true && sources.status().partitions.every(({ quorum }) => quorum),
+        freshness,
         listLimitMax: () => config.limits.listLimitMax,
         stated,
       }),

@@ -18,6 +18,7 @@ import {
   type Trouble,
 } from '@skerry/delivery-records';
 import type { Answer, ClientRequest, ListEntry, RegionStatus } from '@skerry/replica';
+import type { CensusFreshness } from './census-freshness.ts';
 
 /* Counts the instances and open rollouts of every prefix. It only reads. */
 
@@ -39,8 +40,7 @@ export interface CensusSources {
   /** Runs a request with the node's own rights. */
   readonly ask: (request: ClientRequest) => Promise<Answer>;
   readonly regions: () => readonly Pick<RegionStatus, 'region' | 'state'>[];
-  /** True if all partitions are quiet and have a quorum. The node is then current, and a consistent read would wake them. */
-  readonly isAtRest: () => boolean;
+  readonly freshness: CensusFreshness;
   readonly listLimitMax: () => number;
   /** Each census updates it. Apply records are large, so a census reads only those that have changed. */
   readonly stated: StatedInstances;
@@ -66,7 +66,9 @@ const concurrentPrefixesMax = 16;
 /** Returns the prefixes that have or expect instances, or have trouble or an open rollout. Rejects if a record cannot be read. */
 export async function takeCensus(sources: CensusSources): Promise<PrefixCensus[]> {
   // After one consistent listing, local reads are current too. Without a quorum, reports neither change nor expire, and this fails.
-  if (!sources.isAtRest()) await list(sources, { prefix: recordsUnder('report', ''), limit: 1, consistent: true });
+  await sources.freshness.ensure(() =>
+    list(sources, { prefix: recordsUnder('report', ''), limit: 1, consistent: true }),
+  );
   const reports = await readReports(sources);
   const links = sources.regions().filter(({ state }) => state === 'self' || state === 'up');
   const reachable = new Set<string>(links.map(({ region }) => region));
