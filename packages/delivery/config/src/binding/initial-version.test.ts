@@ -162,3 +162,17 @@ test('without a command, a cache is used once the wait for Skerry has ended, or 
   await silent.status();
   expect(silent.starts).toEqual(['old', 'new']);
 });
+
+test('a command starts from its saved version, between whichever two clock readings its wait for Skerry ends', async () => {
+  const scene = await sceneWith('old');
+  const { runtime } = scene.client;
+  for (let earlyReadings = 0; earlyReadings < 20; earlyReadings++) {
+    const endMs = runtime.nowMs() + 1_000;
+    let left = earlyReadings;
+    // A real timer can fire slightly before its time.
+    const nowMs = (): number => (runtime.nowMs() >= endMs && left-- > 0 ? endMs - 0.1 : runtime.nowMs());
+    const instance = new Restarted(scene, () => new Promise(() => {}), { runtime: { ...runtime, nowMs } });
+    const [state] = await instance.status();
+    expect([earlyReadings, state, instance.starts]).toEqual([earlyReadings, 'healthy', ['old']]);
+  }
+});

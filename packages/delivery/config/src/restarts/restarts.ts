@@ -73,6 +73,8 @@ export class Restarts<T> {
   /** The latest switch is a reload that other instances may be waiting to follow. */
   #isTestingReload = false;
   #lastError = '';
+  /** When the latest decision began. Its parts share this reading, so that no deadline passes between two of them. */
+  #decisionMs: number;
   /** The command is not running, and the instance will not start it again. */
   hasEnded = false;
 
@@ -80,7 +82,8 @@ export class Restarts<T> {
     const { name, keys, runtime, update } = owner;
     this.#budget = budget;
     this.#owner = owner;
-    this.#fallbackMs = runtime.nowMs() + (budget.command?.waitMs ?? 0);
+    this.#decisionMs = runtime.nowMs();
+    this.#fallbackMs = this.#decisionMs + (budget.command?.waitMs ?? 0);
     const records = new LeasedRecords(runtime, (error) => this.#onError(error));
     this.records = records;
     const claimant = { name, keys, runtime, budget, records };
@@ -101,7 +104,7 @@ export class Restarts<T> {
   /** What the choice of the next step must respect. */
   get situation(): NonNullable<Situation['budget']> {
     const { command } = this.#budget;
-    const isEarly = this.#owner.runtime.nowMs() < this.#fallbackMs;
+    const isEarly = this.#decisionMs < this.#fallbackMs;
     return {
       avoided: this.#avoided ?? this.#heldBack,
       admitted: this.#admitted,
@@ -111,8 +114,8 @@ export class Restarts<T> {
 
   /** When {@link review} must run again even if nothing changes. */
   get dueMs(): number {
-    const nowMs = this.#owner.runtime.nowMs();
-    return Math.min(...[this.#fallbackMs, this.#slot.bypassMs, this.#reloadClaim.bypassMs].filter((ms) => ms > nowMs));
+    const deadlinesMs = [this.#fallbackMs, this.#slot.bypassMs, this.#reloadClaim.bypassMs];
+    return Math.max(this.#owner.runtime.nowMs(), Math.min(...deadlinesMs.filter((ms) => ms > this.#decisionMs)));
   }
 
   get isSlotInUse(): boolean {
@@ -137,7 +140,8 @@ export class Restarts<T> {
 
   /** Follows the marks of the stored version. This precedes the choice of a step. */
   see(goal: Goal | null): void {
-    const { state, apply } = this.#owner;
+    const { state, apply, runtime } = this.#owner;
+    this.#decisionMs = runtime.nowMs();
     if (goal === null || state().lifecycle !== 'open') return;
     const { digest } = goal.hidden ?? goal.wanted;
     if (this.#forced === undefined && state().good?.version.digest === digest) this.#ownHarm.inherit(digest);
