@@ -1,6 +1,6 @@
 import { errorCodes, errorEntry } from '@skerry/api';
 
-/** The text of `docs/errors.md`. */
+/** The text of `docs/reference/errors.md`. */
 export function describeErrors(): string {
   return `# Error codes
 

@@ -12,10 +12,10 @@ import { describeSettings } from './settings.ts';
 export async function pagesOf(files: Files): Promise<Page[]> {
   const program = await loadProgram();
   return [
-    { path: 'docs/cli-reference.md', render: () => describeCommands(program) },
-    { path: 'docs/errors.md', render: describeErrors },
-    { path: 'docs/metrics.md', render: describeMetrics },
-    { path: 'docs/settings.md', render: describeSettings },
+    { path: 'docs/reference/cli.md', render: () => describeCommands(program) },
+    { path: 'docs/reference/errors.md', render: describeErrors },
+    { path: 'docs/reference/metrics.md', render: describeMetrics },
+    { path: 'docs/reference/settings.md', render: describeSettings },
     { path: 'manifest.schema.json', render: () => `${JSON.stringify(manifestJsonSchema(), null, 2)}\n` },
     { path: 'packages/store/protocol/src/hot-codecs.ts', render: writeHotCodecs },
     sectionOf('packages/store/protocol/README.md', describeLayouts),

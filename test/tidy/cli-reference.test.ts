@@ -41,7 +41,7 @@ describe('the command reference', () => {
 describe('notesToMarkdown', () => {
   test('links pages, sets flags and addresses in code font, and escapes markup', () => {
     expect(notesToMarkdown('\nWith --url ws://host:port, ** matches. See docs/git.md#drift.\n')).toEqual([
-      'With `--url` `ws://host:port`, \\*\\* matches. See [docs/git.md#drift](git.md#drift).',
+      'With `--url` `ws://host:port`, \\*\\* matches. See [docs/git.md#drift](../git.md#drift).',
     ]);
   });
 

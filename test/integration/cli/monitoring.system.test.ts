@@ -51,7 +51,7 @@ test('the metrics reference lists every metric that a node exports', async () =>
     (await response.text()).matchAll(/^# HELP (skerry_(?!process_|nodejs_)\w+)/gm),
     ([, name]) => name,
   );
-  const reference = read('docs/metrics.md');
+  const reference = read('docs/reference/metrics.md');
   expect(names.length).toBeGreaterThan(80);
   expect(names.filter((name) => !reference.includes(`- \`${name}\`:`))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Help texts, by metric name without the prefix. `npm run generate` lists them in docs/metrics.md. */
+/** Help texts, by metric name without the prefix. `npm run generate` lists them in docs/reference/metrics.md. */
 export const agentMetricHelp = {
   agent_version_info:
     'Always 1, by version. The label key_version has the newest key version, and on a candidate, `rollout` has its ID. `skerry changes` resolves both.',

@@ -286,11 +286,11 @@ const otherErrors = {
 
 /**
  * Every error that a call can fail with, whether it comes from a replica, a connection, the HTTP API or the client.
- * `docs/errors.md` is generated from this table.
+ * `docs/reference/errors.md` is generated from this table.
  */
 export const errorTable: typeof replicaErrors & typeof otherErrors = { ...replicaErrors, ...otherErrors };
 
-/** The code of an error. docs/errors.md describes each code. */
+/** The code of an error. docs/reference/errors.md describes each code. */
 export type ErrorCode = keyof typeof errorTable;
 
 export const errorCodes: readonly ErrorCode[] = Object.keys(errorTable) as ErrorCode[];

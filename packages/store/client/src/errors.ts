@@ -13,7 +13,7 @@ export interface SkerryErrorOptions {
   readonly region?: string | null | undefined;
 }
 
-/** The error with which the client's calls reject. docs/errors.md describes each code. */
+/** The error with which the client's calls reject. docs/reference/errors.md describes each code. */
 export class SkerryError extends Error {
   override readonly name = 'SkerryError';
   /** Identifies the kind of error. Match on this field rather than on the message. */

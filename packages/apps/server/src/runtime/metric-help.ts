@@ -5,7 +5,7 @@ export interface MetricGroup {
   readonly help: Readonly<Record<string, string>>;
 }
 
-/** The help text of every metric except prom-client's own. `npm run generate` writes docs/metrics.md from this list. */
+/** The help text of every metric except prom-client's own. docs/reference/metrics.md is generated from this list. */
 export const metricGroups: readonly MetricGroup[] = [
   {
     title: 'Requests',
