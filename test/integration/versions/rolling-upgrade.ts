@@ -99,7 +99,7 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   const told = link === 'direct' ? [node, late] : [node];
   await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.7')));
   expect((await near.get('old')).value).toBeNull();
-  // Over NATS, the old region reads the other's stream from the broker by itself (docs/reference/old-releases.md).
+  // Over NATS, the old region reads the other's stream from the broker by itself.
   if (link === 'direct') expect((await inOld.get('new')).value).toBeNull();
 
   await restartOn(skerryBin, late);
