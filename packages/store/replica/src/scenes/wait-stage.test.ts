@@ -72,7 +72,7 @@ it('with `once`, a node waits for a write that a session has seen only in the fi
   expect(waitedMs(afterOf(world, leader, 500))).toBeGreaterThanOrEqual(500);
 });
 
-it('a session token does not cover a pending write that the session read from another client, as docs/limits.md warns', () => {
+it('a session token does not cover a pending write that the session read from another client, as docs/guarantees.md warns', () => {
   const { world, leader, node } = lagging();
   world.settle(world.call(node, set('pending', 'v', false), { client: 'b' }));
   expect(valueOf(world.settle(world.call(node, get('pending', false))))).toBe('v');

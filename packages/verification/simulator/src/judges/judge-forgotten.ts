@@ -6,7 +6,7 @@ import type { World } from '../world.ts';
 
 /**
  * The keys at which an evicted region's older write arrived after a tombstone was collected, each with the version from
- * which the key regressed. Last-writer-wins does not hold for these keys (docs/limits.md). This is the only anomaly
+ * which the key regressed. Last-writer-wins does not hold for these keys (docs/guarantees.md). This is the only anomaly
  * that an eviction excuses.
  */
 export type Fallen = ReadonlyMap<string, string>;

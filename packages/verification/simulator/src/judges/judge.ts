@@ -209,7 +209,7 @@ function aloneOf({ process, call }: Entry): string {
 
 /**
  * Returns a test for local reads that saw another session's pending write. Session tokens do not track such a write, so
- * another node of the region may not show it yet (docs/limits.md).
+ * another node of the region may not show it yet (docs/offline.md).
  */
 function pendingShown(journal: Journal, committed: readonly Committed[]): (entry: Entry) => boolean {
   const settledAt = new Map<string, number>();

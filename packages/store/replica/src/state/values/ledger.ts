@@ -4,7 +4,7 @@ import type { ConflictEntry } from '@skerry/api';
 import { record, uint48, text, stamp, optional, marked, region, keyValue, encoded, decoded } from '../record.ts';
 
 /**
- * A record of the conflict ledger (docs/concepts.md): the value that a merge discarded, the winning value, and the
+ * A record of the conflict ledger (docs/offline.md): the value that a merge discarded, the winning value, and the
  * time.
  */
 export interface ConflictRecord {
