@@ -2,7 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { LinkedLives, RefusedRegion } from '@skerry/replica';
 import type { Warning } from '@skerry/node';
 
-const seeIdentity = '(docs/identity.md)';
+const seeIdentity = '(docs/regions.md#keep-clusters-apart)';
 const rejoin = 'Stop this region, or add it again (docs/failover.md#remove-a-region).';
 
 /** Describes a refusal that keeps recurring. `own` is this node's region. */

@@ -280,7 +280,8 @@ export class RegionDirectory {
     if (!this.#hasRoomFor(region))
       return {
         code: 'LIMIT_EXCEEDED',
-        detail: 'partitions have been split too many times to add another region; see docs/scaling.md',
+        detail:
+          'partitions have been split too many times to add another region; see docs/operations.md#split-partitions',
       };
     const choice = operation.kind === 'addNonVoter' ? { region, voting: false } : null;
     const refusal = choice === null ? null : refusalOfRole(this.#first, choice);

@@ -19,7 +19,7 @@ const settleMsMax = 30_000;
 const steadyMs = 1_600;
 /** A dead region is down after 3 s, and relays may still hold its last beats. */
 const outageMs = { min: 4_000, max: 8_000 };
-/** Each slow line on its path adds up to 15 s (docs/slow-links.md), and a path through the far region has two. */
+/** Each slow line on its path adds up to 15 s (docs/regions.md), and a path through the far region has two. */
 const slowPathMsMax = 2 * 15_000;
 /** The load ends at this time, even if the operator is still waiting. */
 const loadMsMax = 16_000;
