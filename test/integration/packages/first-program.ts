@@ -1,7 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { repository } from './project.ts';
-
 /** A user's first program. `from` is the package of the client. */
 export const program = (from: string, endpoint: string): string => `import { connect } from '${from}';
 
@@ -35,9 +31,3 @@ console.log(config.value.mode);
 await config.close();
 await db.close();
 `;
-
-/** The README's example program, for the cluster at `endpoint`. */
-export function readmeProgram(endpoint: string): string {
-  const [, text = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(repository, 'README.md'), 'utf8')) ?? [];
-  return text.replace('ws://127.0.0.1:7110', endpoint);
-}

@@ -7,8 +7,9 @@ import { openPage } from '../console/browser.ts';
 import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { printed, program } from './first-program.ts';
 import { Project, repository, tarballs, vite } from './project.ts';
+import { expectReadmeExamples, readmeNodes } from './readme.ts';
 
-/* The packed packages with third-party tools: vite, vitest, a browser and pnpm. */
+/* The packed packages with the README's examples, and with third-party tools: vite, vitest, a browser and pnpm. */
 
 const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
@@ -23,10 +24,12 @@ describe('packages installed in an empty directory outside the repository', () =
 
   beforeAll(async () => {
     await project.installPacked();
-    await project.startDev(basePort);
+    await project.startDev(basePort, readmeNodes);
   }, 180_000);
 
   afterAll(() => project.remove(), 30_000);
+
+  test("run the README's examples", () => expectReadmeExamples(project, basePort, '@skerry/'));
 
   // The client's build for browsers needs a real one.
   test.skipIf(chromiumPath === null)(

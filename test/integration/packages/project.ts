@@ -48,9 +48,9 @@ export class Project {
     await this.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...tarballs());
   }
 
-  /** Starts one node with the installed CLI, and waits until it is ready. */
-  async startDev(basePort: number): Promise<void> {
-    const flags = ['--regions', '1', '--nodes', '1', '--base-port', String(basePort)];
+  /** Starts a dev cluster with the installed CLI, and waits until it is ready. `nodes` lists the size of each region. */
+  async startDev(basePort: number, nodes = '1'): Promise<void> {
+    const flags = ['--regions', String(nodes.split(',').length), '--nodes', nodes, '--base-port', String(basePort)];
     await this.start(this.bin('skerry'), 'dev', ...flags).prints('Ready');
   }
 

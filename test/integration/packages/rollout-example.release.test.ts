@@ -6,7 +6,7 @@ import { Program } from '../../support/harness/program.ts';
 import { freePorts } from '../../support/ports.ts';
 import { repository } from './project.ts';
 
-/* The example's failures. The test of the README runs it to its end. */
+/* The example's failures. The tests of the installed packages run it to its end. */
 
 function startExample(endpoint: string): Program {
   const example = new Program([process.execPath, 'examples/rollout/demo.mjs', endpoint], { cwd: repository });
