@@ -391,10 +391,9 @@ describe('the cache', () => {
       schema: z.object({ flag: z.boolean(), raw: z.array(z.number()) }),
       format: (bytes: Uint8Array) => [...bytes],
       cache: file,
-      startTimeoutMs: 50,
     };
     await (await bindConfig(scene.client, options)).close();
-    const config = await bind(unreachable, options);
+    const config = await bind(unreachable, { ...options, startTimeoutMs: 50 });
     expect(config.value).toEqual({ flag: true, raw: [255, 0] });
   });
 
