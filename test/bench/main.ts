@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
+import { warmCodeCache } from '../support/harness/code-cache.ts';
 import { readFlags, usage, type Flags } from './flags.ts';
 import { installPeers } from './lib/install-peers.ts';
 import { circumstances, isBusy, whyNotPublishable, type Circumstances } from './lib/machine.ts';
@@ -44,6 +45,7 @@ async function main(args: readonly string[]): Promise<number> {
     if (flags.profile !== null) mkdirSync(flags.profile, { recursive: true });
     const folder = createTestDirectory('bench', flags.data ?? tmpdir());
     process.on('exit', () => removeTestDirectory(folder));
+    await warmCodeCache();
     const problems = await measure(now, flags, { installed, folder });
     for (const problem of problems) say(`FAILED: ${problem}`);
     return problems.length === 0 ? 0 : 1;

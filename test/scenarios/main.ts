@@ -1,5 +1,6 @@
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
+import { warmCodeCache } from '../support/harness/code-cache.ts';
 import { compareBuilds } from './lib/compare-builds.ts';
 import { show, tooSlow, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
 import { scenarios } from './scenarios.ts';
@@ -57,6 +58,7 @@ async function main(): Promise<number> {
     const options = { ...flags.against, args: context.short === true ? [...args, '--short'] : args, print };
     return chosen.map(({ name }) => compareBuilds(name, options)).every(Boolean) ? 0 : 1;
   }
+  await warmCodeCache();
   const counts = { passed: 0, failed: 0, skipped: 0 };
   for (const scenario of chosen) counts[await runOne(scenario, flags)]++;
   const { passed, failed, skipped } = counts;

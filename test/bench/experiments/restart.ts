@@ -6,7 +6,6 @@ import { spreadOf } from '../lib/statistics.ts';
 const inFlight = 256;
 const keys = 10_000;
 const value = 'x'.repeat(256);
-/** A node keeps its compiled code after 15 s. */
 const lifeSeconds = 17;
 /** The last seconds of a life, of which the median is its full speed. */
 const hotSeconds = 5;

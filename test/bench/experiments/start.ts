@@ -36,13 +36,12 @@ export interface StartOptions {
 export async function measureStarts({ rounds, say, ...options }: StartOptions): Promise<Start[]> {
   const ways = Object.entries(programs);
   const starts: Start[] = [];
-  // Round 0 warms the client, and leaves the compiled code that the bundle keeps.
+  // Round 0 warms the client.
   for (let round = 0; round <= rounds; round++) {
     for (const [program, bin] of round % 2 === 0 ? ways : ways.toReversed()) {
       say(`Start ${round} of ${rounds}: ${program}…`);
-      const seconds = round === 0 ? Math.max(20, options.seconds) : options.seconds;
       const folder = join(options.folder, `start-${round}-${starts.length}-${program.length}`);
-      const start = await measureStart(program, bin, { ...options, folder, seconds });
+      const start = await measureStart(program, bin, { ...options, folder });
       if (round > 0) starts.push(start);
     }
   }

@@ -1,3 +1,4 @@
+import { subscribe } from 'node:diagnostics_channel';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { commandNamed } from './arguments/command-named.ts';
@@ -7,9 +8,6 @@ import { CompiledCode } from './startup/compiled-code.ts';
 import { fitHeapToMemoryLimit } from './startup/heap-size.ts';
 import { nodejsRefusal } from './startup/nodejs-version.ts';
 import { setServerFlags } from './startup/server-flags.ts';
-
-/** The delay before a node saves its code cache. By then it has run all its common code paths. */
-const serverSaveCacheAfterMs = 15_000;
 
 /**
  * The entry point of the bundled program. `folder` is the bundle's directory, which has `command.cjs` for the CLI and
@@ -31,16 +29,14 @@ export function start(folder: string): Promise<void> {
     join(folder, 'compiled'),
     join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'skerry'),
   ]);
-  if (isServer) {
-    setTimeout(() => {
-      code.saveCache();
-    }, serverSaveCacheAfterMs).unref();
-  } else {
-    // Save only on success. Otherwise each mistyped command name would leave a cache file.
-    process.once('exit', (exitCode) => {
-      if (exitCode === 0) code.saveCache();
-    });
-  }
+  // A `skerry server` that accepts no connection, as with --help, has not run the code that a node needs.
+  let hasRunUsualCode = !isServer;
+  if (isServer) subscribe('net.server.socket', () => void (hasRunUsualCode = true));
+  // Saving blocks the process for longer than an election timeout, so it waits for the exit. It also needs success, or each
+  // mistyped command name would leave a cache file.
+  process.once('exit', (exitCode) => {
+    if (exitCode === 0 && hasRunUsualCode) code.saveCache();
+  });
   const program = code.load(isServer ? 'server.cjs' : 'command.cjs') as typeof Program;
   return program.main();
 }

@@ -51,6 +51,15 @@ test('two releases of Node.js with the same version of V8 do not share a code ca
   expect(readdirSync(kept)).toHaveLength(2);
 });
 
+test("no code cache is saved while V8's flags differ from those of the start", () => {
+  const code = new CompiledCode(folder, 'run', [kept]);
+  code.load('main.cjs');
+  onTestFinished(() => setFlagsFromString('--max-inlined-bytecode-size=460'));
+  setFlagsFromString('--max-inlined-bytecode-size=461');
+  code.saveCache();
+  expect(readdirSync(folder)).not.toContain('kept');
+});
+
 test('a changed source file of the same length is recompiled', () => {
   start();
   writeFileSync(join(folder, 'sum.cjs'), 'exports.sum = (a, b) => a - b;');

@@ -52,6 +52,7 @@ export class CompiledCode {
   readonly #modules = new Map<string, { exports: unknown }>();
   readonly #loaded = new Map<string, Loaded>();
   readonly #cached: ReadonlyMap<string, Compiled>;
+  readonly #flagsTag = cachedDataVersionTag();
   #isComplete = true;
 
   /**
@@ -92,10 +93,10 @@ export class CompiledCode {
 
   /**
    * Saves the code of all functions that ran, if any file had to be compiled from source. Does nothing if no cache
-   * directory is writable.
+   * directory is writable, or while V8's flags differ from those of the start, because the next start would reject that code.
    */
   saveCache(): void {
-    if (this.#isComplete) return;
+    if (this.#isComplete || cachedDataVersionTag() !== this.#flagsTag) return;
     for (const file of this.#files) {
       const fresh = `${file}.${process.pid}`;
       try {
