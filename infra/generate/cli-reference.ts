@@ -1,11 +1,31 @@
-import { posix } from 'node:path';
+import { describeConfig } from '../../packages/apps/server/src/config/config.ts';
 import { withConnection, withDeadline, withWaitRegions } from '../../packages/apps/cli/src/session/command.ts';
 import { sharedGroups } from '../../packages/apps/cli/src/session/help.ts';
 import { buildProgram } from '../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../packages/apps/cli/src/testing/test-terminal.ts';
+import { inline } from './markdown.ts';
 
 type Command = Awaited<ReturnType<typeof buildProgram>>;
 type Option = Command['options'][number];
+
+/** Maps each option or note that the page has printed to the anchor of its section. A repetition links there. */
+type Printed = Map<string, string>;
+
+/** The options of reads and writes, each named by a command that has it. */
+const dataOptions: Readonly<Record<string, readonly string[]>> = {
+  'Read options': ['kv get --local', 'kv get --views'],
+  'Write options': [
+    'kv set --local',
+    'kv set --copies',
+    'kv set --message',
+    'counter add --expires-in',
+    'counter add --expires-at',
+    'kv set --skip-schema',
+    'kv set --bypass',
+  ],
+};
+
+const connectionAnchor = '#connection-options';
 
 /** Loads every command of the CLI, with a context that prints nothing and cannot connect. */
 export function loadProgram(): Promise<Command> {
@@ -15,15 +35,16 @@ export function loadProgram(): Promise<Command> {
 
 /** The text of `docs/reference/cli.md`. */
 export function describeCommands(program: Command): string {
-  const shared = withWaitRegions(withDeadline(withConnection(program.createCommand())));
-  const sharedOptions = shared.options.filter(({ hidden }) => !hidden);
-  const sharedItems = new Set(sharedOptions.map((option) => optionItem(shared, option)));
-  const listOf = (options: readonly Option[]): string => options.map((option) => optionItem(shared, option)).join('\n');
+  const printed: Printed = new Map();
+  const shared = Object.entries(sharedSections(program)).flatMap(([title, items]) => {
+    for (const item of items) printed.set(item, anchorOf(title));
+    return [`### ${title}`, items.join('\n')];
+  });
   const tasks = [...program.createHelp().groupItems([], [...program.commands], (command) => command.helpGroup())];
   const index = tasks.map(([heading, commands]) => `| ${titleOf(heading)} | ${commands.map(linkTo).join(', ')} |`);
   const chapters = tasks.flatMap(([heading, commands]) => [
     `## ${titleOf(heading)}`,
-    ...commands.flatMap((command) => commandBlocks(command, sharedItems)),
+    ...commands.flatMap((command) => commandBlocks(command, printed)),
   ]);
   return `# Command reference
 
@@ -40,58 +61,92 @@ ${notesOf(program).join('\n\n')}
 
 ## Shared options
 
-Many commands accept these options. The section of each command names the ones that apply to it.
+Each option is described once, here or under the first command that has it. The other commands link to that description.
 
-${listOf(sharedOptions.filter((option) => !isConnection(option)))}
-
-### Connection options
-
-${listOf(sharedOptions.filter(isConnection))}
+${shared.join('\n\n')}
 
 ${chapters.join('\n\n')}
 `;
 }
 
+/** The list items of the options that many commands share, by the title of their section. */
+function sharedSections(program: Command): Record<string, string[]> {
+  const shared = withWaitRegions(withDeadline(withConnection(program.createCommand())));
+  const itemsOf = (connection: boolean): string[] =>
+    shared.options
+      .filter(
+        ({ hidden, helpGroupHeading }) => !hidden && (helpGroupHeading === sharedGroups.connection) === connection,
+      )
+      .map((option) => optionItem(shared, option));
+  const data = Object.entries(dataOptions).map(([title, names]) => [title, names.map((name) => itemOf(program, name))]);
+  return { 'General options': itemsOf(false), 'Connection options': itemsOf(true), ...Object.fromEntries(data) };
+}
+
+/** The list item of an option such as `kv get --local`. */
+function itemOf(parent: Command, name: string): string {
+  const [word, ...rest] = name.split(' ');
+  const command = parent.commands.find((child) => child.name() === word);
+  if (command !== undefined) return itemOf(command, rest.join(' '));
+  const option = parent.options.find(({ long }) => long === name);
+  if (option === undefined) throw new Error(`The command ${pathOf(parent)} has no ${name}. Update dataOptions.`);
+  return optionItem(parent, option);
+}
+
 /** The Markdown blocks for a command and its subcommands. Throws if a command has no description. */
-function commandBlocks(command: Command, sharedItems: ReadonlySet<string>): string[] {
-  const help = command.createHelp();
+function commandBlocks(command: Command, printed: Printed): string[] {
   const path = pathOf(command);
   if (command.description() === '') throw new Error(`The command ${path} has no description.`);
   const aliases = command.aliases().map((alias) => `\`${pathOf(command.parent)} ${alias}\``);
-  const args = command.registeredArguments
-    .filter((argument) => help.argumentDescription(argument) !== '')
-    .map((argument) => `- \`${argument.name()}\`: ${inline(help.argumentDescription(argument))}`);
-  const subcommands = command.commands.map((child) => `- ${linkTo(child)}: ${inline(child.description())}`);
   return [
     `${command.parent?.parent === null ? '###' : '####'} \`${path}\``,
     `${inline(command.description().replace(/^./, (letter) => letter.toUpperCase()))}.`,
-    subcommands.length > 0 ? subcommands.join('\n') : fenced('text', [`${path} ${command.usage()}`]),
+    command.commands.length > 0
+      ? `Commands: ${command.commands.map(linkTo).join(', ')}.`
+      : `\`${path} ${command.usage()}\``,
     ...(aliases.length === 0 ? [] : [`Also available as ${aliases.join(' and ')}.`]),
-    ...(args.length === 0 ? [] : ['**Arguments**', args.join('\n')]),
-    ...optionBlocks(command, sharedItems),
-    ...notesOf(command),
-    ...command.commands.flatMap((child) => commandBlocks(child, sharedItems)),
+    ...optionBlocks(command, printed),
+    ...noteBlocks(command, printed),
+    ...command.commands.flatMap((child) => commandBlocks(child, printed)),
   ];
 }
 
-/** The command's own options, grouped as in its help, and a line that names its shared options. */
-function optionBlocks(command: Command, sharedItems: ReadonlySet<string>): string[] {
+/** The command's arguments and new options, grouped as in its help, and a line that links to its other options. */
+function optionBlocks(command: Command, printed: Printed): string[] {
   const help = command.createHelp();
+  const args = command.registeredArguments
+    .filter((argument) => help.argumentDescription(argument) !== '')
+    .map((argument) => `- \`${argument.name()}\`: ${inline(help.argumentDescription(argument))}`);
   const options = help.visibleOptions(command).filter(({ long }) => long !== '--help');
-  const shared = options.filter((option) => sharedItems.has(optionItem(command, option)));
-  const own = options.filter((option) => !shared.includes(option));
-  const groups = help.groupItems(own, own, (option) => option.helpGroupHeading ?? 'Options:');
-  const names = [
-    ...shared.filter((option) => !isConnection(option)).map(({ long }) => `\`${long}\``),
-    ...(shared.some(isConnection) ? ['the [connection options](#connection-options)'] : []),
-  ];
+  const placeOf = (option: Option): string =>
+    isSetting(command, option) ? 'settings.md' : (printed.get(optionItem(command, option)) ?? '');
+  const places = groupBy(options, placeOf);
+  const own = places.get('') ?? [];
+  places.delete('');
+  for (const option of own) printed.set(optionItem(command, option), anchorOf(pathOf(command)));
+
+  const tasks = groupBy(own, taskOf);
+  const itemsOf = (task: string): string[] => (tasks.get(task) ?? []).map((option) => optionItem(command, option));
+  const links = [...places].map(([place, members]) => linkToOptions(members, place));
   return [
-    ...[...groups].flatMap(([heading, members]) => [
-      `**${titleOf(heading)}**`,
-      members.map((option) => optionItem(command, option)).join('\n'),
-    ]),
-    ...(names.length === 0 ? [] : [`[Shared options](#shared-options): ${names.join(', ')}.`]),
-  ];
+    [...args, ...itemsOf('')].join('\n'),
+    ...[...tasks.keys()].flatMap((task) => (task === '' ? [] : [`**${task}**`, itemsOf(task).join('\n')])),
+    links.length === 0 ? '' : `${places.has('settings.md') ? 'Settings' : 'Shared options'}: ${links.join(', ')}.`,
+  ].filter((block) => block !== '');
+}
+
+/** The heading of an option in its command's help, or '' if that heading names no task. */
+function taskOf({ helpGroupHeading = 'Options:' }: Option): string {
+  return ['Options:', ...Object.values(sharedGroups)].includes(helpGroupHeading) ? '' : titleOf(helpGroupHeading);
+}
+
+function isSetting(command: Command, option: Option): boolean {
+  return pathOf(command) === 'skerry server' && describeConfig().some(({ field }) => field === option.attributeName());
+}
+
+function linkToOptions(options: readonly Option[], place: string): string {
+  const names = options.map(({ long, mandatory }) => `\`${long}\`${mandatory ? ' (required)' : ''}`);
+  const isWholeGroup = place === connectionAnchor && options.some(({ long }) => long === '--endpoint');
+  return `[${isWholeGroup ? 'connection options' : names.join(', ')}](${place})`;
 }
 
 function optionItem(command: Command, option: Option): string {
@@ -99,8 +154,16 @@ function optionItem(command: Command, option: Option): string {
   return `- \`${option.flags}\`${option.mandatory ? ' (required)' : ''}: ${text}`;
 }
 
-function isConnection({ helpGroupHeading }: Option): boolean {
-  return helpGroupHeading === sharedGroups.connection;
+/** The command's notes. A link replaces each note that an earlier command has too. */
+function noteBlocks(command: Command, printed: Printed): string[] {
+  const blocks = notesOf(command).map((note) => {
+    const place = printed.get(note);
+    // Labels and examples belong to the text around them.
+    if (place !== undefined && note.endsWith('.')) return `See also [the notes above](${place}).`;
+    printed.set(note, anchorOf(pathOf(command)));
+    return note;
+  });
+  return [...new Set(blocks)];
 }
 
 /** The text that follows the options in a command's help, as Markdown blocks. */
@@ -113,39 +176,23 @@ function notesOf(command: Command): string[] {
   return notesToMarkdown(text.slice(command.helpInformation().length));
 }
 
+const examplesLabel = /^Examples?:$/m;
+
 /** Converts help text to Markdown blocks. Indented lines become a code block, which is shell code after "Examples:". */
 export function notesToMarkdown(notes: string): string[] {
   const runs = notes.match(/(?:^ {2}.*\n?)+|(?:^\S.*\n?)+/gm) ?? [];
-  return runs.map((run, i) => {
-    if (!run.startsWith(' ')) return inline(run.trimEnd());
+  return runs.flatMap((run, i) => {
+    if (!run.startsWith(' ')) return inline(run.replace(examplesLabel, '').trimEnd()) || [];
     const lines = run
       .trimEnd()
       .split('\n')
       .map((line) => line.slice(2));
-    if (!/^Examples?:$/m.test(runs[i - 1] ?? '')) return fenced('text', lines);
+    if (!examplesLabel.test(runs[i - 1] ?? '')) return fenced('text', lines);
     // Two or more spaces separate an example from its explanation.
     return fenced(
       'sh',
       lines.map((line) => line.replace(/(?<=\S) {2,}/, '$&# ')),
     );
-  });
-}
-
-const pageReference = /docs\/[\w/-]+\.md(?:#[\w-]+)?/;
-const flagOrVariable = /(?<![\w-])(?:--[a-z][a-z\d-]*|-[a-z]\b|[A-Z]+_[A-Z_]+(?:=\w+)?)/;
-/** Markdown would turn an address with a placeholder into a dead link. */
-const address = /\b[a-z]+:\/\/(?:[^\s,;]*[^\s,;.)])?/;
-const markup = /[\\`*_<>[\]$~]/;
-const inlineParts = new RegExp(
-  `(${pageReference.source})|(${flagOrVariable.source}|${address.source})|${markup.source}`,
-  'g',
-);
-
-/** Links the pages that `text` names, sets flags, variables and addresses in code font, and escapes other markup. */
-function inline(text: string): string {
-  return text.replaceAll(inlineParts, (match: string, page?: string, code?: string) => {
-    if (page !== undefined) return `[${page}](${posix.relative('docs/reference', page)})`;
-    return code === undefined ? `\\${match}` : `\`${code}\``;
   });
 }
 
@@ -158,9 +205,19 @@ function titleOf(heading: string): string {
 }
 
 function linkTo(command: Command): string {
-  return `[\`${command.name()}\`](#${pathOf(command).replaceAll(' ', '-')})`;
+  return `[\`${command.name()}\`](${anchorOf(pathOf(command))})`;
+}
+
+function anchorOf(heading: string): string {
+  return `#${heading.toLowerCase().replaceAll(' ', '-')}`;
 }
 
 function pathOf(command: Command | null): string {
   return command === null ? '' : `${pathOf(command.parent)} ${command.name()}`.trimStart();
+}
+
+function groupBy(options: readonly Option[], keyOf: (option: Option) => string): Map<string, Option[]> {
+  const groups = new Map<string, Option[]>();
+  for (const option of options) groups.set(keyOf(option), [...(groups.get(keyOf(option)) ?? []), option]);
+  return groups;
 }
