@@ -36,7 +36,7 @@ const outputCharactersMax = 600;
 const outputLinesMax = 5;
 const loggedCharactersMax = 8_000;
 /** The limit on a filter's output. A decrypted value is far smaller, unless YAML aliases multiply its size. */
-const filterBytesMax = 64 * 1_024 * 1_024;
+export const filterBytesMax: number = 64 * 1_024 * 1_024;
 /** How long to wait for the output of a failed command. A process that left the group can hold the pipes open. */
 const drainMs = 500;
 

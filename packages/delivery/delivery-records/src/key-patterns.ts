@@ -1,8 +1,8 @@
 import { isWellFormed, utf8Length, withoutNested } from '@skerry/base';
 import { systemPrefix } from '@skerry/api';
 
-const patternBytesMax = 512;
-const wildcardsMax = 8;
+export const patternBytesMax = 512;
+export const wildcardsMax = 8;
 const slash = '/'.charCodeAt(0);
 
 /** No pattern matches the system keys, or the keys of locks, elections and `getLastLog`. */

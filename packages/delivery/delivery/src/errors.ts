@@ -1,3 +1,7 @@
+import type { SkerryError } from '@skerry/client';
+
+type ErrorCode = SkerryError['code'];
+
 /**
  * - `BAD_PREFIX`, `BAD_DIRECTORY`: an argument is wrong.
  * - `BAD_MANIFEST`: the manifest of a repository has a mistake. Each line of `details` names one.
@@ -33,6 +37,14 @@ export type DeliveryErrorCode =
   | 'PROTECTED'
   | 'FROZEN'
   | 'ROLLOUT';
+
+type Hyphenated<Text> = Text extends `${infer Head}_${infer Rest}` ? `${Head}-${Hyphenated<Rest>}` : Text;
+
+export type ErrorReason<Code extends string = DeliveryErrorCode | ErrorCode> = Hyphenated<Lowercase<Code>>;
+
+export function errorReason(code: DeliveryErrorCode | ErrorCode): ErrorReason {
+  return code.toLowerCase().replaceAll('_', '-') as ErrorReason;
+}
 
 /** A refusal by this package, before anything was written. Errors of the cluster are a `SkerryError`. */
 export class DeliveryError extends Error {

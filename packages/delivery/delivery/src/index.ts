@@ -20,7 +20,7 @@ export { markEncrypted } from './encrypted/mark-plan.ts';
 export { encryptionNames, encryptionOfValues, plainTwinsOf } from './encrypted/names.ts';
 export { encryptedLines, encryptedValueText, type EncryptedLine } from './encrypted/wording.ts';
 export { EnvironmentError, readEnvironment } from './environment.ts';
-export { DeliveryError, type DeliveryErrorCode } from './errors.ts';
+export { DeliveryError, errorReason, type DeliveryErrorCode } from './errors.ts';
 export { excluding } from './exclude.ts';
 export { findApplied, type Applied } from './find-applied.ts';
 export { planDirectory, readDirectory, type InspectOptions } from './inspect-directory.ts';

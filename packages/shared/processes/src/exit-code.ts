@@ -1,4 +1,4 @@
-/** The exit codes of every `skerry` command. See docs/cli.md. */
+/** The exit codes of every `skerry` command. See docs/reference/exit-reasons.md. */
 export const exitCode = {
   valid: 0,
   /** Wrong usage, no connection, a typed error from the cluster. */

@@ -97,7 +97,7 @@ export function isRecipeKey(key: string): boolean {
 }
 
 /** Limits the total size of the differences, because the caller holds all of them in memory. */
-const differenceBytesMax = 256 * 1_024 * 1_024;
+export const differenceBytesMax: number = 256 * 1_024 * 1_024;
 /** Upper bounds for the encoding of one change without its key and value, and of the rest of a request. */
 const changeOverheadBytes = 256;
 const requestOverheadBytes = 1_024 + messageBytesMax;

@@ -2,7 +2,7 @@ import { ConsulError, unsupported } from './errors.ts';
 import { JsonInput } from './json-input.ts';
 import type { KvOperation } from './kv-steps.ts';
 
-const operationsMax = 64;
+export const operationsMax = 64;
 
 /** Reads the body of `PUT /v1/txn`. */
 export function parseTransaction(body: Uint8Array): KvOperation[] {

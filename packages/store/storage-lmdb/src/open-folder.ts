@@ -56,7 +56,7 @@ export interface OpenFolder {
 }
 
 const gibibyte = 1_024 * 1_024 * 1_024;
-const defaultMapBytesMax = 64 * gibibyte;
+export const defaultMapBytesMax: number = 64 * gibibyte;
 /** The limit on the initial size of the memory map. LMDB enlarges the map when the data outgrows it. */
 const firstMapBytesMax = 16 * gibibyte;
 

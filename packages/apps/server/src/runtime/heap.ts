@@ -5,7 +5,8 @@ import { getHeapStatistics } from 'node:v8';
  */
 
 /** A front end needs up to half of this for each key of a response while it encodes the response. */
-const heapBytesPerKey = 2_048;
+export const heapBytesPerKey = 2_048;
+export const rollbackHeapShare = 0.25;
 
 /** The most keys in the response to one etcd range or Consul listing. */
 export function intervalKeysMax(): number {
@@ -14,5 +15,5 @@ export function intervalKeysMax(): number {
 
 /** The memory that all HTTP rollbacks may hold together. */
 export function rollbackBytesMax(): number {
-  return Math.floor(getHeapStatistics().heap_size_limit / 4);
+  return Math.floor(getHeapStatistics().heap_size_limit * rollbackHeapShare);
 }

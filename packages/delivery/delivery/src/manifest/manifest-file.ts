@@ -5,7 +5,7 @@ import { nodeFs, nodePath } from '../node-modules.ts';
 import { placeholderOf } from '../worktree/contents.ts';
 import { Checkout } from './checkout.ts';
 
-const manifestBytesMax = 1_024 * 1_024;
+export const manifestBytesMax: number = 1_024 * 1_024;
 
 export interface ManifestFile {
   readonly bytes: Uint8Array;

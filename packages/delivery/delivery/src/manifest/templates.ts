@@ -12,7 +12,7 @@ export interface Template {
 }
 
 const variablePattern = /\{([A-Za-z][\w-]*)\}/g;
-const variablesMax = 32;
+export const variablesMax = 32;
 
 export function parseTemplate(text: string, place: Place): Template | undefined {
   if (text.includes('${'))

@@ -1,7 +1,8 @@
+import type { SkerryError } from '@skerry/client';
 import { partsOf, prepare, type ApplyOptions } from '../apply.ts';
 import { otherTypeText, requireValidFiles, type ChangeSet } from '../change-set.ts';
 import { findClashes } from '../clashes.ts';
-import { DeliveryError } from '../errors.ts';
+import { DeliveryError, errorReason } from '../errors.ts';
 import type { Plan } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
 import type { Head } from '../rollout/starting/abandoned.ts';
@@ -22,7 +23,7 @@ import { commitText } from './checkout.ts';
 import { foreignRefusal } from './foreign-values.ts';
 import { storedViolations } from './plan-target.ts';
 import type { RolloutChoices, Target } from './repository-types.ts';
-import type { RepositoryApplyOptions, RepositoryPlan, Skip, TargetPlan } from './run-types.ts';
+import type { RepositoryApplyOptions, RepositoryPlan, Skip, TargetPlan, TargetReason } from './run-types.ts';
 
 /* The decisions of a run that need no cluster. */
 
@@ -150,8 +151,8 @@ const skipReasons: ReadonlySet<string> = new Set([
   'frozen',
 ]);
 
-export function reasonOf(error: { readonly code: string }): string {
-  return error instanceof RolloutRefusal ? error.reason : error.code.toLowerCase().replaceAll('_', '-');
+export function reasonOf(error: DeliveryError | SkerryError): TargetReason {
+  return error instanceof RolloutRefusal ? error.reason : errorReason(error.code);
 }
 
 /** Returns null if the error does more than skip its target. */

@@ -82,7 +82,7 @@ function withSkipWarning(planned: Prediction, skipped: readonly TargetPlan[]): P
   const earlier = skipped.find((one) => one.target.entry < target.entry && haveSameVariables(one.target, target));
   const hasChanges = plan.schemas !== undefined || plan.entries.some(({ action }) => action !== 'orphan');
   const waits = earlier &&
-    hasChanges && { reason: 'earlier-skipped', message: `${earlier.target.prefix} would be skipped` };
+    hasChanges && { reason: 'earlier-skipped' as const, message: `${earlier.target.prefix} would be skipped` };
   const skip = planned.skip ?? waits;
   return skip
     ? { ...planned, skip, warnings: [...warnings, `apply would skip this target: ${skip.message}`] }

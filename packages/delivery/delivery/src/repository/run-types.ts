@@ -1,6 +1,7 @@
 import type { CallOptions } from '@skerry/client';
 import type { ApplyOptions } from '../apply.ts';
 import type { Origin } from '../change-set.ts';
+import type { ErrorReason } from '../errors.ts';
 import type { Plan, Problem } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
 import type { AdmissionOptions } from '../rollout/starting/admission.ts';
@@ -9,6 +10,7 @@ import type { Gaps } from '../rollout/decisions/gaps.ts';
 import type { Headcount } from '../rollout/decisions/headcount.ts';
 import type { RolloutOutcome } from '../rollout/status/outcome.ts';
 import type { RolloutSummary } from '../rollout/status/status.ts';
+import type { EndReason, RefusalReason } from '../rollout/records/reasons.ts';
 import type { RolloutOptions } from '../rollout/records/store.ts';
 import type { EarlierVerdict } from '../rollout/starting/verdicts.ts';
 import type { Checkout, CommitOrder } from './checkout.ts';
@@ -34,9 +36,21 @@ export interface ForeignValues extends SearchResult {
   readonly isOtherBranch: boolean;
 }
 
+/** docs/reference/exit-reasons.md describes each reason. Later releases may add some. */
+export type TargetReason =
+  | EndReason
+  | RefusalReason
+  | ErrorReason
+  | 'no-instances'
+  | 'unreviewed'
+  | 'earlier-skipped'
+  | 'earlier-held'
+  | 'earlier-failed'
+  | 'interrupted';
+
 /** Why an apply skips a target. The fields are those of its {@link TargetResult}. */
 export interface Skip {
-  readonly reason: string;
+  readonly reason: TargetReason;
   readonly message: string;
 }
 
@@ -120,13 +134,8 @@ export type TargetState = 'unchanged' | 'applied' | 'promoted' | 'held' | 'skipp
 export interface TargetResult {
   readonly prefix: string;
   readonly state: TargetState;
-  /**
-   * A machine-readable cause, or null if the state says all. Besides the reasons of rollouts and error codes in lower case, it can be
-   * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `unreviewed`, `older-commit`, `earlier-skipped`, `earlier-held`,
-   * `earlier-failed`, `incomplete`, `interrupted`, `missing-instances`, `rejected`, `reverted`, `diverged`, `other-manifest`,
-   * `no-commit`, `stored-state`, `frozen` or `protected`.
-   */
-  readonly reason: string | null;
+  /** A machine-readable cause, or null if the state says all. */
+  readonly reason: TargetReason | null;
   /** The cause and the remedy, as a clause. It is null if `reason` is, or if `rollout` tells the cause. */
   readonly message: string | null;
   /** True if a call to the cluster failed, as opposed to a refusal or an abort. */

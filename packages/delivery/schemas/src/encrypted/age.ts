@@ -12,7 +12,7 @@ const tagBytes = 16;
 const chunkBytes = 65_536 + tagBytes;
 const newline = 0x0a;
 /** An agent tries its keys on each recipient in turn. */
-const recipientsMax = 1_024;
+export const recipientsMax = 1_024;
 
 /** Throws {@link ParseError} unless the bytes are a binary or an armored age file. */
 export function checkAge(bytes: Uint8Array): void {

@@ -29,7 +29,7 @@ import {
 } from './writes.ts';
 
 /** etcd's default for the comparisons, and for the operations of each branch. A nested transaction gets what its parents leave. */
-const operationsMax = 128;
+export const operationsMax = 128;
 /** By etcd's numbers. */
 const relations = ['=', '>', '<', '!='] as const;
 

@@ -11,7 +11,7 @@ import { WatchIndex, type Watched } from './watch-index.ts';
 export const readCacheBytesMax: number = 32 * 1_024 * 1_024;
 const resultsMax = 1_024;
 /** A larger result would leave no room for its encodings. */
-const resultBytesMax = 10 * 1_024 * 1_024;
+export const resultBytesMax: number = 10 * 1_024 * 1_024;
 const unusedMsMax = 60_000;
 /** The heap that the objects of one entry or event take. */
 export const itemHeapBytes = 256;

@@ -102,8 +102,8 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
 function withSkips(plan: RepositoryPlan, results: readonly TargetResult[] | null): RepositoryPlan {
   if (results === null) return plan;
   const targets = plan.targets.map(({ skip: _predicted, ...planned }, at) => {
-    const { state, reason, message } = results[at] ?? {};
-    return state === 'skipped' ? { ...planned, skip: { reason: reason ?? state, message: message ?? '' } } : planned;
+    const { state, reason = null, message } = results[at] ?? {};
+    return state === 'skipped' && reason !== null ? { ...planned, skip: { reason, message: message ?? '' } } : planned;
   });
   return { ...plan, targets };
 }

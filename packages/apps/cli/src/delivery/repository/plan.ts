@@ -1,4 +1,4 @@
-import { checkRepository, DeliveryError, RolloutRefusal, type RepositoryPlan } from '@skerry/delivery';
+import { checkRepository, DeliveryError, errorReason, RolloutRefusal, type RepositoryPlan } from '@skerry/delivery';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { asCliError } from '../plan/planning.ts';
 import { formatJson } from '../../output/format.ts';
@@ -34,7 +34,7 @@ export async function planManifest(context: CliContext, flags: RepositoryPlanFla
 export function refusalJson(error: DeliveryError): object {
   const { code, message, details } = error;
   return {
-    reason: error instanceof RolloutRefusal ? error.reason : code.toLowerCase().replaceAll('_', '-'),
+    reason: error instanceof RolloutRefusal ? error.reason : errorReason(code),
     message,
     details,
   };

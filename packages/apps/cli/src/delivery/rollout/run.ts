@@ -1,10 +1,12 @@
 import {
   DeliveryError,
+  errorReason,
   RolloutRefusal,
   runRollout,
   type RolloutOptions,
   type RolloutOutcome,
   type RolloutProgress,
+  type TargetReason,
 } from '@skerry/delivery';
 import { isAdmitRefusal, isRuleRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
@@ -21,21 +23,23 @@ export interface RunInput {
   readonly options: RolloutOptions & { readonly id?: string };
 }
 
+export type CommandReason = TargetReason | 'not-confirmed' | 'error';
+
 /** The controller stopped without ending the rollout. */
 class Interruption extends CliError {
-  readonly reason: string;
+  readonly reason: CommandReason;
 
-  constructor(message: string, code: ExitCode, reason: string) {
+  constructor(message: string, code: ExitCode, reason: CommandReason) {
     super(message, code);
     this.reason = reason;
   }
 }
 
 /** The `reason` in JSON output of a command that failed. */
-export function reasonOf(error: unknown, { terminal }: Session): string {
+export function reasonOf(error: unknown, { terminal }: Session): CommandReason {
   if (error instanceof RolloutRefusal || error instanceof Interruption) return error.reason;
   if (terminal.interrupted.aborted) return 'interrupted';
-  if (error instanceof DeliveryError || isTypedError(error)) return error.code.toLowerCase().replaceAll('_', '-');
+  if (error instanceof DeliveryError || isTypedError(error)) return errorReason(error.code);
   return error instanceof CliError && error.code === exitCode.refused ? 'not-confirmed' : 'error';
 }
 

@@ -48,7 +48,7 @@ interface Candidate {
 }
 
 /** The start keeps the replaced values for an undo, and both must fit into one transaction. */
-const replacedBytesMax = 2 * 1_024 * 1_024;
+export const replacedBytesMax: number = 2 * 1_024 * 1_024;
 
 /**
  * Stores the candidate, and returns the ID of its rollout. No instance sees it until `runRollout` selects one. It refuses a change that

@@ -37,8 +37,8 @@ export interface SchemaRoutesOptions {
 
 const schemasPath = '/v1/schemas/';
 const validatePath = '/v1/validate/';
-const schemasMax = 2_000;
-const patternsMax = 32;
+export const schemasMax = 2_000;
+export const patternsMax = 32;
 /** The approximate number of violating stored values that an error lists. */
 const listedMax = 20;
 
