@@ -6,7 +6,14 @@ import { readFiles, readSource } from './source.ts';
 
 const protocolPage = 'packages/store/protocol/README.md';
 const documents = [
-  ...['README.md', 'CONTRIBUTING.md', 'ARCHITECTURE.md', 'examples/README.md', protocolPage].map(readSource),
+  ...[
+    'README.md',
+    'CONTRIBUTING.md',
+    'ARCHITECTURE.md',
+    'examples/README.md',
+    'examples/shop/README.md',
+    protocolPage,
+  ].map(readSource),
   ...readFiles('docs', ['.md']),
 ];
 const { scripts } = JSON.parse(readSource('package.json').text) as { scripts: Record<string, string> };

@@ -1,9 +1,13 @@
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { chromiumPath, launch } from '../../support/chromium.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { hasNatsServer, natsProgram } from '../../support/harness/nats-broker.ts';
+import { Program } from '../../support/harness/program.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { openPage } from '../console/browser.ts';
+import { expectUnitTestsPass, shopThroughOutage } from '../shop/journey.ts';
 import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { printed, program } from './first-program.ts';
 import { Project, repository, tarballs, vite } from './project.ts';
@@ -81,3 +85,23 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     }
   });
 });
+
+// The journey needs a browser and a NATS server. It shares this file, because packing replaces the tarballs.
+test.skipIf(chromiumPath === null || !hasNatsServer)(
+  'the shop runs from the tarballs, on nine nodes over NATS (skipped without chromium or nats-server)',
+  async () => {
+    const project = new Project();
+    onTestFinished(() => project.remove(), 30_000);
+    await project.installPacked();
+    cpSync(join(repository, 'examples', 'shop'), project.folder, { recursive: true });
+    await expectUnitTestsPass((...args) => project.start(process.execPath, ...args));
+
+    const shopPort = await freeBasePort();
+    const dev = new DevProcess(shopPort, ['--link', 'nats'], { SKERRY_NATS_SERVER: natsProgram! });
+    onTestFinished(() => dev.stop());
+    await dev.ready();
+    const options = { cwd: project.folder, env: { SKERRY_DATA: dev.folder }, isAttached: true };
+    const start = (...args: string[]): Program => new Program([process.execPath, ...args], options);
+    await shopThroughOutage({ endpoint: `ws://127.0.0.1:${shopPort + 210}`, start });
+  },
+);
