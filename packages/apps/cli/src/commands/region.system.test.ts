@@ -373,6 +373,15 @@ describe('region wait', () => {
     expect([await runCli(['region', 'wait'], testTerminal(), connect), attempts]).toEqual([0, 3]);
   });
 
+  test('waits for its whole timeout although each call times out', async () => {
+    const cli = await start(1);
+    cli.script = () => ({ regions: () => Promise.reject(new SkerryError({ code: 'TIMEOUT' })) });
+    expect(await cli.line('region wait --timeout 700')).toMatchObject({
+      code: exitCode.timeout,
+      err: 'skerry: timed out while waiting: a response from the cluster\n',
+    });
+  });
+
   test('times out and names what is not up', async () => {
     const run = await wait([region('region-1', 'self', { synchronized: false }), region('region-3', 'down')], {
       partitions: [{ partition: 0, quorum: false, voters: ['region-1-1', 'n2'] }],

@@ -5,6 +5,7 @@ import { withLagKnown, type RegionStatus } from '@skerry/protocol';
 import { Argument, Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { timeoutSignal } from '../base/timeout-signal.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { locate, type AdminConnection } from '../cluster/admin.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { evictionPreview, regionsOnceSettled } from '../regions/eviction.ts';
@@ -296,7 +297,8 @@ function waitCommand(context: CliContext): Command {
     let down: readonly string[] = [];
     try {
       for (; ; await delay(pollMs, undefined, { signal })) {
-        const regions = await db.regions({ signal });
+        const regions = await db.regions({ signal }).catch(nullOnTimeout);
+        if (regions === null) continue;
         down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
         const problems = await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
         if (problems.length === 0) return done(session);
@@ -313,6 +315,12 @@ function waitCommand(context: CliContext): Command {
       );
     }
   });
+}
+
+/** A node that is starting on a busy machine can take longer than one call waits, which must not end the whole wait. */
+function nullOnTimeout(error: unknown): null {
+  if (isTypedError(error) && error.code === 'TIMEOUT') return null;
+  throw error;
 }
 
 function declareFirstCommand(context: CliContext): Command {
