@@ -39,7 +39,7 @@ export class LinkError {
     this.#denial = { message, atMs: performance.now() };
     // Deduplicate by the subject's first four tokens, because later tokens contain random IDs.
     if (isFirst(this.#loggedDenials, `${operation} ${subject.split('.', 4).join('.')}`))
-      this.#context.logger.warn({ reason: message }, 'the NATS user lacks a permission (see docs/deploy.md); retrying');
+      this.#context.logger.warn({ reason: message }, 'the NATS user lacks a permission (see docs/nats.md); retrying');
   }
 
   /** NATS does not announce a new permission. Denied operations are retried, so a denial that stops recurring has ended. */

@@ -154,7 +154,7 @@ export class LinkedRegions {
     ];
     if (error === null) return [...(this.carrier.warnings?.() ?? []), ...rejected];
     return [
-      { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
+      { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/nats.md).' },
       ...rejected,
     ];
   }

@@ -58,7 +58,7 @@ function natsFinding(servers: string, users: readonly NodeView[], overview: Over
           ),
     nextStep: sentences(
       isDown && 'Restart NATS. Replication then resumes automatically.',
-      rejected !== undefined && 'Check the NATS credentials, certificates and permissions (docs/deploy.md).',
+      rejected !== undefined && 'Check the NATS credentials, certificates and permissions (docs/nats.md).',
       !isDown &&
         rejected === undefined &&
         'Other nodes are connected to NATS, so check the network of the affected nodes.',
