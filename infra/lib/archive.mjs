@@ -1,5 +1,5 @@
-// The archive that needs no Node.js: the files of the container image, the running Node.js, and a launcher.
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+// The archive that needs no Node.js: the files of the container image, the running Node.js, a launcher, and files for operators.
+import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CommandError, root, run } from './process.mjs';
 
@@ -11,6 +11,16 @@ import { CommandError, root, run } from './process.mjs';
  */
 
 const packing = join(root, 'infra', 'pack');
+
+/** The files below `infra` that the archive has below `share/skerry`. */
+const operatorFiles = [
+  'systemd/skerry.service',
+  'systemd/skerry-agent.service',
+  'systemd/skerry-fetch.service',
+  'monitoring/alerts.yaml',
+  'monitoring/dashboard.json',
+  'nats',
+];
 
 /**
  * Returns why a copy of this Node.js cannot go into the archive, or null if it can.
@@ -75,6 +85,8 @@ async function layOut(prefix, license) {
   copyFileSync(join(packing, 'skerry.sh'), launcher);
   copyFileSync(process.execPath, join(runtime, 'node'));
   copyFileSync(license, join(runtime, 'LICENSE'));
+  for (const path of operatorFiles)
+    cpSync(join(root, 'infra', path), join(prefix, 'share', 'skerry', path), { recursive: true });
   const code = await run(process.execPath, [join(packing, 'dist', 'image.js'), files]);
   // Every user must be able to run the command, whatever the umask of the build was.
   return code || run('chmod', ['-R', 'u=rwX,go=rX', prefix]);
@@ -87,7 +99,7 @@ async function layOut(prefix, license) {
 function compress(directory, name) {
   // When root unpacks an archive, the files get the recorded owner.
   const owner = process.platform === 'linux' ? ['--owner=0', '--group=0'] : ['--uid=0', '--gid=0'];
-  // `bin` and `lib` get no entries, which would change the owner and the mode of those directories in the prefix.
-  const members = [`${name}/bin/skerry`, `${name}/lib/skerry`];
+  // `bin`, `lib` and `share` get no entries, which would change the owner and the mode of those directories in the prefix.
+  const members = [`${name}/bin/skerry`, `${name}/lib/skerry`, `${name}/share/skerry`];
   return run('tar', ['-czf', `${name}.tar.gz`, '--numeric-owner', ...owner, ...members], { cwd: directory });
 }

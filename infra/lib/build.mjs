@@ -55,7 +55,8 @@ function isBundled() {
     ...['bin', 'guard'].flatMap((folder) => filesIn(join(directory, folder))),
   ]);
   const page = join(root, 'packages', 'apps', 'console', 'dist', '.built-from');
-  const inputs = [page, join(packing, '.tsbuildinfo'), join(root, 'node_modules', '.skerry-install'), ...parts];
+  const tools = [join(packing, '.tsbuildinfo'), join(root, 'node_modules', '.skerry-install')];
+  const inputs = [page, ...tools, ...filesIn(join(root, 'infra', 'systemd')), ...parts];
   const bundledMs = timeOf(join(root, 'dist', 'bundled'));
   return inputs.every((file) => timeOf(file) < bundledMs);
 }

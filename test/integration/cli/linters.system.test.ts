@@ -120,6 +120,7 @@ describe.skipIf(!has('docker-compose'))('containers (skipped without docker-comp
   );
 });
 
-test.skipIf(!has('systemd-analyze'))('the systemd unit is valid (skipped without systemd-analyze)', () => {
-  expect(run('systemd-analyze', 'verify', `${infra}systemd/skerry.service`)).toEqual({ code: 0, said: '' });
+test.skipIf(!has('systemd-analyze'))('the systemd units are valid (skipped without systemd-analyze)', () => {
+  const units = ['skerry', 'skerry-agent', 'skerry-fetch'].map((name) => `${infra}systemd/${name}.service`);
+  expect(run('systemd-analyze', 'verify', ...units)).toEqual({ code: 0, said: '' });
 });

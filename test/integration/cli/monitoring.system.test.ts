@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -56,11 +56,10 @@ test('the metrics reference lists every metric that a node exports', async () =>
   expect(names.filter((name) => !reference.includes(`- \`${name}\`:`))).toEqual([]);
 });
 
-test('the settings file in the deployment guide is valid', async () => {
-  const [, settings = ''] = /```json\n(.*?)```/s.exec(read('docs/deploy.md')) ?? [];
-  const file = join(dev.folder, 'node.json');
-  // The guide tells the reader to replace this placeholder.
-  writeFileSync(file, settings.replace('"TOKEN"', '"a-token-of-sufficient-length"'));
+test('--print-config accepts the settings of skerry cluster init, and shows the source of each', async () => {
+  const cluster = join(dev.folder, 'shop');
+  await dev.skerry('cluster', 'init', cluster, '--region', 'north=10.0.0.1,10.0.0.2,10.0.0.3');
+  const file = join(cluster, 'nodes', 'north-1', 'node.json');
   const shown = await dev.skerry(
     'server',
     '--print-config',
@@ -80,7 +79,7 @@ test('the settings file in the deployment guide is valid', async () => {
   );
   expect(rows.get('region')).toEqual(['north', file, 'restart']);
   expect(rows.get('limits.txnReadBytesMax')).toEqual(['7', '--limits', 'reload']);
-  expect(rows.get('clientPort')).toEqual(['7110', 'default', 'restart']);
+  expect(rows.get('replication')).toEqual(['0', 'default', 'restart']);
 });
 
 test('each alert has a runbook', () => {

@@ -43,7 +43,7 @@ async function step(name: string, inputs: readonly string[], work: () => Promise
 
 /** The names and contents of the files that the image and the archive are made from. */
 function sources(): string[] {
-  const unused = /^(?:docs|examples|test|infra\/(?:helm|systemd))\/|\.(?:md|test\.ts)$|\/compose[^/]*$/;
+  const unused = /^(?:docs|examples|test|infra\/helm)\/|\.(?:md|test\.ts)$|\/compose[^/]*$/;
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   return execFileSync('git', args, { cwd: repository, encoding: 'utf8' })
     .split('\0')

@@ -5,8 +5,7 @@ import { blocksOf } from './manual.ts';
 import { agentToken, createConfig, secrets } from './shop.ts';
 
 const container = 'server';
-const token = crypto.randomUUID();
-const operator = `export SKERRY_ENDPOINTS=wss://10.0.0.1:7110 SKERRY_TLS_CA=/files/certs/ca.pem SKERRY_ACCESS_TOKEN=${token}`;
+const operator = 'export SKERRY_CONFIG=/files/shop/operator.json';
 /** `LoadCredential` needs shared mounts, which systemd sets up by itself only outside a container. */
 const boot = 'mount --make-rshared / && exec /usr/lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1';
 const nginxConf = (status: number, greeting: string): string => `pid /run/nginx.pid;
@@ -24,12 +23,12 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
 
   beforeAll(async () => {
     machine = await startMachine();
-    // The manual's region has three nodes, and this one has only the first.
-    const settings = JSON.parse(blocksOf('deploy.md', 'Run under systemd', 'json')[0]) as object;
-    machine.write('node.json', JSON.stringify({ ...settings, bootstrap: ['n1'], peers: [], bootstrapToken: token }));
+    // The manual's agents reach the node by two host names, so its certificate gets those too.
+    await machine.run(`skerry cluster init shop --cluster shop --region north=10.0.0.1
+      skerry certs create shop/ca --cluster shop --node north/north-1=10.0.0.1,north.example.com,south.example.com
+      mv shop/ca/north-1*.pem shop/nodes/north-1`);
     // systemd needs CAP_SYS_ADMIN for the unit's sandbox. The container is not privileged, so the kernel's settings stay read-only.
-    await machine.run(`skerry certs create certs --cluster shop --node north/n1=10.0.0.1,north.example.com,south.example.com
-      podman network create --subnet 10.0.0.0/24 --gateway 10.0.0.254 --disable-dns servers
+    await machine.run(`podman network create --subnet 10.0.0.0/24 --gateway 10.0.0.254 --disable-dns servers
       podman run -d --name ${container} --systemd always --cap-add SYS_ADMIN --network servers --ip 10.0.0.1 \\
         --add-host north.example.com:10.0.0.1 --add-host south.example.com:10.0.0.1 \\
         -v /files:/files:ro -v /src:/src:ro -v /cache:/cache:ro --entrypoint sh server -c '${boot}'`);
@@ -37,10 +36,7 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
     await machine.run(
       onServer(`tar -xzf /cache/skerry-*.tar.gz -C /usr/local --strip-components=1
         install /cache/programs/conda/bin/sops /usr/local/bin
-        useradd --system skerry
-        cp /src/infra/systemd/skerry.service /etc/systemd/system
-        install -D -o skerry -m 600 -t /etc/skerry /files/node.json /files/certs/{ca,n1,n1-key}.pem
-        systemctl enable --now skerry`),
+        /files/shop/nodes/north-1/install.sh`),
     );
     await machine.until(`${operator}; skerry kv set greeting hello`);
   }, firstStartMsMax);
@@ -48,7 +44,8 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
 
   test("the node's unit reloads without a restart, restarts after a crash, and stops cleanly", async () => {
     const pid = await propertyOf('skerry', 'MainPID');
-    await machine.run(onServer(`sed -i 's/^{/{"logLevel":"debug",/' /etc/skerry/node.json; systemctl reload skerry`));
+    await machine.run(`sed -i 's/^{/{"logLevel":"debug",/' shop/nodes/north-1/node.json`);
+    await machine.run(onServer('/files/shop/nodes/north-1/install.sh --replace'));
     await machine.until(onServer('journalctl --unit skerry'), 'logLevel');
     expect(await propertyOf('skerry', 'MainPID')).toBe(pid);
 
@@ -64,9 +61,6 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
   });
 
   test("the manual's agent units start nginx with decrypted secrets, roll out a change, return from a bad one, and boot without Skerry", async () => {
-    const [agentUnit, fetchUnit = ''] = blocksOf('agent.md', 'Run under systemd', 'ini');
-    machine.write('skerry-agent.service', agentUnit);
-    machine.write('skerry-fetch.service', fetchUnit);
     machine.write(
       'shop.env',
       `${blocksOf('agent.md', 'Run under systemd', 'text')[0]}SKERRY_TLS_CA=/etc/skerry/ca.pem\n`,
@@ -74,7 +68,7 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
     await createConfig(machine, { 'nginx.conf': nginxConf(200, 'first') });
     await machine.run(`${operator}; skerry apply config --prefix shop/; { ${agentToken('shop/')}; } > shop.token`);
     await machine.run(
-      onServer(`cp /files/skerry-{agent,fetch}.service /etc/systemd/system
+      onServer(`cp /usr/local/share/skerry/systemd/skerry-{agent,fetch}.service /etc/systemd/system
         cp /files/shop.{env,token} /etc/skerry
         cp /files/age.key /etc/skerry/shop.key
         ln -sf /run/shop/nginx.conf /etc/nginx/nginx.conf

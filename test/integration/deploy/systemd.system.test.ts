@@ -6,6 +6,7 @@ import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.t
 import { startNodeProgram } from '../../support/harness/node.ts';
 import { outputOf, Program } from '../../support/harness/program.ts';
 import { singleNode } from '../../support/harness/settings.ts';
+import { blocksOf } from '../containers/manual.ts';
 
 // Tests cannot start systemd, so these apply the unit's settings themselves.
 const unit = readFileSync(new URL('../../../infra/systemd/skerry.service', import.meta.url), 'utf8');
@@ -64,4 +65,11 @@ test.skipIf(!isLinux)('a reload fails if the node exits during its start (skippe
 
 test('the unit sends SIGTERM only to the node, and restarts it however often it fails', () => {
   expect([setting('Service', 'KillMode'), setting('Unit', 'StartLimitIntervalSec')]).toEqual(['mixed', '0']);
+});
+
+test("the agent's units in the archive are those that the manual shows", () => {
+  const shipped = ['skerry-agent', 'skerry-fetch'].map((name) =>
+    readFileSync(new URL(`../../../infra/systemd/${name}.service`, import.meta.url), 'utf8').replace(/^#.*\n/, ''),
+  );
+  expect(shipped).toEqual(blocksOf('agent.md', 'Run under systemd', 'ini'));
 });

@@ -23,6 +23,16 @@ test('the archive runs a node and an agent with no Node.js on the path', { timeo
   await unpackInto(prefix);
   expect(readdirSync(join(prefix, 'bin'))).toEqual(['skerry']);
   expect(readFileSync(join(prefix, 'lib/skerry/runtime/LICENSE'), 'utf8')).toContain('Copyright Node.js contributors');
+  expect(readdirSync(join(prefix, 'share/skerry'), { recursive: true })).toEqual(
+    expect.arrayContaining([
+      'systemd/skerry.service',
+      'systemd/skerry-agent.service',
+      'systemd/skerry-fetch.service',
+      'monitoring/alerts.yaml',
+      'monitoring/dashboard.json',
+      'nats/permissions.conf',
+    ]),
+  );
 
   // The path has only a shell, and a relative link to the command.
   const path = join(directory, 'path');
@@ -32,6 +42,11 @@ test('the archive runs a node and an agent with no Node.js on the path', { timeo
   const start = (...args: string[]): Program =>
     killedAtEnd(new Program(['skerry', ...args], { cwd: directory, env: { PATH: path } }));
   const skerry = (...args: string[]): Promise<string> => outputOf(start(...args));
+
+  await skerry('cluster', 'init', 'cluster', '--region', 'north=10.0.1.1');
+  expect(readFileSync(join(directory, 'cluster/nodes/north-1/skerry.service'), 'utf8')).toBe(
+    readFileSync(join(prefix, 'share/skerry/systemd/skerry.service'), 'utf8'),
+  );
 
   const basePort = await freeBasePort();
   const dev = start('dev', '--regions', '1', '--nodes', '1', '--base-port', String(basePort));

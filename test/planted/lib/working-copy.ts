@@ -7,6 +7,7 @@ import { editedFiles, plant, type PlantedBug } from './bug.ts';
 /** The parts of the repository that the simulator, the tests and the compiler need. */
 const repositoryParts = [
   'infra/lib',
+  'infra/systemd',
   'packages',
   'test',
   'package.json',

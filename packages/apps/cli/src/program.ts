@@ -100,10 +100,16 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       about: 'run a local development cluster, one process per node, until interrupted',
       load: async () => (await import('./commands/dev.ts')).devCommand,
     },
+    cluster: {
+      about: 'create the certificates, settings and systemd units of a new, secured cluster',
+      load: async () => (await import('./commands/cluster.ts')).clusterCommand,
+    },
     server: {
       about: 'run a node until it receives SIGTERM',
       load: async () => (await import('./commands/server.ts')).serverCommand,
     },
+  },
+  'Operate a cluster:': {
     status: {
       about: 'show the status of each node in the region; exit code 2 if a partition has no quorum',
       load: async () => (await import('./commands/status.ts')).statusCommand,

@@ -6,6 +6,11 @@ export function isSocketUrl(text: string): boolean {
   return isUrl(text, /^(ws|http)s?:$/) && !text.includes('#');
 }
 
+/** True if only processes on this machine can reach the address. */
+export function isLoopbackHost(host: string): boolean {
+  return /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i.test(host);
+}
+
 /** True if an HTTP request can be sent to `text`. */
 export function isHttpUrl(text: string): boolean {
   return isUrl(text, /^https?:$/);

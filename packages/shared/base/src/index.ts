@@ -1,4 +1,4 @@
-export { addressLengthMax, isEndpoint, isHttpUrl, isSocketUrl } from './address.ts';
+export { addressLengthMax, isEndpoint, isHttpUrl, isLoopbackHost, isSocketUrl } from './address.ts';
 export { Backoff, backoffMs, outageRetryMs, type BackoffRange } from './backoff.ts';
 export { assert, assertPresent, InvariantError, unreachable, type AssertDetails } from './assert.ts';
 export {

@@ -1,7 +1,6 @@
-import { isSocketUrl } from '@skerry/base';
+import { isLoopbackHost, isSocketUrl } from '@skerry/base';
 import { directLinkLimits } from '@skerry/link-direct';
 import type { ServerConfig } from './fields.ts';
-import { isLoopbackHost } from '../network/exposure.ts';
 
 /** Checks the constraints between settings, and returns each violation with the field that it is reported for. */
 export function relationProblems(config: ServerConfig): [keyof ServerConfig, string][] {

@@ -1,7 +1,4 @@
-/** True if only processes on this machine can reach the address. */
-export function isLoopbackHost(host: string): boolean {
-  return /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i.test(host);
-}
+import { isLoopbackHost } from '@skerry/base';
 
 /** A warning if other machines can reach this node without access control or without TLS. Null otherwise. */
 export function exposureWarning(

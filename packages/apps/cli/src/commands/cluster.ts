@@ -1,0 +1,81 @@
+import { randomBytes } from 'node:crypto';
+import { basename, resolve } from 'node:path';
+import { exitCode } from '@skerry/processes';
+import { Command, Option } from 'commander';
+import { clusterPaths } from '../init/paths.ts';
+import { planCluster, uniqueClusterName } from '../init/plan.ts';
+import { reportJson, reportText } from '../init/report.ts';
+import { planWarnings } from '../init/warnings.ts';
+import { writeCluster } from '../init/write.ts';
+import { formatJson, type OutputFormat } from '../output/format.ts';
+import { collect, onRun, parseCount, withOutput, type CliContext } from '../session/command.ts';
+import { resolveOutput } from '../session/settings.ts';
+
+export function clusterCommand(context: CliContext): Command {
+  return new Command('cluster').addCommand(initCommand(context));
+}
+
+interface InitFlags {
+  readonly region?: readonly string[];
+  readonly nats?: readonly string[];
+  readonly natsCredentials?: readonly string[];
+  readonly cluster?: string;
+  readonly partitions: number;
+  readonly listen?: string;
+  readonly days: number;
+  readonly output?: OutputFormat;
+}
+
+const helpText = `
+An address is HOST, HOST:PORT or [IPV6]:PORT. The port is the client port (default: 7110), and the node also uses the
+next two. The command contacts no machine, and does not set up NATS. See docs/deploy.md.
+
+Examples:
+  skerry cluster init shop --region north=10.0.1.1,10.0.1.2,10.0.1.3 --region south=10.0.2.1,10.0.2.2,10.0.2.3
+  skerry cluster init shop --region a=a.example.com --region b=b.example.com --nats tls://nats.example.com:4222
+  skerry cluster init trial --region north=localhost:7110,localhost:7120,localhost:7130`;
+
+function initCommand(context: CliContext): Command {
+  const command = withOutput(new Command('init'))
+    .description('write a directory for each node of a new cluster with TLS and access control, and a profile for you')
+    .argument('<directory>', 'directory to create; it must not exist')
+    .option('--region <name=addresses>', 'a region and the comma-separated addresses of its nodes; repeatable', collect)
+    .option(
+      '--nats <urls>',
+      'link the regions through these comma-separated NATS servers; repeat it as REGION=URLS for the servers of each region',
+      collect,
+    )
+    .option(
+      '--nats-credentials <file>',
+      'NATS credentials file to copy to the nodes; repeat it as REGION=FILE for the file of each region',
+      collect,
+    )
+    .option('--cluster <name>', "name of the cluster (default: the directory's name with a random suffix)")
+    .option('--partitions <count>', 'initial number of partitions', parseCount, 1)
+    .addOption(
+      new Option(
+        '--listen <address>',
+        "listen on all interfaces, as behind NAT (default: the node's IP address, or 0.0.0.0 for a host name)",
+      ).choices(['0.0.0.0', '::']),
+    )
+    .option('--days <count>', 'days until the certificates expire', parseCount, 365)
+    .addHelpText('after', helpText);
+  return onRun<InitFlags>(context, command, (flags, [directory = '']) => init(context, flags, directory));
+}
+
+async function init({ terminal }: CliContext, flags: InitFlags, directory: string): Promise<number> {
+  const output = resolveOutput(flags, terminal.env);
+  const plan = planCluster({
+    cluster: flags.cluster ?? uniqueClusterName(basename(resolve(directory)), randomBytes(4).toString('hex')),
+    regions: flags.region ?? [],
+    nats: { servers: flags.nats ?? [], credentials: flags.natsCredentials ?? [] },
+    partitions: flags.partitions,
+    listen: flags.listen ?? null,
+  });
+  const paths = clusterPaths(directory);
+  await writeCluster(plan, paths, flags.days);
+  const warnings = planWarnings(plan);
+  for (const warning of warnings) terminal.err(`Warning: ${warning}\n`);
+  terminal.out(output === 'json' ? formatJson(reportJson(plan, paths, warnings)) : reportText(plan, paths));
+  return exitCode.valid;
+}

@@ -1,0 +1,58 @@
+import { CliError } from '@skerry/processes';
+
+/** The values of `--nats` and `--nats-credentials`. A value applies to one region if it starts with `REGION=`. */
+export interface NatsRequest {
+  readonly servers: readonly string[];
+  readonly credentials: readonly string[];
+}
+
+export interface NatsAccess {
+  /** These URLs may contain passwords, so they are never printed. */
+  readonly servers: readonly string[];
+  /** The path on the operator's machine. */
+  readonly credentialsFile: string | null;
+}
+
+/** Returns how each region reaches NATS. The result is empty if the regions are linked directly. */
+export function planNats(request: NatsRequest, regions: readonly string[]): Map<string, NatsAccess> {
+  if (request.servers.length === 0) {
+    if (request.credentials.length > 0) throw new CliError('--nats-credentials needs --nats, which names the servers');
+    return new Map();
+  }
+  const serversOf = byRegion('--nats', request.servers, regions);
+  const credentialsOf = byRegion('--nats-credentials', request.credentials, regions);
+  return new Map(
+    regions.map((region) => {
+      const servers = (serversOf(region)?.split(',') ?? []).map((url) => url.trim());
+      if (servers.length === 0)
+        throw new CliError(`the region ${region} has no NATS server. All regions need one: add --nats ${region}=URL`);
+      if (!servers.every(isNatsUrl))
+        throw new CliError(
+          `invalid --nats for the region ${region}: expected URLs such as tls://nats.example.com:4222, ` +
+            'in which a password is percent-encoded',
+        );
+      return [region, { servers, credentialsFile: credentialsOf(region) ?? null }];
+    }),
+  );
+}
+
+/** Returns a function that finds the value for a region, or else the value that names no region. */
+function byRegion(
+  flag: string,
+  texts: readonly string[],
+  regions: readonly string[],
+): (region: string) => string | undefined {
+  const values = new Map<string | null, string>();
+  for (const text of texts) {
+    const [prefix = '', region = null] = /^([\w.-]+)=/.exec(text) ?? [];
+    if (region !== null && !regions.includes(region))
+      throw new CliError(`${flag} names the region ${region}, but the regions are ${regions.join(', ')}`);
+    if (values.has(region)) throw new CliError(`${flag} is given twice for ${region ?? 'all regions'}; give it once`);
+    values.set(region, text.slice(prefix.length));
+  }
+  return (region) => values.get(region) ?? values.get(null);
+}
+
+function isNatsUrl(text: string): boolean {
+  return /^(?:nats|tls):\/\/[^/?#\s]+\/?$/.test(text) && URL.canParse(text);
+}
