@@ -6,6 +6,7 @@ import { expectTimeBelow } from '../../support/timing.ts';
 import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { bindingProgram, printed, program } from './first-program.ts';
 import { Project, repository, tarballs, tsc } from './project.ts';
+import { expectRolloutExample } from './readme.ts';
 
 const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
@@ -33,7 +34,7 @@ describe('packages installed in an empty directory outside the repository', { ti
   beforeAll(async () => {
     await project.installPacked();
     expect(tarballs()).toHaveLength(6);
-    await project.startDev(basePort);
+    await project.startDev(basePort, '1,1,1');
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
   }, 180_000);
 
@@ -65,6 +66,8 @@ describe('packages installed in an empty directory outside the repository', { ti
       expect(await project.run(process.execPath, 'binding.mjs')).toBe('fast\n');
     },
   );
+
+  test("run the README's staged rollout", () => expectRolloutExample(project, basePort, '@skerry/'));
 
   test('run the program of "Configuration from git" on the example repository', async () => {
     const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];

@@ -19,21 +19,32 @@ export function withBasePort(source: string, basePort: number): string {
   return source.replaceAll(/(?<=ws:\/\/127\.0\.0\.1:)7\d{3}/g, (port) => String(Number(port) - 7_000 + basePort));
 }
 
-/** Copies the README's examples into a project whose dev cluster is running, and runs them. `scope` starts the name of each package. */
+/** Runs the README's examples in a project whose dev cluster is running. `scope` starts the name of each package. */
 export async function expectReadmeExamples(project: Project, basePort: number, scope: string): Promise<void> {
-  for (const example of ['rollout', 'tour']) {
-    const directory = join(project.folder, example);
-    cpSync(join(repository, 'examples', example), directory, { recursive: true });
-    for (const file of readdirSync(directory).filter((name) => name.endsWith('.mjs'))) {
-      const source = readFileSync(join(directory, file), 'utf8').replaceAll("from '@skerry/", `from '${scope}`);
-      project.write(join(example, file), withBasePort(source, basePort));
-    }
-  }
+  await expectRolloutExample(project, basePort, scope);
+  copyExample('tour', project, { basePort, scope });
+  const tour = await project.start(process.execPath, 'tour/tour.mjs').ended;
+  expect(tour).toEqual({ code: 0, stdout: tourOutput, stderr: '' });
+}
+
+export async function expectRolloutExample(project: Project, basePort: number, scope: string): Promise<void> {
+  copyExample('rollout', project, { basePort, scope });
   const rollout = await project.start(process.execPath, 'rollout/demo.mjs').ended;
   expect(rollout).toMatchObject({ code: 0, stderr: '' });
   expectRolloutStory(rollout.stdout);
-  const tour = await project.start(process.execPath, 'tour/tour.mjs').ended;
-  expect(tour).toEqual({ code: 0, stdout: tourOutput, stderr: '' });
+}
+
+function copyExample(
+  example: string,
+  project: Project,
+  { basePort, scope }: { basePort: number; scope: string },
+): void {
+  const directory = join(project.folder, example);
+  cpSync(join(repository, 'examples', example), directory, { recursive: true });
+  for (const file of readdirSync(directory).filter((name) => name.endsWith('.mjs'))) {
+    const source = readFileSync(join(directory, file), 'utf8').replaceAll("from '@skerry/", `from '${scope}`);
+    project.write(join(example, file), withBasePort(source, basePort));
+  }
 }
 
 /** The lines of a transcript, without what varies between runs: the selected instance, and the time to its failure. */
