@@ -198,11 +198,11 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
     },
     token,
   );
-  const { onMove } = options;
-  if (onMove !== undefined) regions.onMove.add(onMove);
   try {
     await firstWelcome(host, regions, options);
     regions.settle((options.region || (await regions.nearest())) as RegionId);
+    // The move from the first responding region to the home region is no failover.
+    if (options.onMove !== undefined) regions.onMove.add(options.onMove);
     await untilUp(host, regions, options);
   } catch (error) {
     regions.close();

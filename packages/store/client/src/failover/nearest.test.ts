@@ -91,6 +91,12 @@ describe('a client that has failed over', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
+  it('does not call onMove for reaching its home region through a node of another region', async () => {
+    const moves: string[] = [];
+    const { db } = await setUp({ region: 'region-2', onMove: (region) => void moves.push(region) });
+    expect([db.connection?.region, moves]).toEqual(['region-2', []]);
+  });
+
   it('finishes calls in flight in the failover region, and sends new calls home after it returns', async () => {
     const moves: string[] = [];
     const { cluster, db } = await setUp({
