@@ -66,7 +66,7 @@ export async function evictionPreview(
       : `${region} is ${state === 'down' ? 'unreachable' : 'already evicted'}.`,
     `  Its writes that have not arrived here: ${missing}.`,
     `  Its locks and other leased keys, which are deleted: ${leased}.`,
-    '  Its shares of bounded counters are unavailable until it returns.',
+    '  Its shares of bounded counters are unavailable until it returns, and lost if it never does.',
     '',
   ].join('\n');
 }
