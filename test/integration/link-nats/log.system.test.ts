@@ -1,5 +1,5 @@
 import { utf8Decode } from '@skerry/base';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, range, twoRegions, until } from './party.ts';
 
@@ -36,6 +36,20 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     const begin = from % 2 === 0 ? from - 1 : from;
     expect(two.entries).toEqual(range(begin, 1002));
     expect(two.metric('log_seeks_total')).toBe(1);
+  });
+
+  test('leaves no request timer that would delay the exit, when its reader is closed', async () => {
+    const [one, two] = await twoRegions({ servers: [server.url] });
+    two.read(one, 1);
+    one.publish(1);
+    await until('read', () => two.lastEntry === 1);
+    const [started, cleared] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')];
+    onTestFinished(() => void vi.restoreAllMocks());
+    await two.link.close();
+    await closeParties();
+    const timers = started.mock.results.filter((_, call) => started.mock.calls[call]?.[1] === 60_000);
+    expect(timers).not.toHaveLength(0);
+    expect(timers.filter(({ value }) => !cleared.mock.calls.some(([timer]) => timer === value))).toHaveLength(0);
   });
 
   test('accepts batches that exceed the NATS message size', async () => {

@@ -9,11 +9,14 @@ import { fitHeapToMemoryLimit } from './startup/heap-size.ts';
 import { nodejsRefusal } from './startup/nodejs-version.ts';
 import { setServerFlags } from './startup/server-flags.ts';
 
+/** A node that has stopped exits after this time, even if a library has left a timer or a socket open. */
+const stoppedNodeExitMs = 1_000;
+
 /**
  * The entry point of the bundled program. `folder` is the bundle's directory, which has `command.cjs` for the CLI and
  * `server.cjs` for a node.
  */
-export function start(folder: string): Promise<void> {
+export async function start(folder: string): Promise<void> {
   const refusal = nodejsRefusal(process.versions.node);
   if (refusal !== null) {
     process.stderr.write(`skerry: ${refusal}\n`);
@@ -38,5 +41,6 @@ export function start(folder: string): Promise<void> {
     if (exitCode === 0 && hasRunUsualCode) code.saveCache();
   });
   const program = code.load(isServer ? 'server.cjs' : 'command.cjs') as typeof Program;
-  return program.main();
+  await program.main();
+  if (isServer) setTimeout(() => process.exit(), stoppedNodeExitMs).unref();
 }

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { assert, RoundTripEstimate, type NodeId, type RegionId } from '@skerry/base';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { LinkEvents, LinkLog, LinkVerdict, LogBatch, RegionContacts, RegionLink } from '@skerry/replica';
@@ -186,6 +186,8 @@ export class NatsLink implements RegionLink {
     this.#detach();
     this.#channel.close();
     this.#readers.clear();
+    // The readers' last requests must start first. The library never cancels a request that starts while it is closing.
+    await nextTurn();
     await this.#connector.close();
   }
 
