@@ -29,7 +29,7 @@ export function planNats(request: NatsRequest, regions: readonly string[]): Map<
       if (!servers.every(isNatsUrl))
         throw new CliError(
           `invalid --nats for the region ${region}: expected URLs such as tls://nats.example.com:4222, ` +
-            'in which a password is percent-encoded',
+            'with a port up to 65535, and any password percent-encoded',
         );
       return [region, { servers, credentialsFile: credentialsOf(region) ?? null }];
     }),

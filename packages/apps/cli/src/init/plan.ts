@@ -96,7 +96,9 @@ function parseRegions(texts: readonly string[]): RegionAddresses[] {
   const names = regions.map(({ name }) => name.toLowerCase());
   const repeated = regions.find(({ name }, i) => names.indexOf(name.toLowerCase()) !== i);
   if (repeated !== undefined)
-    throw new CliError(`the region ${repeated.name} is given twice. List all its nodes in one --region, with commas`);
+    throw new CliError(
+      `the region ${repeated.name} is given twice, ignoring case. List all its nodes in one --region, with commas`,
+    );
   return regions;
 }
 

@@ -17,7 +17,8 @@ export async function readinessProblems(
 ): Promise<string[]> {
   const problems = regions.flatMap(({ region, state, indirect, nodes }) => {
     if (state === 'evicted') return [];
-    if (nodes.length === 0) return [Promise.resolve([`${region}: no node is known yet`])];
+    if (nodes.length === 0)
+      return [Promise.resolve([`${region}: no node is known yet; skerry status shows why a link is down`])];
     const members = nodes.map(({ node }) => node);
     const hint =
       indirect === undefined
