@@ -109,7 +109,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
         replace: "if (key !== '') return;",
       },
     ],
-    caughtBy: plan('deadlines-6'),
+    caughtBy: plan('deadlines-28112016'),
   },
   {
     name: 'deadline-sweep-falls-behind',

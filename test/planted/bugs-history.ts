@@ -83,7 +83,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'chunkNamePrefix(2 ** 47), to',
       },
     ],
-    caughtBy: plan('history+keys-3'),
+    caughtBy: plan('history+keys-35330244'),
   },
   {
     name: 'history-trims-late',

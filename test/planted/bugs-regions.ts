@@ -14,7 +14,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return voter !== undefined;',
       },
     ],
-    caughtBy: plan('voters-19337681'),
+    caughtBy: plan('voters-70185485'),
   },
   {
     name: 'majority-read-skips-reported-positions',
@@ -106,7 +106,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: ' || other.seen.isEmpty',
       },
     ],
-    caughtBy: plan('returns+keys-98163941'),
+    caughtBy: plan('returns+keys-47495027'),
   },
   {
     name: 'join-skips-what-they-lack',
@@ -222,7 +222,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    caughtBy: plan('returns+keys-36021467'),
+    caughtBy: plan('returns+keys-98163941'),
   },
   {
     name: 'dot-given-twice',

@@ -87,7 +87,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
     ],
-    caughtBy: plan('keys-74242876'),
+    caughtBy: plan('keys-2068427509'),
   },
   {
     name: 'retried-copy-promoted-too',
