@@ -38,7 +38,7 @@ const otherWrites = ['kv rollback', 'backup restore', 'apply', 'rollout resume',
 /** The commands that change no key which a rule can cover. Rules never cover system keys or those of recipes. */
 const withoutWrites = [
   /^(?:plan|agent|changes|resolve|lock|log last|dev|server|status|login|logout|bench)$/,
-  /^(?:schema|protect|freeze|history|receipt|member|partitions|region|lock-region|upgrade|access|certs|chaos|check) /,
+  /^(?:schema|protect|freeze|history|receipt|member|partitions|region|lock-region|upgrade|access|certs|chaos|check|cluster) /,
   / (?:get|ls|watch|has|values|status)$/,
   /^(?:kv (?:history|diff|du|export|purge)|doc (?:info|conflicts)|conflicts explain|backup (?:save|merge|verify)|rollout (?:abort|diff))$/,
 ];
