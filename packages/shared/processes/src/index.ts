@@ -5,3 +5,4 @@ export * from './log-output.ts';
 export * from './processes.ts';
 export * from './secret-settings.ts';
 export * from './shell.ts';
+export * from './spawn-command.ts';

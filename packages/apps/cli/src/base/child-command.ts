@@ -1,5 +1,4 @@
-import { spawn } from 'node:child_process';
-import { constants } from 'node:os';
+import { send, spawnCommand } from '@skerry/processes';
 
 /** The grace period between SIGTERM and SIGKILL. */
 const killAfterMs = 5_000;
@@ -22,19 +21,23 @@ export interface ChildCommand {
 }
 
 /** Starts a command that inherits this process's standard input, output and error. */
-export function startChildCommand(
-  [file = '', ...args]: readonly string[],
+export async function startChildCommand(
+  words: readonly string[],
   { env, onFailure }: StartOptions,
-): ChildCommand {
-  const child = spawn(file, args, { stdio: 'inherit', env });
-  const exited = new Promise<number>((resolve) => {
-    child.once('error', (error: NodeJS.ErrnoException) => {
-      onFailure(`cannot run ${file}: ${error.code === 'ENOENT' ? 'command not found' : error.message}`);
-      resolve(error.code === 'ENOENT' ? notFoundCode : notRunnableCode);
+): Promise<ChildCommand> {
+  try {
+    const { pid, ended } = await spawnCommand(words, { env, detached: false });
+    let isRunning = true;
+    const exited = ended.then((ending) => {
+      isRunning = false;
+      return 'code' in ending ? ending.code : 128 + ending.signal;
     });
-    child.once('exit', (code, signal) => resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal])));
-  });
-  return { pid: child.pid ?? null, exited, kill: (signal) => child.kill(signal) };
+    return { pid, exited, kill: (signal) => void (isRunning && send(pid, signal)) };
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    onFailure(`cannot run ${words[0]}: ${code === 'ENOENT' ? 'command not found' : message}`);
+    return { pid: null, exited: Promise.resolve(code === 'ENOENT' ? notFoundCode : notRunnableCode), kill: () => {} };
+  }
 }
 
 /**
@@ -46,7 +49,7 @@ export async function runChildCommand(
   { stop, ...options }: StartOptions & { readonly stop: AbortSignal },
 ): Promise<number> {
   let killTimer: NodeJS.Timeout | undefined;
-  const child = startChildCommand(words, options);
+  const child = await startChildCommand(words, options);
   const end = (): void => {
     child.kill('SIGTERM');
     killTimer = setTimeout(() => child.kill('SIGKILL'), killAfterMs);

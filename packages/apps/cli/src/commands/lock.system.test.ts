@@ -52,6 +52,16 @@ test.each([
   expect(await cli.keys()).toEqual([]);
 });
 
+// Only Linux has real-time signals.
+test.skipIf(process.platform !== 'linux')(
+  'skerry lock does not report a death by a real-time signal as a success',
+  async () => {
+    const cli = await startCli();
+    expect((await skerry(cli, ['backup', '--', 'sh', '-c', 'kill -40 $$'])).code).toBe(168);
+    expect(await cli.keys()).toEqual([]);
+  },
+);
+
 test('skerry lock exits with 127 and releases the lock if the command does not exist', async () => {
   const cli = await startCli();
   const run = await skerry(cli, ['backup', '--', join(folder, 'nothing')]);

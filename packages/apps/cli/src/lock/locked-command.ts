@@ -25,7 +25,7 @@ export async function runLockedCommand(
 ): Promise<number> {
   const what = { group: ownGroup(), mark: `${markName}=${options.env[markName] ?? ''}` };
   const guard = startGuard({ ...what, graceMs: orphanGraceMs });
-  const child = startChildCommand(words, options);
+  const child = await startChildCommand(words, options);
   if (child.pid === null) {
     guard.dismiss();
     return child.exited;

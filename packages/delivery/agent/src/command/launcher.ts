@@ -1,11 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { CommandTree, send, identityOf } from '@skerry/processes';
+import { CommandTree, send, identityOf, spawnCommand, type Ending } from '@skerry/processes';
 import type { Log } from '../log.ts';
 import type { Environment } from './environment.ts';
 import { ProcessRecord, type CommandIdentity } from './process-record.ts';
-import { spawnCommand, type Ending } from './spawn-command.ts';
 import { readdress } from './systemd.ts';
 
 export interface CommandOptions {
@@ -87,7 +86,7 @@ export class Launcher {
     const invocation = readdress({ words, env: { ...env, [markName]: mark } });
     for (const warning of invocation.warnings) this.#log('problem', `warning: ${warning}`, { kind: 'environment' });
     try {
-      const { pid, ended } = await spawnCommand(invocation, descriptors);
+      const { pid, ended } = await spawnCommand(invocation.words, { env: invocation.env, detached: true, descriptors });
       const identity = { mark, root: identityOf(pid) };
       this.#updateRecord(() => this.#record.write(identity));
       const tree = treeOf(identity);

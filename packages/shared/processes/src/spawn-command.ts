@@ -1,8 +1,15 @@
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { childStateOf } from '@skerry/processes';
-import type { Invocation } from './systemd.ts';
+import { childStateOf } from './processes.ts';
+
+export interface SpawnOptions {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Starts a new session, which the signals of this process's terminal and group do not reach. */
+  readonly detached: boolean;
+  /** Further descriptors of this process, which the program gets under the same numbers. */
+  readonly descriptors?: readonly number[];
+}
 
 /** How a process ended: with an exit code, or by the signal with this number. */
 export type Ending = { readonly code: number } | { readonly signal: number };
@@ -12,7 +19,7 @@ export interface SpawnedCommand {
   readonly ended: Promise<Ending>;
 }
 
-type StartMessage = { readonly pid: number } | { readonly errorCode: string | undefined };
+type StartMessage = { readonly pid: number } | { readonly errorCode: string | undefined; readonly message: string };
 type ExitMessage = readonly [code: number | null, signal: NodeJS.Signals | null];
 
 /**
@@ -21,22 +28,19 @@ type ExitMessage = readonly [code: number | null, signal: NodeJS.Signals | null]
  * main thread has read the true status from the zombie.
  */
 const parentThread = `
-const { parentPort, workerData: { words, env, stdio, gate } } = require('node:worker_threads');
-const child = require('node:child_process').spawn(words[0], words.slice(1), { env, stdio, detached: true });
-child.on('error', ({ code }) => parentPort.postMessage({ errorCode: code }));
+const { parentPort, workerData: { words, env, stdio, detached, gate } } = require('node:worker_threads');
+const child = require('node:child_process').spawn(words[0], words.slice(1), { env, stdio, detached });
+child.on('error', ({ code, message }) => parentPort.postMessage({ errorCode: code, message }));
 child.on('exit', (code, signal) => parentPort.postMessage([code, signal]));
 if (child.pid !== undefined) {
   parentPort.postMessage({ pid: child.pid });
   Atomics.wait(gate, 0, 0);
 }`;
 
-/**
- * Starts a program in a session of its own, with the standard streams and these further descriptors of this process, under
- * the same numbers. Rejects with an error that has a `code` if the program cannot be run.
- */
+/** Starts a program with the standard streams of this process. Rejects with an error that has a `code` if the program cannot be run. */
 export async function spawnCommand(
-  { words, env }: Invocation,
-  descriptors: readonly number[],
+  words: readonly string[],
+  { env, detached, descriptors = [] }: SpawnOptions,
 ): Promise<SpawnedCommand> {
   const passed = new Set([0, 1, 2, ...descriptors]);
   const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) => (passed.has(fd) ? fd : 'ignore'));
@@ -46,10 +50,10 @@ export async function spawnCommand(
     eval: true,
     env: {},
     execArgv: [],
-    workerData: { words, env, stdio, gate },
+    workerData: { words, env: { ...env }, stdio, detached, gate },
   });
   const [start] = (await once(thread, 'message')) as [StartMessage];
-  if ('errorCode' in start) throw Object.assign(new Error('the command cannot be run'), { code: start.errorCode });
+  if ('errorCode' in start) throw Object.assign(new Error(start.message), { code: start.errorCode });
   const ended = awaitDeath(start.pid).then(async (fatalSignal): Promise<Ending> => {
     const exit = once(thread, 'message');
     Atomics.store(gate, 0, 1);
