@@ -82,7 +82,7 @@ export function releaseParts() {
     monitoring: ofFiles(/^test\/integration\/monitoring\//, 'the metrics gate and the alerts, with a real Prometheus'),
     containers: ofFiles(
       /^test\/integration\/containers\//,
-      "the image, Compose, systemd, and the chart and the manual's pods on a kubelet",
+      "the image, Compose, systemd, SSH, and the chart and the manual's pods on a kubelet",
     ),
     system: ofFiles(/^/, 'all other tests of scale, of real faults and of third-party programs'),
     kubernetes: ofCommand('every row of the Kubernetes scenario on 1.34, with its time limits', onKubernetes),

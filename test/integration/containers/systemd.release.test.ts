@@ -2,12 +2,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { firstStartMsMax, startMachine } from './images.ts';
 import { hasNoMachine, skipReason, type Machine } from './machine.ts';
 import { blocksOf } from './manual.ts';
+import { asRootOn, createServerNetwork, startServer } from './servers.ts';
 import { agentToken, createConfig, secrets } from './shop.ts';
 
-const container = 'server';
+const address = '10.0.0.1';
 const operator = 'export SKERRY_CONFIG=/files/shop/operator.json';
-/** `LoadCredential` needs shared mounts, which systemd sets up by itself only outside a container. */
-const boot = 'mount --make-rshared / && exec /usr/lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1';
 const nginxConf = (status: number, greeting: string): string => `pid /run/nginx.pid;
 events {}
 http { server { listen 8080; location / { return ${status} ${greeting}; } } }
@@ -16,7 +15,7 @@ http { server { listen 8080; location / { return ${status} ${greeting}; } } }
 // The name of the suite has the reason.
 describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
   let machine: Machine;
-  const onServer = (script: string): string => `podman exec -i ${container} bash -e << 'END'\n${script}\nEND`;
+  const onServer = (script: string): string => asRootOn(address, script);
   const propertyOf = async (unit: string, name: string): Promise<string> =>
     (await machine.run(onServer(`systemctl show --value --property ${name} ${unit}`))).trim();
   const rollOut = 'skerry apply config --prefix shop/ --stages 100% --bake 3s --deadline 3m';
@@ -27,11 +26,9 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
     await machine.run(`skerry cluster init shop --cluster shop --region north=10.0.0.1
       skerry certs create shop/ca --cluster shop --node north/north-1=10.0.0.1,north.example.com,south.example.com
       mv shop/ca/north-1*.pem shop/nodes/north-1`);
-    // systemd needs CAP_SYS_ADMIN for the unit's sandbox. The container is not privileged, so the kernel's settings stay read-only.
-    await machine.run(`podman network create --subnet 10.0.0.0/24 --gateway 10.0.0.254 --disable-dns servers
-      podman run -d --name ${container} --systemd always --cap-add SYS_ADMIN --network servers --ip 10.0.0.1 \\
-        --add-host north.example.com:10.0.0.1 --add-host south.example.com:10.0.0.1 \\
-        -v /files:/files:ro -v /src:/src:ro -v /cache:/cache:ro --entrypoint sh server -c '${boot}'`);
+    const hosts = `--add-host north.example.com:${address} --add-host south.example.com:${address}`;
+    await machine.run(createServerNetwork);
+    await machine.run(startServer(address, `${hosts} -v /files:/files:ro -v /src:/src:ro -v /cache:/cache:ro`));
     await machine.until(onServer('systemctl is-active multi-user.target'));
     await machine.run(
       onServer(`tar -xzf /cache/skerry-*.tar.gz -C /usr/local --strip-components=1
@@ -95,7 +92,7 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
 
     // The reboot empties /run, and Skerry stays down.
     await machine.run(onServer('systemctl disable skerry; systemctl enable nginx'));
-    await machine.run(`podman restart --time 120 ${container}`);
+    await machine.run(`podman restart --time 120 ${address}`);
     await machine.until(greeting, 'second');
     expect(await propertyOf('skerry', 'ActiveState')).toBe('inactive');
     expect(await machine.run(onServer('cat /run/shop/db.yaml'))).toBe(secrets['db.yaml']);

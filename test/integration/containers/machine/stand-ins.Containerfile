@@ -17,7 +17,7 @@ ENTRYPOINT ["/usr/bin/sleep", "infinity"]
 
 # A server. The masked units would change settings of the kernel, which all containers share.
 FROM localhost/debian AS server
-RUN apt-get update && apt-get install --yes --no-install-recommends systemd nginx curl libatomic1 && rm -rf /var/lib/apt/lists/* \
+RUN apt-get update && apt-get install --yes --no-install-recommends systemd openssh-server sudo nginx curl libatomic1 && rm -rf /var/lib/apt/lists/* \
   && systemctl mask systemd-sysctl systemd-binfmt proc-sys-fs-binfmt_misc.automount systemd-modules-load systemd-random-seed \
   && systemctl disable nginx
 STOPSIGNAL SIGRTMIN+3
