@@ -1,4 +1,5 @@
 import { assertPresent } from '@skerry/base';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import { expect, it } from 'vitest';
 import { costOfRestart } from '../testing/restart-cost.ts';
 import { expectOneAtATime, keys, Scene } from '../testing/restart-scene.ts';
@@ -15,7 +16,8 @@ it('a held claim moves with an instance that registers again in another region',
   const { server, atMs } = assertPresent(scene.starts.at(-1), 'a server has started');
   const before = scene.starts.length;
   scene.cluster.destroy(2);
-  await scene.cluster.run(10_000);
+  // An idle client notices the silence only with its next renewal. The claim must move within the TTL of its lease.
+  await scene.cluster.run(reportLeaseMs);
   const { entries } = await scene.finish(scene.db.list(keys.claim('')));
   const claims = entries.map(({ value }) => JSON.parse(value ?? '') as unknown);
   const name = `web-${scene.servers.indexOf(server) + 1}`;
@@ -25,18 +27,21 @@ it('a held claim moves with an instance that registers again in another region',
   expect(scene.starts[before]?.atMs).toBeGreaterThan(atMs + startMs);
 });
 
-it('a budget of two is used in full, also before the cluster version is finalized, and ignores an instance without one', async () => {
-  const scene = await Scene.start([1, 1, 2], { maxUnavailable: 2 }, false);
-  const plain = await scene.join({ command: undefined, startTimeoutMs: undefined });
-  await scene.settle('v1');
-  scene.reset();
-  scene.servers.pop();
-  await scene.write('v2');
-  await scene.cluster.run(100);
-  expect(plain.starts).toEqual(['v1', 'v2']);
-  await scene.settle('v2');
-  expect(scene.downMax).toBe(2);
-});
+it.each([4, 5, 6])(
+  'a budget of two is used in full at cluster version 0.%i, and ignores an instance without one',
+  async (release) => {
+    const scene = await Scene.start([1, 1, 2], { maxUnavailable: 2 }, release);
+    const plain = await scene.join({ command: undefined, startTimeoutMs: undefined });
+    await scene.settle('v1');
+    scene.reset();
+    scene.servers.pop();
+    await scene.write('v2');
+    await scene.cluster.run(100);
+    expect(plain.starts).toEqual(['v1', 'v2']);
+    await scene.settle('v2');
+    expect(scene.downMax).toBe(2);
+  },
+);
 
 it('an instance delays a switch without a connection, and then makes it at a random moment and reports that', async () => {
   const scene = await Scene.start([1, 1, 1, 1], { minHealthyMs: 5_000 });

@@ -116,10 +116,12 @@ export class RestartingFleet {
   /** The most servers that were down at a time since the last {@link reset}. */
   downMax = 0;
 
-  constructor(regionCount: number, { isNew = true }: { readonly isNew?: boolean } = {}) {
+  /** With `release`, the cluster stays at that earlier cluster version. */
+  constructor(regionCount: number, release?: number) {
     this.cluster = new ScriptedCluster(regionCount, {
       timing: { tickMs: 100, electionTicksMin: 8, electionTicksMax: 12 },
-      isNew,
+      isNew: release === undefined,
+      initialRelease: release,
     });
   }
 

@@ -11,8 +11,9 @@ import type { World } from '../world.ts';
 interface ScriptedOptions
   extends Pick<Plan, 'timing'>, Partial<Pick<Plan, 'limits' | 'nodeCount' | 'partitionCount' | 'history'>> {
   readonly seed?: number;
-  /** If true, the regions start with the current cluster version. Otherwise they stay at 0.3. */
+  /** If true, the regions start with the current cluster version. Otherwise they stay at `initialRelease`, by default 0.3. */
   readonly isNew?: boolean;
+  readonly initialRelease?: number | undefined;
 }
 
 const delayMs = { min: 40, max: 40 };
@@ -30,7 +31,7 @@ export class ScriptedCluster {
     this.#random = new SeededRandom(seed);
     const plan: Plan = {
       ...asNewCluster(basePlan(seed)),
-      ...(!isNew && { finalizeShare: 1 }),
+      ...(!isNew && { finalizeShare: 1, initialRelease: options.initialRelease ?? 3 }),
       faults: new Set(),
       delayMs: { min: 0.1, max: 1 },
       syncMs: { min: 0.1, max: 3 },
