@@ -68,8 +68,9 @@ async function merged(shares: readonly Share[], partitions: number): Promise<Tes
   await cluster.finish(cli.db.evictRegion('region-4'));
   await cluster.advance(1_000);
   for (const region of writers) cluster.cut(region);
+  // `finish` would let virtual time run out while the first document loads Automerge from the real disk.
   for (const [at, region] of writers.entries())
-    await cluster.finish(writeShare(await cluster.connect(region), shares[at] as Share, valueBytesMax));
+    await writeShare(await cluster.connect(region), shares[at] as Share, valueBytesMax);
   for (const region of writers) for (const other of writers) if (region < other) cluster.heal(region, other);
   await cluster.finish(cli.db.replicated({ regions: 3 }));
   for (const region of writers.slice(1))
