@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { chromiumPath, launch } from '../../support/chromium.ts';
 import { DevProcess } from '../../support/harness/dev.ts';
-import { hasNatsServer, natsProgram } from '../../support/harness/nats-broker.ts';
+import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 import { Program } from '../../support/harness/program.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { openPage } from '../console/browser.ts';
@@ -97,7 +97,7 @@ test.skipIf(chromiumPath === null || !hasNatsServer)(
     await expectUnitTestsPass((...args) => project.start(process.execPath, ...args));
 
     const shopPort = await freeBasePort();
-    const dev = new DevProcess(shopPort, ['--link', 'nats'], { SKERRY_NATS_SERVER: natsProgram! });
+    const dev = new DevProcess(shopPort, ['--link', 'nats']);
     onTestFinished(() => dev.stop());
     await dev.ready();
     const options = { cwd: project.folder, env: { SKERRY_DATA: dev.folder }, isAttached: true };
