@@ -11,7 +11,7 @@ import type { Program } from '../../../support/harness/program.ts';
 import { pause, until } from '../../../support/harness/until.ts';
 import { bindInstance, type Binding } from '../../lib/every-api/binding.ts';
 import { consul } from '../../lib/every-api/consul.ts';
-import { hungMs, type Deployment, type Target } from '../../lib/every-api/deployment.ts';
+import { connectNative, hungMs, type Deployment, type Target } from '../../lib/every-api/deployment.ts';
 import { connectEtcd } from '../../lib/every-api/etcd.ts';
 import { EventStream } from '../../lib/every-api/http.ts';
 import { useNative } from '../../lib/every-api/native.ts';
@@ -83,6 +83,16 @@ export class Residents {
     this.#etcd.close();
     await this.#binding.close();
     await Promise.all(this.#clients.map(({ db }) => db.close()));
+  }
+
+  /** Waits for the region's record of the agent that {@link stop} has killed. */
+  async untilAgentIs(state: 'vanished' | 'forgotten'): Promise<void> {
+    const db = await connectNative(this.#target);
+    const isReached = async (): Promise<boolean> => {
+      const { value } = await db.get(rolloutKeys(prefix).departures(db.home));
+      return state === 'forgotten' ? value === null : value?.includes('"agent"') === true;
+    };
+    await until(`the agent to count as ${state}`, isReached, hungMs).finally(() => db.close());
   }
 
   async #start(): Promise<void> {

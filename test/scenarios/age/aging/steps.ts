@@ -129,9 +129,11 @@ class AgingRun {
   async leave(): Promise<void> {
     const { cluster } = this.#deployment;
     await this.#residents.stop();
-    // The first move ends the leases, and the second the retention of their keys' tombstones and history.
-    for (const hours of [idleHours.week, idleHours.month]) {
+    // The first move ends the leases, so the killed agent counts as vanished. The second ends that record, and the third the
+    // retention of all tombstones and history.
+    for (const [at, hours] of [idleHours.week, idleHours.day, idleHours.month].entries()) {
       await this.#advance(hours);
+      await this.#residents.untilAgentIs(at === 0 ? 'vanished' : 'forgotten');
       await untilIdle(cluster.regions);
     }
     const before = await committedIn(cluster.regions);
