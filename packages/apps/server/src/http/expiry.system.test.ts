@@ -149,3 +149,12 @@ test.each<[string, CallOptions, string]>([
   });
   expect(await listed('no')).toEqual([]);
 });
+
+test.each(['expire', 'swap'])('methods other than POST take /%s as the end of the key', async (action) => {
+  const path = `/v1/kv/named/${action}`;
+  await region.call(`PUT ${path}?${later}`, text);
+  expect(await deadlineOf(`GET ${path}`)).toBe(laterMs);
+  expect(await deadlineOf(`GET /v1/kv/named%2F${action}`)).toBe(laterMs);
+  await region.call(`DELETE ${path}`);
+  expect(await listed('named')).toEqual([]);
+});
