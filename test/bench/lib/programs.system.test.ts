@@ -1,8 +1,9 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { extendPath, localPrefixes } from '../../../infra/lib/system-programs.mjs';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
-import { compareVersions, findProgram, findPrograms } from './programs.ts';
+import { compareVersions, findProgram, findPrograms, searchedDirectories } from './programs.ts';
 
 const name = 'skerry-no-such-server';
 const path = process.env['PATH'];
@@ -40,6 +41,12 @@ test('an explicitly named program comes first even if it is older, and must repo
   expect(findProgram(name, named)?.version).toBe('3.4.23');
   expect(() => findPrograms(name, join(folder, 'nothing'))).toThrow('did not report its version');
   expect(findProgram('skerry-not-even-this', null)).toBeNull();
+});
+
+test("the search leaves out the tests' unoptimized nats-server, which npm run bench has on its PATH", () => {
+  extendPath();
+  expect(searchedDirectories()).toContain(localPrefixes['Node.js']);
+  expect(searchedDirectories()).not.toContain(localPrefixes.Go);
 });
 
 test.each([

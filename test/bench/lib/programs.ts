@@ -53,10 +53,21 @@ function asked(path: string): Program | null {
   return status === 0 && version !== undefined ? { path, version } : null;
 }
 
-function onPath(name: string): string[] {
+/**
+ * The directories in which to look for a rival. The tests' own Go programs are left out, because they are built without
+ * optimizations, which would flatter Skerry.
+ */
+export function searchedDirectories(): string[] {
   const compat = join(repositoryRoot, '.cache', 'compat', 'bin');
   const folders = new Set([...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', compat]);
-  return [...folders].map((folder) => join(folder, name)).filter(isExecutable);
+  folders.delete(join(repositoryRoot, '.cache', 'go'));
+  return [...folders];
+}
+
+function onPath(name: string): string[] {
+  return searchedDirectories()
+    .map((folder) => join(folder, name))
+    .filter(isExecutable);
 }
 
 function isExecutable(path: string): boolean {
