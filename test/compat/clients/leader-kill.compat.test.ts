@@ -24,7 +24,8 @@ compatTest(
     const consul = (...args: string[]): Program => sandbox.start([programPath('consul'), ...args], { env });
 
     await outputOf(etcdctl('put', 'app/mode', 'before'));
-    const etcdWatch = etcdctl('watch', 'app/mode', '--rev=1');
+    // Each client picks a node at random. Those on the leader must open a new stream during the election.
+    const etcdWatches = Array.from({ length: 20 }, () => etcdctl('watch', 'app/mode', '--rev=1'));
     const consulWatch = consul('watch', '-type=key', '-key=app/mode', 'cat');
     const hold = 'echo held; until [ -e release ]; do sleep 0.05; done; echo done';
     // Without retries, `consul lock` gives up its lock at the first error of its blocking query.
@@ -33,16 +34,16 @@ compatTest(
       consul('lock', '-monitor-retry=0', 'jobs/consul', hold),
     ];
     for (const holder of holders) await holder.prints('held');
-    await etcdWatch.prints('before');
+    for (const watch of etcdWatches) await watch.prints('before');
     await consulWatch.prints(btoa('before'));
     const locks = await outputOf(consul('kv', 'get', '-recurse', '-detailed', 'jobs/'));
 
     await leader.kill();
     await region.ready();
     await outputOf(consul('kv', 'put', 'app/mode', 'after'));
-    await etcdWatch.prints('after');
+    for (const watch of etcdWatches) await watch.prints('after');
     await consulWatch.prints(btoa('after'));
-    expect(etcdWatch.stdout).toBe('PUT\napp/mode\nbefore\nPUT\napp/mode\nafter\n');
+    for (const { stdout } of etcdWatches) expect(stdout).toBe('PUT\napp/mode\nbefore\nPUT\napp/mode\nafter\n');
     expect(await outputOf(consul('kv', 'get', '-recurse', '-detailed', 'jobs/'))).toBe(locks);
     writeFileSync(join(sandbox.directory, 'release'), '');
     for (const holder of holders) expect(await outputOf(holder)).toBe('held\ndone\n');

@@ -139,6 +139,38 @@ describe('a gRPC call', () => {
     expect(await patient.received(1)).toMatchObject([{ created: true }]);
   });
 
+  test('with hasleader opens a watch and a lease stream during an election, and keeps them after it', async () => {
+    await start();
+    [node.leader, node.stalenessMs] = [null, 1_000];
+    const streams = [client.open('Watch', { hasleader: 'true' }), client.open('LeaseKeepAlive', { hasleader: 'true' })];
+    await client.ping();
+    vi.advanceTimersByTime(1_500);
+    node.leader = 'b';
+    vi.advanceTimersByTime(5_000);
+    const stopped = running.stop();
+    for (const { ended, stream } of streams) {
+      expect(await ended).toMatchObject({ message: 'etcdserver: server stopped' });
+      stream.end();
+    }
+    await stopped;
+  });
+
+  test.each([
+    { stalenessMs: 1_000, leftMs: 2_000 },
+    { stalenessMs: 3_000, leftMs: 0 },
+    { stalenessMs: undefined, leftMs: 0 },
+  ])(
+    'with hasleader ends a new stream after $leftMs ms if the staleness is $stalenessMs',
+    async ({ stalenessMs, leftMs }) => {
+      await start();
+      [node.leader, node.stalenessMs] = [null, stalenessMs];
+      const watch = client.open('Watch', { hasleader: 'true' });
+      await client.ping();
+      vi.advanceTimersByTime(leftMs);
+      expect(await watch.ended).toMatchObject({ code: 14, message: 'etcdserver: no leader' });
+    },
+  );
+
   test('ends with "server stopped" when the front end stops', async () => {
     await start();
     const watch = client.open('Watch');

@@ -23,6 +23,7 @@ export class Member {
   /** The last one. Responses with the same object as their header can share their bytes. */
   #header: ResponseHeader | null = null;
   #raft: FrontEndRaft | null = null;
+  #leaderSilenceMs: number | null = null;
   #raftReadMs = 0;
 
   constructor(host: FrontEndHost) {
@@ -52,8 +53,15 @@ export class Member {
     if (this.#raft === null || nowMs - this.#raftReadMs > raftFreshMs) {
       this.#raft = this.host.raft();
       this.#raftReadMs = nowMs;
+      this.#leaderSilenceMs = null;
     }
     return this.#raft;
+  }
+
+  /** Null if the node has a leader. Otherwise, the time since it last heard from one, which is cached like {@link raft}. */
+  leaderSilenceMs(): number | null {
+    if (this.raft().leader !== null) return null;
+    return (this.#leaderSilenceMs ??= this.host.leaderContact().stalenessMs ?? Infinity);
   }
 
   /** The error to send for a caught exception. Any other than an {@link EtcdError} is a defect, and is logged. */

@@ -59,6 +59,7 @@ export class FakeNode {
   readonly host: FrontEndHost;
   readonly #events = new EventEmitter();
   leader: string | null = 'a';
+  stalenessMs: number | undefined = 0;
   absence: string | null = null;
 
   constructor(limits: Partial<FrontEndLimits> = {}) {
@@ -88,7 +89,7 @@ export class FakeNode {
       foreignOrigin: ({ headers }) => (headers['origin'] === 'http://foreign.test' ? 'a foreign page' : null),
       unavailable: () => this.absence,
       raft: () => ({ term: 3, leader: this.leader, commitIndex: 1, appliedIndex: 1 }),
-      leaderContact: () => ({ hasLeader: this.leader !== null, stalenessMs: 0 }),
+      leaderContact: () => ({ hasLeader: this.leader !== null, stalenessMs: this.stalenessMs }),
       members: () => [],
       regions: () => ['north'],
       storage: async () => ({ fileBytes: 0, bytesUsed: 0 }),

@@ -118,9 +118,13 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
 
   start(): void {
     this.#calls.set(this.#id, this);
+    const silenceMs = this.#requiresLeader ? this.member.leaderSilenceMs() : null;
+    this.#leaderlessMs = silenceMs ?? 0;
+    // A killed leader's clients resume their streams here during the election, and Go's client never retries after "no leader".
+    const lacksLeader = silenceMs !== null && (this.route.kind === 'unary' || silenceMs >= leaderlessMsMax);
     // etcd's own message would hide the reason, and make clients authenticate again with the same token.
     if (this.#tokenSizeProblem !== null) this.end(refusal('UNAUTHENTICATED', this.#tokenSizeProblem));
-    else if (this.#requiresLeader && this.member.raft().leader === null) this.end(knownError('noLeader'));
+    else if (lacksLeader) this.end(knownError('noLeader'));
     else if (this.route.kind === 'unary') return;
     else if (this.member.isDraining) this.end(knownError('stopped'));
     else this.#handler = this.route.open(this);
