@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { outputOf, type Program } from '../../support/harness/program.ts';
+import { until } from '../../support/harness/until.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
 import { bothCommands } from './both-commands.ts';
@@ -24,8 +25,7 @@ compatTest(
     const consul = (...args: string[]): Program => sandbox.start([programPath('consul'), ...args], { env });
 
     await outputOf(etcdctl('put', 'app/mode', 'before'));
-    // Each client picks a node at random. Those on the leader must open a new stream during the election.
-    const etcdWatches = Array.from({ length: 20 }, () => etcdctl('watch', 'app/mode', '--rev=1'));
+    const etcdWatch = etcdctl('watch', 'app/mode', '--rev=1');
     const consulWatch = consul('watch', '-type=key', '-key=app/mode', 'cat');
     const hold = 'echo held; until [ -e release ]; do sleep 0.05; done; echo done';
     // Without retries, `consul lock` gives up its lock at the first error of its blocking query.
@@ -34,18 +34,46 @@ compatTest(
       consul('lock', '-monitor-retry=0', 'jobs/consul', hold),
     ];
     for (const holder of holders) await holder.prints('held');
-    for (const watch of etcdWatches) await watch.prints('before');
+    await etcdWatch.prints('before');
     await consulWatch.prints(btoa('before'));
     const locks = await outputOf(consul('kv', 'get', '-recurse', '-detailed', 'jobs/'));
 
     await leader.kill();
     await region.ready();
     await outputOf(consul('kv', 'put', 'app/mode', 'after'));
-    for (const watch of etcdWatches) await watch.prints('after');
+    await etcdWatch.prints('after');
     await consulWatch.prints(btoa('after'));
-    for (const { stdout } of etcdWatches) expect(stdout).toBe('PUT\napp/mode\nbefore\nPUT\napp/mode\nafter\n');
+    expect(etcdWatch.stdout).toBe('PUT\napp/mode\nbefore\nPUT\napp/mode\nafter\n');
     expect(await outputOf(consul('kv', 'get', '-recurse', '-detailed', 'jobs/'))).toBe(locks);
     writeFileSync(join(sandbox.directory, 'release'), '');
     for (const holder of holders) expect(await outputOf(holder)).toBe('held\ndone\n');
+  },
+);
+
+compatTest(
+  { ...bothCommands, scenario: 'exchange a write through a watch that starts during an election' },
+  'skerry',
+  async (sandbox) => {
+    const skerry = await sandbox.skerry();
+    const region = skerry.region();
+    const leader = await region.leader();
+    const [follower = leader, other = leader] = region.others(leader);
+    const env = {
+      ETCDCTL_ENDPOINTS: skerry.endpointOf('etcd', follower),
+      CONSUL_HTTP_ADDR: skerry.endpointOf('consul', follower),
+    };
+    const put = (value: string): Promise<string> =>
+      outputOf(sandbox.start([programPath('consul'), 'kv', 'put', 'app/mode', value], { env }));
+    await put('before');
+
+    // The election lasts until the paused node resumes.
+    other.pause();
+    await leader.kill();
+    await until('the election', async () => (await follower.status())?.partitions[0]?.leader === null);
+    const watch = sandbox.start([programPath('etcdctl'), 'watch', 'app/mode', '--rev=1'], { env });
+    await watch.prints('before').finally(() => other.resume());
+    await put('after');
+    await watch.prints('after');
+    expect(watch.stdout).toBe('PUT\napp/mode\nbefore\nPUT\napp/mode\nafter\n');
   },
 );
