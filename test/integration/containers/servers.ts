@@ -7,10 +7,10 @@ export const createServerNetwork =
   'podman network create --subnet 10.0.0.0/16 --gateway 10.0.0.254 --disable-dns servers';
 
 /**
- * The command that starts a server, whose container is named after its address. systemd needs CAP_SYS_ADMIN for the sandbox of
+ * The command that boots a server, whose container is named after its address. systemd needs CAP_SYS_ADMIN for the sandbox of
  * a unit. The container is not privileged, so the kernel's settings stay read-only.
  */
-export function startServer(address: string, flags = ''): string {
+export function bootServer(address: string, flags = ''): string {
   return `podman run -d --name ${address} --systemd always --cap-add SYS_ADMIN --network servers --ip ${address} ${flags} \\
     --entrypoint sh server -c '${boot}'`;
 }

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { firstStartMsMax, startMachine } from './images.ts';
 import { hasNoMachine, skipReason, type Machine } from './machine.ts';
 import { blocksOf } from './manual.ts';
-import { asRootOn, createServerNetwork, startServer } from './servers.ts';
+import { asRootOn, createServerNetwork, bootServer } from './servers.ts';
 
 const commandsOf = (heading: string): string[] => blocksOf('deploy.md', heading, 'sh');
 const addressesOf = (region: number): string[] => [1, 2, 3].map((node) => `10.0.${region}.${node}`);
@@ -37,7 +37,7 @@ describe.skipIf(hasNoMachine)(`a deployment over SSH${skipReason}`, () => {
       cp ssh.conf /etc/ssh/ssh_config.d
       cp /cache/skerry-*.tar.gz .
       ${createServerNetwork}`);
-    for (const address of addresses) await machine.run(startServer(address, '-v /files/key.pub:/key.pub:ro'));
+    for (const address of addresses) await machine.run(bootServer(address, '-v /files/key.pub:/key.pub:ro'));
     for (const address of addresses) {
       await machine.until(asRootOn(address, 'systemctl is-active multi-user.target'));
       await machine.run(asRootOn(address, admitOperator));

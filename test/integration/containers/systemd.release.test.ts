@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { firstStartMsMax, startMachine } from './images.ts';
 import { hasNoMachine, skipReason, type Machine } from './machine.ts';
 import { blocksOf } from './manual.ts';
-import { asRootOn, createServerNetwork, startServer } from './servers.ts';
+import { asRootOn, createServerNetwork, bootServer } from './servers.ts';
 import { agentToken, createConfig, secrets } from './shop.ts';
 
 const address = '10.0.0.1';
@@ -28,7 +28,7 @@ describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
       mv shop/ca/north-1*.pem shop/nodes/north-1`);
     const hosts = `--add-host north.example.com:${address} --add-host south.example.com:${address}`;
     await machine.run(createServerNetwork);
-    await machine.run(startServer(address, `${hosts} -v /files:/files:ro -v /src:/src:ro -v /cache:/cache:ro`));
+    await machine.run(bootServer(address, `${hosts} -v /files:/files:ro -v /src:/src:ro -v /cache:/cache:ro`));
     await machine.until(onServer('systemctl is-active multi-user.target'));
     await machine.run(
       onServer(`tar -xzf /cache/skerry-*.tar.gz -C /usr/local --strip-components=1

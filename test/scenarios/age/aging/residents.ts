@@ -92,7 +92,11 @@ export class Residents {
       const { value } = await db.get(rolloutKeys(prefix).departures(db.home));
       return state === 'forgotten' ? value === null : value?.includes('"agent"') === true;
     };
-    await until(`the agent to count as ${state}`, isReached, hungMs).finally(() => db.close());
+    try {
+      await until(`the agent to count as ${state}`, isReached, hungMs);
+    } finally {
+      await db.close();
+    }
   }
 
   async #start(): Promise<void> {
