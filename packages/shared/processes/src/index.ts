@@ -6,3 +6,4 @@ export * from './processes.ts';
 export * from './secret-settings.ts';
 export * from './shell.ts';
 export * from './spawn-command.ts';
+export { localTimestampOf, timestampOf } from './timestamp.ts';

@@ -1,6 +1,6 @@
 import { durationMsOf } from '@skerry/base';
+import { timestampOf } from '@skerry/processes';
 import { InvalidArgumentError } from 'commander';
-import { timestampOf } from '../base/timestamp.ts';
 
 /** A point in a key's history, as the client takes it. */
 export type Point = { readonly revision: number } | { readonly time: Date };

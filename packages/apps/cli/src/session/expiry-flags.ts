@@ -1,8 +1,8 @@
 import { durationMsOf } from '@skerry/base';
+import { timestampOf } from '@skerry/processes';
 import { expiresAtMsMax, expiresInMsMax } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ExpiryOptions } from '../cluster/call-options.ts';
-import { timestampOf } from '../base/timestamp.ts';
 import { inGroup } from './help.ts';
 
 export interface ExpiryFlags {

@@ -1,6 +1,6 @@
 import { utcText } from '@skerry/delivery-records';
+import { localTimestampOf } from '@skerry/processes';
 import type { Command } from 'commander';
-import { localTimestampOf } from '../base/timestamp.ts';
 
 /**
  * Collects a notice for each timestamp without a zone that the command is given. Skerry prints UTC, so a time that is copied without its

@@ -1,4 +1,5 @@
 import { durationMsOf, isName, parseQuantity } from '@skerry/base';
+import { localTimestampOf, timestampOf } from '@skerry/processes';
 import { expiresAtMsMax, expiresInMsMax, leaseTtlMsMax, type Expiry, type RegionCount } from '@skerry/protocol';
 import { z } from 'zod';
 import { pathOf } from '../network/request-path.ts';
@@ -38,7 +39,6 @@ const revision = z
   .regex(/^[1-9]\d{0,14}$/, 'must be a positive integer')
   .transform(Number)
   .optional();
-const timestamp = z.iso.datetime({ offset: true });
 /** Parses a timestamp, or a duration before now, to Unix milliseconds. */
 const time = z
   .string()
@@ -75,10 +75,11 @@ const numbers = z
   .transform((text) => text.split(',').map(Number))
   .optional();
 
-/** Returns NaN for invalid text. An unencoded plus sign in a zone offset arrives as a space. */
-function timestampMsOf(text: string): number {
-  const withSeconds = text.replace(' ', '+').replace(/(T\d\d:\d\d)(?=[Z+-])/, '$1:00');
-  return timestamp.safeParse(withSeconds).success ? Date.parse(withSeconds) : Number.NaN;
+/** Returns NaN for invalid text, and for a timestamp without a zone, because the caller's zone is unknown. */
+function timestampMsOf(given: string): number {
+  // An unencoded plus sign before the zone's offset arrives as a space.
+  const restored = given.trim().replace(/(:\d\d(?:[.,]\d+)? ?) (?=\d)/, '$1+');
+  return (localTimestampOf(restored) === null ? timestampOf(restored)?.getTime() : undefined) ?? Number.NaN;
 }
 
 export interface Parameters {

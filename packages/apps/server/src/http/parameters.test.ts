@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { readParameters } from './parameters.ts';
+
+const nineUtcMs = Date.UTC(2027, 11, 24, 9);
+
+test.each([
+  '2027-12-24T09:00Z',
+  '2027-12-24t09:00:00z',
+  '2027-12-24 09:00:00+00:00',
+  '2027-12-24 09:00:00+00',
+  '2027-12-24 09:00:00 UTC',
+  '2027-12-24T04:00:00-0500',
+  '2027-12-24T14:30+05:30',
+  '2027-12-24 10:00:00 +0100',
+  '2027-12-24 10:00:00.000 +0100 CET',
+  '2027-12-24T10:00:00,000000000+01:00',
+  '2027-12-24T10:00+01:00[Europe/Berlin]',
+])('the query takes the timestamp %s, whether or not its plus sign is encoded', (text) => {
+  for (const given of [encodeURIComponent(text), text.replaceAll(' ', '%20'), text.replaceAll(' ', '+')])
+    expect(readParameters(`/?expiresAt=${given}&since=${given}&time=${given}`, ['expiresAt', 'since', 'time'])).toEqual(
+      {
+        expiresAt: { kind: 'at', ms: nineUtcMs },
+        since: nineUtcMs,
+        time: nineUtcMs,
+      },
+    );
+});
+
+test.each([
+  '2027-12-24',
+  '2027-12-24 09:00',
+  '2027-12-24T09:00:00',
+  '2027-12-24 09:00:00 CET',
+  '2027-12-24 09:00 PM',
+  '2027-02-30T09:00Z',
+  '2027-12-24T09:00+25:00',
+])('the query refuses %s, which names no single moment', (text) => {
+  for (const name of ['expiresAt', 'since'] as const)
+    expect(() => readParameters(`/?${name}=${encodeURIComponent(text)}`, [name])).toThrow('with a zone');
+});
