@@ -11,7 +11,7 @@ import { until } from '../../support/harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 /** One node in this process, with the role `admin`. */
-export async function startCluster(clusterVersion = '0.7'): Promise<SecureRegion> {
+export async function startCluster(clusterVersion = '0.8'): Promise<SecureRegion> {
   const secure = await SecureRegion.start(['a'], { partitions: 1, clusterVersion });
   await asAdmin(secure, 'access role set admin --allow read,write,watch,operate:');
   const settled = `The cluster version is ${clusterVersion}`;

@@ -17,6 +17,7 @@ const commits = {
   '0.4': 'a1783d9a42f11aefa8802824596f87cdae528a66',
   '0.5': '35f64d05f88a34671c13fd62c6fff4d7ecd5911d',
   '0.6': 'ba651f456a76d31678db0f2b732b628e99c22152',
+  '0.7': '7fe1fce50bf62bc2e89a8e89a6a576031a1711a9',
 } as const;
 
 export type Release = keyof typeof commits;
@@ -24,10 +25,10 @@ export type Release = keyof typeof commits;
 export const releases: readonly Release[] = Object.keys(commits) as Release[];
 
 /** The only release whose nodes and regions must work together with this version. */
-export const previousRelease = '0.6' satisfies Release;
+export const previousRelease = '0.7' satisfies Release;
 
 /** The version of this checkout. */
-export const thisVersion = '0.7';
+export const thisVersion = '0.8';
 
 export const thisCheckout: string = join(dirname(skerryBin), '..', '..');
 const run = promisify(execFile);

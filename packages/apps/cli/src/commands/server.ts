@@ -50,7 +50,7 @@ export function serverCommand(context: CliContext): Command {
     .option('--print-config', 'print every setting with its value and source, and exit')
     .option(
       '--downgrade',
-      "check that version 0.6 can open a stopped node's data directory, change nothing, and exit; the exit code is 1 if the upgrade was finalized",
+      "check that version 0.7 can open a stopped node's data directory, change nothing, and exit; the exit code is 1 if the upgrade was finalized",
     )
     .option('--compact', "shrink a stopped node's database file to the size of its data, and exit")
     .option('--rebuild', "move this node's data aside and rebuild it from its peers")

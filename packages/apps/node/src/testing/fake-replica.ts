@@ -245,7 +245,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   upgradeStatus(): UpgradeStatus {
-    return { release: '0.7', clusterVersion: '0.7', state: 'finalized', obstacles: [], regions: [] };
+    return { release: '0.8', clusterVersion: '0.8', state: 'finalized', obstacles: [], regions: [] };
   }
 
   localLeaseKeys(): null {

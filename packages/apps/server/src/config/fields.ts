@@ -51,7 +51,7 @@ export interface ServerConfig {
   readonly join: boolean;
   readonly autoJoin: boolean;
   readonly history: boolean;
-  readonly clusterVersion: '0.3' | '0.4' | '0.5' | '0.6' | '0.7';
+  readonly clusterVersion: '0.3' | '0.4' | '0.5' | '0.6' | '0.7' | '0.8';
   readonly regions: readonly RegionAddress[];
   readonly voting: boolean;
   readonly link: LinkKind;
@@ -271,8 +271,8 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
   clusterVersion: optional(
     'text',
-    z.enum(['0.3', '0.4', '0.5', '0.6', '0.7']),
-    '0.7',
+    z.enum(['0.3', '0.4', '0.5', '0.6', '0.7', '0.8']),
+    '0.8',
     'A new region stays at this cluster version until skerry upgrade finalize, so it can join a cluster that has that version.',
   ),
   regions: optional(

@@ -10,7 +10,7 @@ import { until } from '../testing/until.ts';
 import type { PeerHello } from './handshake.ts';
 import { BootstrapCheck } from './bootstrap-check.ts';
 
-const detail = 'the node runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.7';
+const detail = 'the node runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.8';
 const limits = { redialMsMin: 5, redialMsMax: 10 };
 
 async function start() {

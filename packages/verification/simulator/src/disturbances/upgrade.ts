@@ -10,6 +10,6 @@ export const upgrade: Option = {
   draw: (plan, { random }) => ({
     ...plan,
     finalizeShare: randomInt(random, 0, 90) / 100,
-    initialRelease: randomPick(random, [3, 3, 4, 5, 6]),
+    initialRelease: randomPick(random, [3, 7, 4, 5, 6]),
   }),
 };

@@ -11,14 +11,14 @@ import { Sites } from './sites.ts';
 
 interface Options {
   readonly hasBroker?: boolean;
-  readonly release?: 5 | 6 | 7;
+  readonly release?: 5 | 6 | 7 | 8;
   /** The number of nodes at the first site. */
   readonly nodeCount?: number;
 }
 
 type Worlds = [World, World, World, World, World, ...World[]];
 
-function stage(layout: readonly string[], { hasBroker = false, release = 7, nodeCount = 1 }: Options = {}) {
+function stage(layout: readonly string[], { hasBroker = false, release = 8, nodeCount = 1 }: Options = {}) {
   const random = new SeededRandom(1);
   const specs = layout.map((text, at) => {
     const [region = '', ...names] = text.split(/:? /);

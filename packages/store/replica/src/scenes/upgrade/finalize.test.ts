@@ -8,14 +8,14 @@ import { get, set, valueOf, World } from '../../testing/world.ts';
 import { handshakeFeatures } from '../../messages/announcement.ts';
 
 const all = ['r1', 'r2', 'r3'];
-const handshakeOf06 = [...features, 'release=0.6'];
+const handshakeOf07 = [...features, 'release=0.7'];
 
 describe('a new cluster', () => {
   it('of one node finalizes its cluster version by itself', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.run(100);
-    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.7' });
+    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.8' });
   });
 
   it('of several regions finalizes its cluster version by itself, once all of them have started', () => {
@@ -51,7 +51,7 @@ describe('an upgraded cluster', () => {
       expect(statusOf(world, 'r1')).toMatchObject({
         state: 'waiting',
         obstacles: [],
-        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.7' })) }, {}],
+        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.8' })) }, {}],
       });
       expect(world.ask('r2', finalize, { node: 'n2' })).toEqual({ kind: 'done' });
       untilFinalized(world);
@@ -74,15 +74,15 @@ describe('an upgraded cluster', () => {
     expect(versionsIn(world)).toEqual([3]);
   });
 
-  it('is not finalized while a node runs 0.6', () => {
+  it('is not finalized while a node runs 0.7', () => {
     const world = started({
       upgraded: all,
-      featuresOf: (_, node) => (node === 'n3' ? handshakeOf06 : handshakeFeatures),
+      featuresOf: (_, node) => (node === 'n3' ? handshakeOf07 : handshakeFeatures),
     });
     world.world('r2').pause('n3');
     world.until(() => ![null, 'n3'].includes(world.world('r2').leader()));
     world.world('r2').resume('n3');
-    const detail = expect.stringContaining('node n3 of r2 runs 0.6');
+    const detail = expect.stringContaining('node n3 of r2 runs 0.7');
     expect(world.ask('r1', finalize)).toMatchObject({ code: 'UPGRADE_FIRST', detail });
   });
 
@@ -117,7 +117,7 @@ describe('a finalized cluster', () => {
     let old: NodeId | null = null;
     const world = new World({
       initialRelease: 3,
-      featuresOf: (node) => (node === old ? handshakeOf06 : handshakeFeatures),
+      featuresOf: (node) => (node === old ? handshakeOf07 : handshakeFeatures),
     });
     const leader = world.awaitLeader();
     world.run(500);

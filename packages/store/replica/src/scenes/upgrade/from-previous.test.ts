@@ -13,8 +13,8 @@ import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from
 import { get, set, valueOf, World } from '../../testing/world.ts';
 import { announcementLayout, handshakeFeatures } from '../../messages/announcement.ts';
 
-const handshakeOf05 = [...features, 'release=0.5'];
 const handshakeOf06 = [...features, 'release=0.6'];
+const handshakeOf07 = [...features, 'release=0.7'];
 
 /** The version record as 0.4 wrote it. */
 const layoutOf04 = tagged<{ clusterVersion?: ClusterVersion; lineage?: 'new' | 'upgraded' }>({
@@ -34,22 +34,22 @@ function restart(world: RegionsWorld, regions: readonly string[] = world.regions
   world.run(3_000);
 }
 
-/** Regions that finalized 0.6 by themselves, and have restarted with the default settings of this release. */
-function createdBy06(options: RegionsOptions = {}): RegionsWorld {
+/** Regions that finalized 0.7 by themselves, and have restarted with the default settings of this release. */
+function createdBy07(options: RegionsOptions = {}): RegionsWorld {
   const upgraded = ['r1', 'r2', 'r3'];
-  const world = started({ upgraded, upgradedFrom: 6, history: true, ...options });
+  const world = started({ upgraded, upgradedFrom: 7, history: true, ...options });
   upgraded.length = 0;
   restart(world);
   return world;
 }
 
-/** Regions at cluster version 0.3, in which a follower of r2 runs 0.6 and has accepted the operator's command. */
-function finalizedBy06(): RegionsWorld {
+/** Regions at cluster version 0.3, in which a follower of r2 runs 0.7 and has accepted the operator's command. */
+function finalizedBy07(): RegionsWorld {
   const old = new Set<NodeId>();
   const world = started({
     upgraded: ['r1', 'r2', 'r3'],
     history: true,
-    featuresOf: (region, node) => (region === 'r2' && old.has(node) ? handshakeOf06 : handshakeFeatures),
+    featuresOf: (region, node) => (region === 'r2' && old.has(node) ? handshakeOf07 : handshakeFeatures),
   });
   const region = world.world('r2');
   const follower = region.names.find((name) => name !== region.leader()) as NodeId;
@@ -57,28 +57,28 @@ function finalizedBy06(): RegionsWorld {
   region.crash(follower);
   region.start(follower);
   world.run(1_000);
-  const fields = { clusterVersion: { release: 6, isOrdered: true } };
+  const fields = { clusterVersion: { release: 7, isOrdered: true } };
   region.linkEvent(region.leader() as NodeId, (replica, now) =>
     replica.receive(follower, { kind: 'announcement', fields }, now),
   );
   world.run(3_000);
-  expect(versionsIn(world)).toEqual([6]);
+  expect(versionsIn(world)).toEqual([7]);
   old.clear();
   restart(world);
   return world;
 }
 
 describe.each([
-  ['that 0.6 created', createdBy06],
-  ['that a node of 0.6 finalized during the upgrade', finalizedBy06],
+  ['that 0.7 created', createdBy07],
+  ['that a node of 0.7 finalized during the upgrade', finalizedBy07],
 ])('a cluster %s', (_, create) => {
-  it('keeps version 0.6 and its features until an operator finalizes 0.7', () => {
+  it('keeps version 0.7 and its features until an operator finalizes 0.8', () => {
     const world = create();
     world.ask('r1', set('k', 'v'), { author: 'ann' });
     world.run(5_000);
-    expect(versionsIn(world)).toEqual([6]);
+    expect(versionsIn(world)).toEqual([7]);
     for (const region of world.regions) {
-      const status = { state: 'waiting', release: '0.7', clusterVersion: '0.6', obstacles: [] };
+      const status = { state: 'waiting', release: '0.8', clusterVersion: '0.7', obstacles: [] };
       expect(statusOf(world, region)).toMatchObject(status);
       expect(storedAuthor(world, region)).toBe('ann');
     }
@@ -91,14 +91,14 @@ describe.each([
     world.ask('r1', set('k', 'v'), { author: 'ann' });
     rebuild(world, 'r2');
     world.run(8_000);
-    expect([versionsIn(world), statusOf(world, 'r2').state]).toEqual([[6], 'waiting']);
+    expect([versionsIn(world), statusOf(world, 'r2').state]).toEqual([[7], 'waiting']);
     expect(storedAuthor(world, 'r2')).toBe('ann');
   });
 });
 
-describe('a cluster of version 0.6', () => {
+describe('a cluster of version 0.7', () => {
   it.each([false, true])('gives its version to a node with an empty disk (started with --join: %s)', (join) => {
-    const world = createdBy06({ nodes: [3] });
+    const world = createdBy07({ nodes: [3] });
     const region = world.world('r1');
     // All nodes restart, so that no leader remembers what the lost disk had acknowledged.
     world.stopRegion('r1');
@@ -106,33 +106,33 @@ describe('a cluster of version 0.6', () => {
     region.start('n3', { join });
     for (const node of ['n1', 'n2']) region.start(node);
     world.run(5_000);
-    expect(region.names.map((node) => region.replica(node).clusterVersion)).toEqual([6, 6, 6]);
+    expect(region.names.map((node) => region.replica(node).clusterVersion)).toEqual([7, 7, 7]);
     expect(region.replica('n3').upgradeStatus().state).toBe('waiting');
   });
 
-  it('is not finalized while a node runs 0.6', () => {
-    const featuresOf = (_: string, node: string) => (node === 'n3' ? handshakeOf06 : handshakeFeatures);
-    const world = createdBy06({ nodes: [3], featuresOf });
-    const detail = expect.stringContaining('must run 0.7, but node n3 of r1 runs 0.6');
+  it('is not finalized while a node runs 0.7', () => {
+    const featuresOf = (_: string, node: string) => (node === 'n3' ? handshakeOf07 : handshakeFeatures);
+    const world = createdBy07({ nodes: [3], featuresOf });
+    const detail = expect.stringContaining('must run 0.8, but node n3 of r1 runs 0.7');
     expect(world.ask('r1', finalize, { node: 'n1' })).toMatchObject({ code: 'UPGRADE_FIRST', detail });
-    expect(versionsIn(world)).toEqual([6]);
+    expect(versionsIn(world)).toEqual([7]);
   });
 
-  it('does not replicate with a region that finalized 0.7 by itself, and names the setting', () => {
-    const world = started({ nodes: [1, 1], joined: 0, upgraded: ['r1'], upgradedFrom: 6 });
+  it('does not replicate with a region that finalized 0.8 by itself, and names the setting', () => {
+    const world = started({ nodes: [1, 1], joined: 0, upgraded: ['r1'], upgradedFrom: 7 });
     world.ask('r2', set('k', 'v'));
     world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
     world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
     world.run(5_000);
-    expect([versionsIn(world, ['r1']), valueOf(world.ask('r1', get('k')))]).toEqual([[6], null]);
+    expect([versionsIn(world, ['r1']), valueOf(world.ask('r1', get('k')))]).toEqual([[7], null]);
     for (const region of world.regions)
-      expect(statusOf(world, region).regions[1]?.rejection).toMatch(/clusterVersion=0\.6$/);
+      expect(statusOf(world, region).regions[1]?.rejection).toMatch(/clusterVersion=0\.7$/);
     expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
     world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
   });
 
   it('rules out a downgrade as soon as a follower has the finalization in its log', () => {
-    const world = new World({ initialRelease: 6 });
+    const world = new World({ initialRelease: 7 });
     const leader = world.awaitLeader();
     world.run(500);
     const follower = world.names.find((name) => name !== leader) as NodeId;
@@ -142,43 +142,43 @@ describe('a cluster of version 0.6', () => {
       storage.flushOne();
       return storedClusterVersion(storage);
     };
-    expect(storedVersion()).toBe(6);
+    expect(storedVersion()).toBe(7);
     world.call(leader, finalize);
-    world.until(() => world.replica(leader).clusterVersion === 7);
+    world.until(() => world.replica(leader).clusterVersion === 8);
     // The leader receives no acknowledgement, so the entry is not committed.
     world.passes = (_, to) => to !== leader;
     world.run(50);
-    expect([world.replica(follower).upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.6', 7]);
+    expect([world.replica(follower).upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.7', 8]);
   });
 });
 
 describe('new regions', () => {
   it.each([
-    ['one of them is held at 0.6', { upgraded: ['r3'], upgradedFrom: 6 }],
+    ['one of them is held at 0.7', { upgraded: ['r3'], upgradedFrom: 7 }],
     [
-      'a node runs 0.6',
-      { featuresOf: (_: string, node: string) => (node === 'n3' ? handshakeOf06 : handshakeFeatures) },
+      'a node runs 0.7',
+      { featuresOf: (_: string, node: string) => (node === 'n3' ? handshakeOf07 : handshakeFeatures) },
     ],
-  ])('finalize only 0.6 by themselves if %s', (_, options) => {
+  ])('finalize only 0.7 by themselves if %s', (_, options) => {
     const world = started(options);
     world.run(3_000);
-    expect(versionsIn(world)).toEqual([6]);
+    expect(versionsIn(world)).toEqual([7]);
   });
 });
 
-describe('a cluster of version 0.7', () => {
-  it('rejects a returning region whose nodes run 0.6, until they are upgraded', () => {
+describe('a cluster of version 0.8', () => {
+  it('rejects a returning region whose nodes run 0.7, until they are upgraded', () => {
     const old = new Set(['n1', 'n2', 'n3']);
-    const featuresOf = (_: string, node: string) => (old.has(node) ? handshakeOf06 : handshakeFeatures);
-    const world = createdBy06({ nodes: [1, 3], featuresOf });
+    const featuresOf = (_: string, node: string) => (old.has(node) ? handshakeOf07 : handshakeFeatures);
+    const world = createdBy07({ nodes: [1, 3], featuresOf });
     world.stopRegion('r2');
     evict(world, 'r1', 'r2');
     expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
     world.startRegion('r2');
     world.ask('r2', set('k', 'v'));
     world.run(5_000);
-    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/upgrade all of its nodes to 0\.7$/);
-    expect([versionsIn(world, ['r2']), valueOf(world.ask('r1', get('k')))]).toEqual([[6], null]);
+    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/upgrade all of its nodes to 0\.8$/);
+    expect([versionsIn(world, ['r2']), valueOf(world.ask('r1', get('k')))]).toEqual([[7], null]);
     old.clear();
     restart(world, ['r2']);
     untilFinalized(world);
@@ -186,12 +186,12 @@ describe('a cluster of version 0.7', () => {
   });
 });
 
-describe.each([3, 4, 5, 6])('a cluster of version 0.%i', (upgradedFrom) => {
-  it('keeps that version while a node goes back to 0.6 and forward again, and is then finalized in one step', () => {
+describe.each([3, 4, 5, 6, 7])('a cluster of version 0.%i', (upgradedFrom) => {
+  it('keeps that version while a node goes back to 0.7 and forward again, and is then finalized in one step', () => {
     const old = new Set<string>();
     const featuresOf = (name: string, node: string) =>
-      name === 'r2' && old.has(node) ? handshakeOf06 : handshakeFeatures;
-    const world = createdBy06({ nodes: [1, 3], upgradedFrom, featuresOf });
+      name === 'r2' && old.has(node) ? handshakeOf07 : handshakeFeatures;
+    const world = createdBy07({ nodes: [1, 3], upgradedFrom, featuresOf });
     // A simulated node takes itself for the current release, so the old one must not lead.
     const region = world.world('r2');
     const follower = region.names.find((name) => name !== region.leader()) as NodeId;
@@ -204,7 +204,7 @@ describe.each([3, 4, 5, 6])('a cluster of version 0.%i', (upgradedFrom) => {
     restartFollower();
     world.ask('r2', set('k', 'v'));
     world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
-    expect(statusOf(world, 'r1').obstacles).toEqual([`node ${follower} of r2 runs 0.6`]);
+    expect(statusOf(world, 'r1').obstacles).toEqual([`node ${follower} of r2 runs 0.7`]);
     old.clear();
     restartFollower();
     expect(versionsIn(world)).toEqual([upgradedFrom]);
@@ -213,16 +213,16 @@ describe.each([3, 4, 5, 6])('a cluster of version 0.%i', (upgradedFrom) => {
   });
 });
 
-it.each([3, 4, 5])(
-  'a cluster of version 0.%i rejects a region with a node of 0.5, until it is upgraded',
+it.each([3, 5, 6])(
+  'a cluster of version 0.%i rejects a region with a node of 0.6, until it is upgraded',
   (upgradedFrom) => {
     const old = new Set(['n2', 'n3']);
-    const featuresOf = (_: string, node: string) => (old.has(node) ? handshakeOf05 : handshakeFeatures);
-    const world = createdBy06({ nodes: [1, 3], upgradedFrom, featuresOf });
+    const featuresOf = (_: string, node: string) => (old.has(node) ? handshakeOf06 : handshakeFeatures);
+    const world = createdBy07({ nodes: [1, 3], upgradedFrom, featuresOf });
     world.ask('r2', set('k', 'v'));
     world.run(3_000);
     expect(statusOf(world, 'r1').regions[1]?.rejection).toBe(
-      'the region has a node of 0.5, which 0.7 does not support: upgrade all of its nodes',
+      'the region has a node of 0.6, which 0.8 does not support: upgrade all of its nodes',
     );
     expect(valueOf(world.ask('r1', get('k')))).toBeNull();
     old.clear();
@@ -231,8 +231,8 @@ it.each([3, 4, 5])(
   },
 );
 
-describe.each([3, 5, 6, 7])('at cluster version 0.%i, a caller of 0.5 or earlier', (upgradedFrom) => {
-  const detail = 'the region has a node of 0.5 or earlier, which 0.7 does not support: upgrade all of its nodes';
+describe.each([3, 5, 7, 8])('at cluster version 0.%i, a caller of 0.5 or earlier', (upgradedFrom) => {
+  const detail = 'the region has a node of 0.5 or earlier, which 0.8 does not support: upgrade all of its nodes';
   const start = (): RegionsWorld => started({ nodes: [1, 1], upgraded: ['r1', 'r2'], upgradedFrom, linkHasLog: true });
   const rejectionIn = (world: RegionsWorld): unknown => statusOf(world, 'r1').regions[1]?.rejection;
 
@@ -251,7 +251,7 @@ describe.each([3, 5, 6, 7])('at cluster version 0.%i, a caller of 0.5 or earlier
     world.ask('r2', set('k', 'v'));
     world.run(3_000);
     expect([rejectionIn(world), valueOf(world.ask('r1', get('k')))]).toEqual([detail, null]);
-    expect(statusOf(world, 'r1').obstacles).toEqual(upgradedFrom === 7 ? [] : ['a node of r2 runs 0.5 or earlier']);
+    expect(statusOf(world, 'r1').obstacles).toEqual(upgradedFrom === 8 ? [] : ['a node of r2 runs 0.5 or earlier']);
     world.passes = () => true;
     world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
     expect(rejectionIn(world)).toBeNull();
@@ -274,7 +274,7 @@ describe('the stored record of the cluster version', () => {
     expect(decoded(announcementLayout, bytes)).toEqual({ clusterVersion, lineage });
   });
 
-  it.each([5, 6, 7])('keeps the lineage 0.%i', (lineage) => {
+  it.each([5, 6, 7, 8])('keeps the lineage 0.%i', (lineage) => {
     expect(decoded(announcementLayout, encoded(announcementLayout, { lineage }))).toEqual({ lineage });
   });
 
@@ -285,7 +285,7 @@ describe('the stored record of the cluster version', () => {
     world.crash('n1');
     const records = world.backup('n1').filter(({ key }) => key !== versionKey);
     world.restore('n1', records);
-    options.initialRelease = 7;
+    options.initialRelease = 8;
     world.start('n1');
     world.run(3_000);
     expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
@@ -294,8 +294,8 @@ describe('the stored record of the cluster version', () => {
   it('stops a node from starting if it names a later version than the node supports, even before any partition has applied that version', () => {
     const world = new World({ nodeCount: 1 });
     world.crash('n1');
-    const value = encoded(announcementLayout, { clusterVersion: { release: 8, isOrdered: true } });
+    const value = encoded(announcementLayout, { clusterVersion: { release: 9, isOrdered: true } });
     world.restore('n1', [{ key: versionKey, value }]);
-    expect(() => world.start('n1')).toThrow('the data has the cluster version 0.8');
+    expect(() => world.start('n1')).toThrow('the data has the cluster version 0.9');
   });
 });
