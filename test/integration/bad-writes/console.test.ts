@@ -85,12 +85,13 @@ test('the console names the node for which a restored region waits', () => {
   ]);
 });
 
-test('the console does not blame the network for a halted region', () => {
+test('the console gives the order of regions for a halt, and does not blame the network', () => {
   const partitions = [partitionOf('a-1', ['a-1'], { role: 'halted', leader: null, quorum: false })];
   const change = { partitions, warnings: [outOfServiceWarning('a-1', halt)] };
+  const nextStep: unknown = expect.stringMatching(/healthy regions first.*region of origin last/);
   expect(diagnose(clusterOf({ a: 1 }, { 'a-1': change }))).toMatchObject([
-    { title: 'Region a cannot elect a leader', nextStep: expect.stringContaining('halted replicas on a-1') },
-    { title: 'A replica has halted' },
+    { title: 'Region a cannot elect a leader', nextStep },
+    { title: 'A replica has halted', nextStep },
   ]);
 });
 

@@ -4,6 +4,12 @@ import type { Halted, OutOfServiceReplica } from '@skerry/replica';
 /** `id` tells the console that it is still the same incident. */
 export type OutOfServiceWarning = Warning & { readonly id: string; readonly title: string };
 
+/** A region that resumes passes the write on, and so halts every region that still has the bug. */
+const resumeAdvice =
+  'Do not repeat the write in another region, and do not correct only this node, which would spread the halt. ' +
+  'Install a corrected build or the previous release in all healthy regions first, then in the halted ones, and in the region of origin last: ' +
+  'see docs/bad-writes.md#resume-a-halted-partition.';
+
 /** Describes a replica that is out of service, for the log, `skerry status` and the console. */
 export function outOfServiceWarning(node: string, replica: OutOfServiceReplica): OutOfServiceWarning {
   const id = `${replica.kind} ${node} ${replica.partition}`;
@@ -14,7 +20,7 @@ export function outOfServiceWarning(node: string, replica: OutOfServiceReplica):
         id,
         title: 'A replica has halted',
         what: `${subject} has halted before entry ${replica.index} (${writesText(replica)}): ${replica.cause}.`,
-        todo: 'Do not repeat the write in another region. Restart the node with a corrected build or the previous release, or see docs/bad-writes.md#resume-a-halted-partition.',
+        todo: resumeAdvice,
       };
     case 'diverged':
       return {

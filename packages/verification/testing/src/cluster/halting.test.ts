@@ -224,6 +224,25 @@ describe('several regions', () => {
     await cluster.restart('eu');
     expect(await cluster.finish(Promise.all(blocking))).toMatchObject([{ valid: true }, { valid: true }]);
   });
+
+  // The runbook in docs/bad-writes.md depends on both results.
+  test.for([
+    ['last spares the healthy regions', ['us', 'asia', 'eu'], []],
+    ['first halts the healthy regions', ['eu'], ['us', 'asia']],
+  ] as const)('correcting the region of origin %s', async ([, order, expected]) => {
+    const cluster = await start({ regions: { eu: 1, us: 1, asia: 1 } });
+    const bug = plant(cluster, 'bad');
+    const halted = (): string[] =>
+      ['eu', 'us', 'asia'].filter((region) => replicaOf(cluster, `${region}-1`).outOfService().length > 0);
+    await cluster.finish((await cluster.connect('eu')).set('bad', 'poison', brief));
+    for (const region of order) {
+      expect(halted()).toEqual(['eu']);
+      bug.correct(region);
+      await restart(cluster, `${region}-1`);
+      await cluster.advance(5_000);
+    }
+    expect(halted()).toEqual(expected);
+  });
 });
 
 describe('a region with three nodes', () => {

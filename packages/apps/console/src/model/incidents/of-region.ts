@@ -116,9 +116,9 @@ function quorumLost(region: RegionView, failed: readonly NodeView[], overview: O
 
 function noLeader(region: RegionView, overview: Overview): Finding {
   const isInjected = statusesOf(region.nodes).some(({ cut }) => cut.length > 0);
-  const halted = region.nodes.filter(
-    ({ presence, status }) => presence === 'up' && outOfServiceRole(status) === 'halted',
-  );
+  const halt = statusesOf(region.nodes)
+    .flatMap(({ warnings: all = [] }) => all)
+    .find(({ id }) => id?.startsWith('halted '));
   const usualStep = isInjected
     ? healStep
     : 'Enough nodes are running, so check that they can reach each other’s peer ports.';
@@ -127,7 +127,7 @@ function noLeader(region: RegionView, overview: Overview): Finding {
     severity: 'critical',
     title: `Region ${region.name} cannot elect a leader`,
     effect: sentences(withoutLeader(region), majorityEffect(overview), globalLockEffect(overview)),
-    nextStep: halted.length > 0 ? `Resume the halted replicas on ${namesOf(halted)} (docs/bad-writes.md).` : usualStep,
+    nextStep: halt?.todo ?? usualStep,
     startedAtMs: latest(faultStarts(region.nodes, 'noQuorum')),
     mayBeTransient: true,
   };
