@@ -1,7 +1,6 @@
 // Everything that the shop stores in Skerry. Each region runs one Shop, with its own client.
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { lock } from '@skerry/recipes';
 import { hashPassword, isPassword } from './passwords.mjs';
 
 export const initialStock = { tea: 600, mug: 90, lamp: 12 };
@@ -29,10 +28,13 @@ export class ShopError extends Error {
 
 export class Shop {
   #db;
+  #names;
   #now;
 
-  constructor(db, { now = Date.now } = {}) {
+  /** `namesRegion` decides who gets a user name, so it must be the same for every Shop. */
+  constructor(db, { namesRegion, now = Date.now }) {
     this.#db = db;
+    this.#names = db.inRegion(namesRegion);
     this.#now = now;
   }
 
@@ -50,15 +52,9 @@ export class Shop {
     await this.#limitRate(`address/${address}`);
     checkCredentials(name, password);
     const hash = await hashPassword(password);
-    // Two regions can both win a swap, so a name is unique only under a global lock.
-    const hold = await lock(this.#db, `shop/user/${name}`, { scope: 'global', signal: deadline() });
-    try {
-      const options = { regions: 'majority', signal: hold.lost, blocking: false, timeoutMs: 5_000 };
-      const { outcome } = decided(await this.#db.swap(`shop/user/${name}`, hash, null, options));
-      if (outcome === 'refused') throw new ShopError(409, `The name ${name} is taken.`);
-    } finally {
-      await hold.release();
-    }
+    // Two regions can both win a swap, even with a majority or under a global lock, so one region decides all names.
+    const { outcome } = decided(await this.#names.swap(`shop/user/${name}`, hash, null, majority()));
+    if (outcome === 'refused') throw new ShopError(409, `The name ${name} is taken.`);
     return this.#startSession(name);
   }
 

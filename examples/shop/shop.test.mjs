@@ -11,7 +11,7 @@ async function openShops(t) {
   const cluster = await startCluster({ regions: { eu: 1, us: 1, asia: 1 } });
   t.after(() => cluster.close());
   const clock = { nowMs: 0 };
-  const open = async (region) => new Shop(await cluster.connect(region), { now: () => clock.nowMs });
+  const open = async (region) => new Shop(await cluster.connect(region), { namesRegion: 'us', now: () => clock.nowMs });
   const [eu, us, asia] = await Promise.all(['eu', 'us', 'asia'].map(open));
   await eu.fillShelves();
   const token = await eu.signUp(ana);

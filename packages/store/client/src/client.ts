@@ -292,7 +292,11 @@ export class Client extends TypedValues {
     return responseOf<never>(await this.#restores.restore(checkKey(key), changes, options), null);
   }
 
-  /** Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. */
+  /**
+   * Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. A
+   * consistent delete removes only what a read with the same `regions` would return, so it can miss a key that has not
+   * arrived from another region.
+   */
   delete(key: string, options: DeleteOptions = {}): Promise<Response> {
     this.#check('delete()', options, names.deleteNames);
     return promised(() => {

@@ -28,6 +28,9 @@ export async function lock(
  *
  * Without `scope: 'global'`, the lock excludes only clients with the same home region. A paused process can outlive its
  * lease, so protect the resource with the fencing token, {@link Hold.token}.
+ *
+ * A global lock does not protect Skerry's own keys: a write whose wait for other regions has failed outlives the lock,
+ * and the next holder can miss it. Each name of a global lock leaves a permanent key.
  */
 export async function lock(db: HoldDb, name: string, options?: Omit<LockOptions, 'wait'>): Promise<Hold>;
 /** Acquires the lock `name`, and returns null only if `wait` is false. */

@@ -38,6 +38,7 @@ export function deleteCommand(context: CliContext): Command {
       'after',
       `
 The command also removes expired values, so that a late extension from another region cannot bring them back.
+It misses a key that has not arrived from another region yet, unless you pass --wait-regions all.
 
 Examples:
   skerry kv del app/mode

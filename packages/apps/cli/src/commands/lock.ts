@@ -41,7 +41,8 @@ export function lockCommand(context: CliContext): Command {
       'after',
       `
 With --global, the lock has one holder across all regions, and stays available while a minority of them is down. Its
---ttl can be at most timing.globalLockTtlMsMax (default 15000).
+--ttl can be at most timing.globalLockTtlMsMax (default 15000). It does not protect Skerry's own keys, because the next
+holder can miss a write of the previous one. Each name of a global lock leaves a permanent key.
 
 Without --global, the lock provides mutual exclusion only within one region, and waits while that region is down. Run
 every contender with the same --home region. A global and a regional lock with the same name do not exclude each other.

@@ -20,7 +20,7 @@ export const cliTypes: readonly CliTypeEntry[] = [
   {
     type: 'boundedCounter',
     command: 'bounded',
-    about: 'read and update bounded counters, which do not go below 0 (stock, seats, quotas)',
+    about: 'read and update bounded counters, which do not go below 0 (stock, quotas)',
     load: async () => (await import('./bounded.ts')).bounded,
   },
   {
