@@ -31,7 +31,7 @@ import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlin
 import { refusalOfVersion } from '../validation/upgrade-first.ts';
 import { VersionWait } from './version-wait.ts';
 
-/** The delay before an unlimited wait is retried, because a busy replica can reject it. */
+/** The delay before an unlimited wait or a read of a transaction is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
 
 const tooManyWatches = 'too many watches; raise limits.watchersMax';
@@ -326,10 +326,14 @@ export class RequestRouter {
     return partition.outOfService === null ? localLeaseKeys(partition, request) : null;
   }
 
-  /** A consistent read of a key on another node, for a transaction. */
+  /** A consistent read of a key on another node, for a transaction. It is repeated while that node is overloaded. */
   readRemoteKey(key: string, responder: Responder): void {
     const request = { operation: { kind: 'get', key, consistent: true }, timeoutMs: null } as const;
-    this.#forwarder.send(request, [this.#turn.slices.partitionOf(key)], responder);
+    const answer = (given: Answer): void => {
+      if (given.kind !== 'error' || given.code !== 'OVERLOADED') return responder.answer(given);
+      this.#turn.at(this.#turn.now.monoMs + waitRetryMs, () => this.readRemoteKey(key, responder));
+    };
+    this.#forwarder.send(request, [this.#turn.slices.partitionOf(key)], { isOpen: responder.isOpen, answer });
   }
 
   #historyStatus(responder: Responder): void {

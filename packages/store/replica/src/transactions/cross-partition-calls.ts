@@ -229,10 +229,7 @@ export class CrossPartitionCalls {
       const { key } = written ?? ([...compares, ...then, ...otherwise][0] as { key: string });
       this.#places.readKey(key, {
         isOpen: () => call.waiter.open,
-        answer: (answer) => {
-          if (answer.kind === 'error' && answer.code === 'OVERLOADED') confirmingReads.delete(id);
-          else confirmingReads.set(id, 'heard');
-        },
+        answer: () => confirmingReads.set(id, 'heard'),
       });
     }
     return confirmingReads.get(id) === 'heard';

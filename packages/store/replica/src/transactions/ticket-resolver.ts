@@ -7,8 +7,6 @@ import type { PartitionLocator } from './transaction-relay.ts';
 import type { Participant } from './cross-partition-calls.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';
 
-const retryDelayMs = 50;
-
 /** The parts of a partition that a consistent read needs. */
 export interface ReadParticipant extends Participant {
   readonly lockedKeyReads: LockedKeyReads;
@@ -109,20 +107,16 @@ export class TicketResolver {
   }
 
   #readRemotely(withheld: WithheldResult, part: Part): void {
-    const { turn } = this.#partitions[part.id] as ReadParticipant;
     part.readFrom = 'elsewhere';
     const left = new Set(part.keys);
-    const readKey = (key: string): void =>
+    for (const key of part.keys)
       this.#places.readKey(key, {
         isOpen: () => withheld.waiter.open && left.has(key),
-        answer: (answer) => {
-          if (answer.kind === 'error' && answer.code === 'OVERLOADED')
-            return turn.at(turn.now.monoMs + retryDelayMs, () => readKey(key));
+        answer: () => {
           left.delete(key);
           if (left.size === 0) this.#markVisible(withheld, part);
         },
       });
-    for (const key of part.keys) readKey(key);
   }
 
   #markVisible(withheld: WithheldResult, part: Part): void {

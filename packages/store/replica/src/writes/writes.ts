@@ -33,6 +33,8 @@ type Partition = PartitionCore & { readonly proposals: { readonly renewalWait: R
 const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
 const checkEveryMs = 100;
+/** After a refusal, the node sends nothing for one tick. Each further refusal doubles the pause, up to this limit. */
+const pauseMsMax = 100;
 /**
  * The maximum bytes of commands in flight to the leader. Further commands wait on this node, where they put no load on
  * the leader.
@@ -54,6 +56,8 @@ export class Writes {
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
   #lastForwardNumber = 0;
+  /** The pause after the last refusal, or null if the leader has changed, or has accepted writes again. */
+  #pause: { readonly lengthMs: number; readonly untilMs: number } | null = null;
   /** The size of the retries that were sent since the partition filled up. */
   #bytesSentWhileFull = 0;
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
@@ -161,8 +165,10 @@ export class Writes {
   onApplied(id: CommandId, result: CommandResult): void {
     if (result.kind === 'lease' && 'ofRenewals' in result) this.#renewalWait.restartPeriod();
     const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
-    if (write !== null) this.#answer(this.#waiting.end(write), result);
-    else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.recordWrite(this.#partition.id);
+    if (write !== null) {
+      if (!this.#isPaused) this.#pause = null;
+      this.#answer(this.#waiting.end(write), result);
+    } else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.recordWrite(this.#partition.id);
   }
 
   /**
@@ -184,7 +190,10 @@ export class Writes {
     for (const write of [...this.#waiting.all()]) if (write.waiters.every(isClosed)) this.#waiting.remove(write);
   }
 
-  /** Requeues the writes that the receiver of a `forward` message rejected. */
+  /**
+   * Requeues the writes that the receiver of a `forward` message rejected. It has restarted, lost its quorum or filled its
+   * queue, and would reject an immediate resend too. Later writes share the pause, so that they do not overtake these.
+   */
   onRefused({
     number,
     ids,
@@ -200,10 +209,23 @@ export class Writes {
       write.sends--;
       this.#waiting.clearInFlight(write);
       if (!write.awaitsPromotion) this.#waiting.enqueue(write);
+      if (!this.#isPaused) this.#beginPause();
     }
   }
 
+  #beginPause(): void {
+    const { now, options } = this.#partition.turn;
+    const lengthMs = this.#pause === null ? options.timing.tickMs : Math.min(2 * this.#pause.lengthMs, pauseMsMax);
+    this.#pause = { lengthMs, untilMs: now.monoMs + lengthMs };
+  }
+
+  get #isPaused(): boolean {
+    return this.#pause !== null && this.#partition.turn.now.monoMs < this.#pause.untilMs;
+  }
+
+  /** A new leader gets the writes immediately, so a pause never delays a failover. */
   onLeaderChanged(): void {
+    this.#pause = null;
     this.#waiting.takeQueue();
     this.#renewalWait.end();
     this.renewals.recall();
@@ -223,7 +245,7 @@ export class Writes {
     if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#partition.canPropose) return;
     // A restored region accepts writes once its leader has started a new region log, which it does right after its
     // election.
-    if (this.#waitsForBatch() || (this.#partition.isLeader && this.#partition.proposals.isLogRestored)) return;
+    if (this.#waitsToForward() || (this.#partition.isLeader && this.#partition.proposals.isLogRestored)) return;
     const commands: Uint8Array[] = [];
     const { turn, proposals, isLeader } = this.#partition;
     const number = ++this.#lastForwardNumber;
@@ -290,10 +312,10 @@ export class Writes {
     return false;
   }
 
-  #waitsForBatch(): boolean {
+  #waitsToForward(): boolean {
     const { isLeader, turn } = this.#partition;
     if (isLeader) return false;
-    if (this.#renewalWait.isWaiting) return true;
+    if (this.#renewalWait.isWaiting || this.#isPaused) return true;
     if (!this.#waiting.isAnyInFlight) return false;
     return this.#batcher.shouldWait(turn.now.monoMs, {
       count: this.#waiting.queuedCount,
