@@ -82,6 +82,19 @@ describe('a token function', () => {
     expect(tokens).toEqual(['old', 'new']);
   });
 
+  it.each(['call', 'watch'])('is asked with growing pauses if a node accepts it but refuses each %s', async (kind) => {
+    const cluster = new FakeCluster();
+    const tokens: string[] = [];
+    const connecting = connect(cluster, () => 'token', tokens);
+    await cluster.host.settle();
+    const db = await connecting;
+    cluster.onRequest = () => (tokens.length < 100 ? errorAnswer('UNAUTHENTICATED') : undefined);
+    track<unknown>(kind === 'call' ? db.get('k') : db.watch('k').next());
+    await cluster.host.advance(3_000);
+    expect(tokens.length).toBeGreaterThan(4);
+    expect(tokens.length).toBeLessThan(25);
+  });
+
   describe('that returns JWTs', () => {
     const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
     const renewals = (cluster: FakeCluster): string[] =>

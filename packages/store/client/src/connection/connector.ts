@@ -215,7 +215,9 @@ export class Connector {
   /** Looks for another node to replace the connected one. It does nothing while disconnected or already dialing. */
   moveOn(): void {
     if (this.#current === null || this.#dials.isAnyAwaited) return;
-    this.#seek(this.#others(this.#current.url));
+    this.#replacingSinceMs = null;
+    this.#round = this.#others(this.#current.url);
+    this.#dialNext(this.#host.nowMs());
   }
 
   /** Ends the backoff, and starts a round over all endpoints. It does nothing while connected. */
@@ -230,9 +232,11 @@ export class Connector {
    * (`elsewhere`). The current link serves calls until the new one is up.
    */
   greetAgain(whom: 'again' | 'elsewhere'): void {
-    if (this.#current === null || this.#dials.isAnyAwaited) return;
+    if (this.#current === null || this.#dials.isAnyAwaited || this.#round.length > 0) return;
     const others = whom === 'again' ? [] : this.#others(this.#current.url);
-    this.#seek(others.length === 0 ? [this.#current.url] : others);
+    this.#replacingSinceMs = null;
+    this.#round = others.length === 0 ? [this.#current.url] : others;
+    this.#scheduleReconnect(this.#host.nowMs());
   }
 
   /** Starts the dials that are due and runs the keepalive checks. Returns when to call this method again. */
@@ -290,12 +294,6 @@ export class Connector {
     this.#replacingSinceMs = null;
     this.#round = [];
     this.#dials.close(detail, winner);
-  }
-
-  #seek(urls: readonly string[]): void {
-    this.#replacingSinceMs = null;
-    this.#round = [...urls];
-    this.#dialNext(this.#host.nowMs());
   }
 
   /**
@@ -469,7 +467,11 @@ export class Connector {
     this.#replacingSinceMs = null;
     // Dial the endpoint that just failed last.
     if (!this.#dials.isAnyAwaited) this.#round = [...this.#others(link.url), link.url];
-    // Reconnect immediately, but back off if connections keep closing right after their handshake.
+    this.#scheduleReconnect(nowMs);
+  }
+
+  /** Reconnects immediately, but backs off if connections keep closing or being refused right after their handshake. */
+  #scheduleReconnect(nowMs: number): void {
     this.#shortLives = nowMs < (this.#upMs ?? 0) + shortLifeMs ? this.#shortLives + 1 : 0;
     const isLoop = this.#shortLives > shortLivesMax;
     this.#dialDueMs = isLoop ? nowMs + retryDelayMs(this.#shortLives - shortLivesMax, this.#host.random) : nowMs;
