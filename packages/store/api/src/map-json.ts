@@ -1,5 +1,5 @@
 /* The fields of a map travel as one JSON object in UTF-8. A node stores each field's value as `JSON.stringify` writes it. */
-import { compareText, isWellFormed, utf8Decode } from '@skerry/base';
+import { compareText, endOfJsonString, isWellFormed, utf8Decode } from '@skerry/base';
 
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | JsonFields;
 
@@ -50,7 +50,7 @@ export function jsonProblem(text: string, outerLevels = 0): string | null {
   let depth = -outerLevels;
   for (let match = tokens.exec(text); match !== null; match = tokens.exec(text)) {
     const [token] = match;
-    if (token === '"') tokens.lastIndex = endOfString(text, tokens.lastIndex);
+    if (token === '"') tokens.lastIndex = endOfJsonString(text, match.index) + 1;
     else if (token === ']' || token === '}') depth--;
     else if (token === '[' || token === '{') depth++;
     else if (isAltered(token))
@@ -58,13 +58,6 @@ export function jsonProblem(text: string, outerLevels = 0): string | null {
     if (depth > mapDepthMax) return `a map can be at most ${mapDepthMax} levels deep`;
   }
   return null;
-}
-
-/** The position after the closing quote of the string that continues at `from`. */
-function endOfString(text: string, from: number): number {
-  let at = from;
-  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
-  return at + 1;
 }
 
 /** Writers of fractions expect rounding, but an integer is often an ID. */

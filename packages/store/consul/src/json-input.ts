@@ -68,6 +68,8 @@ export class JsonInput {
     };
     for (const [key, value] of Object.entries(this.#value ?? {})) {
       const name = names.find((known) => known.toLowerCase() === key.toLowerCase());
+      // The parser refuses a repeated name, but not one that differs in case, such as `Verb` and `verb`.
+      if (name !== undefined && Object.hasOwn(fields, name)) throw this.error(`${name} must occur only once`);
       if (name !== undefined) read(name, value);
       else if (strict) throw this.error(`json: unknown field ${JSON.stringify(key)}`);
     }

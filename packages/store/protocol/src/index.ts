@@ -134,6 +134,7 @@ export {
   type HttpViolationsResponse,
 } from './http-schemas.ts';
 export { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from './http-rules.ts';
+export { checkRequestJson } from './request-json.ts';
 export { httpValueRoutes, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
 export { hasFlags, isFlags, noKey } from '@skerry/api';

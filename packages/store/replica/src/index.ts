@@ -69,6 +69,7 @@ export type { ApplyWatch } from './ports/apply-watch.ts';
 export { answerQuery } from './reads/history-queries.ts';
 export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';
+export { refusalOfTxnSize } from './validation/refusals.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';

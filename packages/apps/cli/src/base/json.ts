@@ -28,6 +28,16 @@ export function parseJson(text: string): unknown {
   }
 }
 
+/** Parses JSON as a node does, which keeps a member named `__proto__` and has no bigints. Errors are those of {@link parseJson}. */
+export function parsePlainJson(text: string): unknown {
+  try {
+    return JSON.parse(withoutMark(text));
+  } catch (error) {
+    parseJson(text);
+    throw new Error(`not valid JSON: ${(error as Error).message}`, { cause: error });
+  }
+}
+
 function hintFor(message: string, text: string): string {
   if (/ got '[/#]'/.test(message)) return '; JSON does not allow comments';
   const [, bracket, position] = / got '([\]}])' at position (\d+)$/.exec(message) ?? [];

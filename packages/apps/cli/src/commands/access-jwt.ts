@@ -1,6 +1,7 @@
 import { readText } from '@skerry/base';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import { checkAssignedName } from '../base/assignment.ts';
 import { callAccess, type Binding, type Issuer, type Login, type Rule } from '../access/access-api.ts';
 import { bindingTable, issuerTable, loginLine, ruleTable } from '../access/access-text.ts';
 import { readKeySetFile } from '../access/key-set-file.ts';
@@ -123,8 +124,10 @@ export function setBindingCommand(context: CliContext): Command {
 
 function claimOf(text: string): Binding['claims'][number] {
   const [, name, value] = /^([^=]+)=(.+)$/s.exec(text) ?? [];
-  if (name !== undefined && value !== undefined) return { name, value };
-  throw new CliError(`invalid --claim ${text}: expected NAME=VALUE, such as groups=platform`);
+  if (name === undefined || value === undefined)
+    throw new CliError(`invalid --claim ${text}: expected NAME=VALUE, such as groups=platform`);
+  checkAssignedName(name, `--claim ${text}`);
+  return { name, value };
 }
 
 export function explainCommand(context: CliContext): Command {

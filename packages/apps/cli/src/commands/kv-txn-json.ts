@@ -2,23 +2,23 @@
 import { notText, type TxnCompare, type TxnResult, type TxnStep, type TypedTxn } from '@skerry/client';
 import { CliError } from '@skerry/processes';
 import {
+  checkRequestJson,
   httpTxnBodySchema,
   jsonProblem,
   leaseHandlePattern,
   type HttpCondition,
   type HttpTxnOperation,
 } from '@skerry/protocol';
-import { parseJson } from '../base/json.ts';
+import { parsePlainJson } from '../base/json.ts';
 import { shownJson } from '../output/shown.ts';
 
 /** The transaction, its branch and the step enclose the fields of a map. */
 const levelsAboveMap = 3;
 
 export function parseTxn(text: string): TypedTxn & { readonly message: string | undefined } {
-  // Only this parser explains a syntax error, but it would drop a map's field named `__proto__`.
-  parseJson(text);
-  const { data, error } = httpTxnBodySchema.safeParse(JSON.parse(text));
-  if (data === undefined) throw new CliError([...(error.issues[0]?.path ?? []), error.issues[0]?.message].join(': '));
+  const checked = checkRequestJson(text, parsePlainJson(text), httpTxnBodySchema);
+  if (!('data' in checked)) throw new CliError(checked.detail);
+  const { data } = checked;
   const problem = jsonProblem(text, levelsAboveMap);
   if (problem !== null) throw new CliError(problem);
   return {

@@ -1,5 +1,6 @@
 import type { TextEdits } from '@skerry/client';
 import { CliError } from '@skerry/processes';
+import { checkAssignedName } from '../base/assignment.ts';
 import { parseJson } from '../base/json.ts';
 
 type Step = string | number;
@@ -128,10 +129,15 @@ class PathReader {
         quoted === null && index === null ? this.take(path.length === 0 ? /[^.[\]:=]+/y : /\.([^.[\]:=]+)/y) : null;
       if (quoted !== null) path.push(String(jsonIn(quoted[1] ?? '', this.#text)));
       else if (index !== null) path.push(Number(index[1]));
-      else if (name !== null) path.push(name[1] ?? name[0]);
+      else if (name !== null) path.push(this.#bareName(name[1] ?? name[0]));
       else if (path.length === 0 || typeof path[0] === 'number') throw malformed(this.#text);
       else return path;
     }
+  }
+
+  #bareName(name: string): string {
+    checkAssignedName(name, this.#text, `, or quote the name as [${JSON.stringify(name)}]`);
+    return name;
   }
 }
 
@@ -153,7 +159,7 @@ export function pathText(path: readonly Step[]): string {
   return path
     .map((step, i) => {
       if (typeof step === 'number') return `[${step}]`;
-      if (/[.[\]:=]|^$/.test(step)) return `[${JSON.stringify(step)}]`;
+      if (/[.[\]:=]|^$|^\s|\s$/.test(step)) return `[${JSON.stringify(step)}]`;
       return i === 0 ? step : `.${step}`;
     })
     .join('');

@@ -1,7 +1,7 @@
-import { readText, utf8Decode, withoutMark } from '@skerry/base';
+import { fixedShapeProblem, readText, utf8Decode } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { jsonProblem } from '@skerry/protocol';
-import { parseJson } from '../base/json.ts';
+import { parseJson, parsePlainJson } from '../base/json.ts';
 import { lineOf, storedRegister, type ExportedKey } from '../types/records.ts';
 import { decompressed, peek } from './decompress.ts';
 import { decodeEntry, emptyValuesAdvice, EncodingEvidence, type Entry, type EntryOptions } from './entry-encoding.ts';
@@ -121,10 +121,10 @@ async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerat
 /** The fields of a map need the node's own parser, which keeps a field named `__proto__` and has no bigints. */
 function parseLine(text: string): unknown {
   const json = parseJson(text);
-  if ((json as { readonly type?: unknown } | null)?.type !== 'map') return json;
-  const problem = jsonProblem(text, 1);
+  const isMap = (json as { readonly type?: unknown } | null)?.type === 'map';
+  const problem = fixedShapeProblem(text, ['fields']) ?? (isMap ? jsonProblem(text, 1) : null);
   if (problem !== null) throw new Error(problem);
-  return JSON.parse(withoutMark(text));
+  return isMap ? parsePlainJson(text) : json;
 }
 
 /** Only etcd omits an empty value. jq prints null for an empty value of etcd or Consul. */

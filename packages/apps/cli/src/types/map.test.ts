@@ -27,6 +27,29 @@ test('the commands set, remove and print fields, and other commands name the typ
   expect((await cli.line('map get k')).out).toBe(`${json}\n`);
 });
 
+test('wrong JSON is explained with its line and cause, and a space around a name is refused', async () => {
+  const cli = await startCli();
+  const errorOf = async (argument: string, input = ''): Promise<string> =>
+    (await cli.run(['map', 'update', 'k', argument], { input })).errors();
+  expect(await errorOf('-', '{\n  "a": 1,\n}')).toMatch(/standard input is not valid JSON.* line 3.*trailing comma/);
+  expect(await errorOf('{"a": 1 // one\n}')).toMatch(/line 1.*comments/);
+  expect(await errorOf('tags:=[1,]')).toMatch(/tags is not valid JSON.*trailing comma/);
+  for (const argument of ['name = Ana', 'visits := 3', ' name=Ana', '=Ana'])
+    expect(await errorOf(argument)).toContain('without spaces');
+  expect((await cli.run(['doc', 'edit', 'k', 'user.name = Ana'])).errors()).toContain('without spaces');
+  expect(await cli.line('map get k')).toMatchObject({ code: 2 });
+  expect(await errorOf('first name= Ana')).toBe('');
+  expect((await cli.line('map get k')).out).toBe('{"first name":" Ana"}\n');
+});
+
+test('an import refuses a line that repeats a member, except among the fields of a map', async () => {
+  const cli = await startCli();
+  const { err } = await cli.line('kv import -', { input: '{"key":"a","value":"1","key":"b"}\n' });
+  expect(err).toContain('"key" must occur only once');
+  await cli.line('kv import -', { input: '{"key":"m","type":"map","fields":{"a":1,"a":2}}\n' });
+  expect((await cli.line('map get m')).out).toBe('{"a":2}\n');
+});
+
 test('an import gives each map exactly the exported fields', async () => {
   const cli = await startCli();
   const json = '{"__proto__":{"a":1},"large":1152921504606847000,"n":1}';

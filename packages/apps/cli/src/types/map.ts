@@ -2,6 +2,8 @@ import { readText } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { fieldsProblem, parseFields, type JsonFields } from '@skerry/protocol';
 import { Command } from 'commander';
+import { checkAssignedName } from '../base/assignment.ts';
+import { parsePlainJson } from '../base/json.ts';
 import type { Shown } from '../output/shown.ts';
 import { bytesOf } from '../session/call-flags.ts';
 import type { Session } from '../session/command.ts';
@@ -71,17 +73,28 @@ Examples:
 }
 
 async function fieldsIn(argument: string, session: Session): Promise<JsonFields> {
-  if (argument === '-') return checked(readText(await bytesOf(argument, session)), 'standard input');
-  if (argument.trimStart().startsWith('{')) return checked(argument, 'the argument');
+  if (argument === '-') return objectIn(readText(await bytesOf(argument, session)), 'standard input');
+  if (argument.trimStart().startsWith('{')) return objectIn(argument, 'the argument');
   const [, name, operator, value = ''] = /^(.*?)(:?=)(.*)$/s.exec(argument) ?? [];
-  if (name === undefined) throw new CliError(`${argument}: expected NAME=TEXT, NAME:=JSON or a JSON object`);
+  if (name === undefined)
+    throw new CliError(`${argument}: expected NAME=TEXT or NAME:=JSON, without spaces around =, or a JSON object`);
+  checkAssignedName(name, argument, ', or give the field in a JSON object');
   if (operator === '=') return { [name]: value };
-  try {
-    JSON.parse(value);
-  } catch {
-    throw new CliError(`the value of ${name} is not valid JSON. To set it to text, write ${name}=TEXT`);
-  }
+  checkSyntax(value, `the value of ${name}`, `To set it to text, write ${name}=TEXT`);
   return checked(`{${JSON.stringify(name)}:${value}}`, `the field ${name}`);
+}
+
+function objectIn(json: string, source: string): JsonFields {
+  checkSyntax(json, source, 'The fields must be a JSON object, such as {"name": "Ana"}');
+  return checked(json, source);
+}
+
+function checkSyntax(json: string, source: string, advice: string): void {
+  try {
+    parsePlainJson(json);
+  } catch (error) {
+    throw new CliError(`${source} is ${(error as Error).message}. ${advice}`);
+  }
 }
 
 function checked(json: string, source: string): JsonFields {

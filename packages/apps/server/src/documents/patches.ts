@@ -47,7 +47,7 @@ function applyOperation(root: JsonObject, operation: unknown, literal: JsonObjec
   if (!isJsonObject(operation)) throw invalid('must be an object');
   // With a duplicate member the last value wins, which could silently turn a test into a write (RFC 6902, appendix
   // A.13).
-  for (const name of ['op', 'path'])
+  for (const name of ['op', 'path', 'from', 'value'])
     if (literal[name] instanceof Repeated) throw invalid(`${name} must occur only once`);
   const path = pointerIn(operation, 'path');
   switch (operation['op']) {

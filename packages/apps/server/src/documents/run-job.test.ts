@@ -103,6 +103,8 @@ describe('a patch', () => {
     ['{"a": "\\ud800"}', 'BAD_REQUEST', 'lone surrogate'],
     ['{"a": 1,}', 'BAD_REQUEST', 'not valid JSON'],
     ['[{"op": "test", "path": "/s", "value": 1, "op": "remove"}]', 'BAD_REQUEST', 'op must occur only once'],
+    ['[{"op": "move", "from": "/s", "from": "/l", "path": "/t"}]', 'BAD_REQUEST', 'from must occur only once'],
+    ['[{"op": "test", "path": "/s", "value": 1, "value": "text"}]', 'BAD_REQUEST', 'value must occur only once'],
     [[{ op: 'test', path: '/s' }], 'BAD_REQUEST', 'value is required'],
     [[{ op: 'test', path: '/x', value: null }], 'PATCH_CONFLICT', 'does not exist'],
     [[{ op: 'test', path: '/l/-', value: 1 }], 'PATCH_CONFLICT', 'does not exist'],

@@ -216,6 +216,7 @@ describe('a refusal states its reason', () => {
     ['a large value', 'PUT /v1/kv/large', /^413 Request body\(524289 bytes\) too large/, 'x'.repeat(524_289)],
     ['a large transaction', 'PUT /v1/txn', /^413 /, [kv('set', 'large', { Value: 'AAAA'.repeat(131_072) })]],
     ['deep nesting', 'PUT /v1/txn', /^400 .*nested too deeply/, '['.repeat(200_000)],
+    ['a repeated member', 'PUT /v1/txn', /^400 .*Verb must occur only once/, '[{"KV":{"Verb":"cas","verb":"set"}}]'],
     ['broken JSON', 'PUT /v1/session/create', /^400 Request decode failed: ./, '{"TTL"'],
     ['a long session name', 'PUT /v1/session/create', /^400 .*shorten its name/, { Name: 'n'.repeat(3_000) }],
     ['a session check', 'PUT /v1/session/create', /^501 .*health checks/, { Checks: ['web'] }],

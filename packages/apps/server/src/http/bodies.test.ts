@@ -95,6 +95,16 @@ describe('a JSON body', () => {
   });
 });
 
+test.each([
+  [{ get: 'k' }, 413, 'the transaction has 101 operations, the limit is 8'],
+  [{ set: 'k', value: 1 }, 400, 'then: 0: '],
+])('a transaction with too many steps like %j is refused without a look at its last one', async (step, code, text) => {
+  const payload = { then: [...Array<object>(100).fill(step), { unknown: 1 }] };
+  const detail = expect.stringContaining(text);
+  expect(await send({ method: 'POST', url: '/v1/txn', payload })).toMatchObject([code, { detail }]);
+  expect(harness.requests).toEqual([]);
+});
+
 describe('a swap with a precondition', () => {
   const results = (value: string | null, version: string | null): Answer => ({
     kind: 'txn',

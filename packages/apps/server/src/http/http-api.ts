@@ -90,7 +90,7 @@ export class HttpApi {
     addLeaseRoutes(this.app, dispatcher, limits);
     addRuleRoutes(this.app, dispatcher, limits.httpJsonBytesMax);
     this.app.post('/v1/txn', { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) =>
-      runTransaction(dispatcher, reply),
+      runTransaction(dispatcher, reply, options.rollbackLimits()),
     );
     if (access !== undefined) {
       addAccessRoutes(this.app, dispatcher, access);

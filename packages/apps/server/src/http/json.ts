@@ -1,5 +1,5 @@
 import { isWellFormed, readText, TextError, utf8Encode, utf8Length } from '@skerry/base';
-import { jsonProblem } from '@skerry/protocol';
+import { checkRequestJson, jsonProblem } from '@skerry/protocol';
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { expiryNames } from './expiry.ts';
@@ -12,9 +12,9 @@ export function readJson<T>(contentType: string | undefined, body: unknown, sche
 
 /** Like {@link readJson}, for a write that takes its deadline from the query. */
 export function readWriteJson<T>(contentType: string | undefined, body: unknown, schema: z.ZodType<T>): T {
-  const json = parseJsonBody(contentType, body);
-  const name = ['expiresInMs', 'expiresAtMs', ...expiryNames].find((one) => Object.hasOwn(json ?? {}, one));
-  if (name === undefined) return checkJson(json, schema);
+  const parsed = parseJsonBody(contentType, body);
+  const name = ['expiresInMs', 'expiresAtMs', ...expiryNames].find((one) => Object.hasOwn(parsed.json ?? {}, one));
+  if (name === undefined) return checkJson(parsed, schema);
   throw new HttpError(
     'UNKNOWN_FIELD',
     `unknown field in the body: ${name}; give a deadline in the query, as ?expiresIn=1h or ?expiresAt=TIME`,
@@ -30,25 +30,27 @@ export function checkMapJson(body: unknown, outerLevels: number): void {
   if (problem !== null) throw new HttpError('BAD_REQUEST', problem);
 }
 
-function parseJsonBody(contentType: string | undefined, body: unknown): unknown {
+export interface JsonBody {
+  readonly text: string;
+  readonly json: unknown;
+}
+
+export function parseJsonBody(contentType: string | undefined, body: unknown): JsonBody {
   const { mediaType, charset } = readContentType(contentType);
   if (mediaType !== 'application/json')
     throw new HttpError('UNSUPPORTED_MEDIA_TYPE', 'the body must be application/json');
   const text = bodyText(body, charset);
   try {
-    return JSON.parse(text);
+    return { text, json: JSON.parse(text) };
   } catch {
     throw new HttpError('BAD_REQUEST', `the body is not valid JSON${commaHint(text)}`);
   }
 }
 
-function checkJson<T>(json: unknown, schema: z.ZodType<T>): T {
-  const result = schema.safeParse(json);
-  if (result.success) return result.data;
-  const [issue] = result.error.issues;
-  if (issue?.code === 'unrecognized_keys')
-    throw new HttpError('UNKNOWN_FIELD', `unknown field in the body: ${issue.keys.join(', ')}`);
-  throw new HttpError('BAD_REQUEST', [...(issue?.path ?? []), issue?.message].join(': '));
+export function checkJson<T>({ text, json }: JsonBody, schema: z.ZodType<T>): T {
+  const result = checkRequestJson(text, json, schema);
+  if ('data' in result) return result.data;
+  throw new HttpError(result.code, result.detail);
 }
 
 /** Returns both parts in lower case. A part that the header omits is an empty string. */

@@ -6,14 +6,15 @@ import {
   type Expiring,
   type Expiry,
   type HttpCondition,
+  type HttpTxnBody,
   type HttpTxnOperation,
 } from '@skerry/protocol';
-import type { Compare, TxnOperation } from '@skerry/replica';
-import type { FastifyReply } from 'fastify';
+import { refusalOfTxnSize, type Compare, type TxnOperation } from '@skerry/replica';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
-import { bytesOf, checkMapJson, readJson } from './json.ts';
+import { bytesOf, checkJson, checkMapJson, parseJsonBody } from './json.ts';
 import { leaseFor } from './lease-routes.ts';
 import { sendLongList } from './long-list.ts';
 import { timeoutMsOf } from './parameters.ts';
@@ -21,11 +22,19 @@ import { rejectPreconditions } from './preconditions.ts';
 import { HttpError } from './problem.ts';
 import { changeOf } from './value-routes.ts';
 
-export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<FastifyReply> {
+interface TxnLimits {
+  readonly txnOperationsMax: number;
+}
+
+export async function runTransaction(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  limits: TxnLimits,
+): Promise<FastifyReply> {
   const { request } = reply;
   const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout', 'skipSchema', 'bypass']));
   rejectPreconditions(request);
-  const body = readJson(request.headers['content-type'], request.body, httpTxnBodySchema);
+  const body = readTransaction(request, limits);
   if ([...(body.then ?? []), ...(body.else ?? [])].some((step) => 'map' in step)) checkMapJson(request.body, 3);
   const branch = (operations: readonly HttpTxnOperation[] = []): TxnOperation[] =>
     operations.map((one) => operationOf(dispatcher, one));
@@ -42,6 +51,21 @@ export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyR
   const answer = expectAnswer(await dispatcher.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
   requireInTime(answer);
   return sendLongList(reply, txnBody(answer, dispatcher.region), 'results');
+}
+
+/** Steps beyond the limit are counted but not validated, because trying the forms of each step takes far longer than parsing it. */
+function readTransaction({ headers, body }: FastifyRequest, limits: TxnLimits): HttpTxnBody {
+  const parsed = parseJsonBody(headers['content-type'], body);
+  let count = 0;
+  for (const list of ['if', 'then', 'else'].map((name): unknown => Reflect.get(Object(parsed.json), name))) {
+    if (!Array.isArray(list)) continue;
+    count += list.length;
+    list.length = Math.min(list.length, limits.txnOperationsMax);
+  }
+  const transaction = checkJson(parsed, httpTxnBodySchema);
+  const refusal = refusalOfTxnSize(count, limits);
+  if (refusal !== null) throw new HttpError(refusal.code, refusal.detail);
+  return transaction;
 }
 
 function compareOf(condition: HttpCondition): Compare {

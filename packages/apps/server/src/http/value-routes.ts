@@ -24,11 +24,12 @@ interface ValueRoute {
   /** The path prefix before the key, with a trailing slash. */
   readonly prefix: string;
   readonly type: ValueType;
+  readonly bodySchema: ReturnType<typeof httpBodySchema>;
 }
 
 export function addValueRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, limits: ClientLimits): void {
   for (const { path, type, method } of httpValueRoutes) {
-    const route = { prefix: `/v1/${path}/`, type };
+    const route = { prefix: `/v1/${path}/`, type, bodySchema: httpBodySchema(type) };
     // `DocumentRoutes` adds the content to a document's chunks.
     if (type !== 'document') app.get(`${route.prefix}*`, (_request, reply) => readValue(dispatcher, route, reply));
     app.route({
@@ -53,7 +54,7 @@ async function readValue(
 
 async function changeValue(
   dispatcher: HttpDispatcher,
-  { prefix, type }: ValueRoute,
+  { prefix, type, bodySchema }: ValueRoute,
   reply: FastifyReply,
 ): Promise<unknown> {
   const { request } = reply;
@@ -61,7 +62,7 @@ async function changeValue(
   const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass', ...expiryNames]);
   rejectPreconditions(request);
   const { consistent = true, w } = parameters;
-  const body = readWriteJson(request.headers['content-type'], request.body, httpBodySchema(type));
+  const body = readWriteJson(request.headers['content-type'], request.body, bodySchema);
   if (type === 'map') checkMapJson(request.body, 1);
   const change = changeOf(type, body);
   const operation = {

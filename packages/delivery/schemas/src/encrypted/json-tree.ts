@@ -1,5 +1,6 @@
+import { endOfJsonString } from '@skerry/base';
 import { depthMax, lineAt, ParseError, tooDeep } from '../parsing/document.ts';
-import { endOfString, parseJsonSyntax } from '../parsing/json.ts';
+import { parseJsonSyntax } from '../parsing/json.ts';
 import type { Entry, Tree } from './tree.ts';
 
 /** `JSON.parse` would hide the first of two values with the same key. */
@@ -9,7 +10,7 @@ export function jsonTree(text: string): Tree {
   const next = (): { readonly word: string; readonly offset: number } => {
     const { 0: word, index: offset } = token.exec(text) as RegExpExecArray;
     if (word !== '"') return { word, offset };
-    token.lastIndex = endOfString(text, offset) + 1;
+    token.lastIndex = endOfJsonString(text, offset) + 1;
     return { word: text.slice(offset, token.lastIndex), offset };
   };
   const entriesUntil = (closer: string, depth: number): Entry[] => {

@@ -1,3 +1,4 @@
+import { endOfJsonString } from '@skerry/base';
 import { parse } from 'lossless-json';
 import type { Path } from '../wording.ts';
 import {
@@ -79,7 +80,7 @@ function scan(text: string, isWanted: (path: Path) => boolean, onNumber?: OnNumb
     const character = text.charAt(at);
     if (character <= ' ') continue;
     const isNumber = character === '-' || (character >= '0' && character <= '9');
-    const end = character === '"' ? endOfString(text, at) : isNumber ? endOfNumber(text, at) : at;
+    const end = character === '"' ? endOfJsonString(text, at) : isNumber ? endOfNumber(text, at) : at;
     if (character === '}' || character === ']') {
       open.pop();
       path.pop();
@@ -111,11 +112,4 @@ function endOfNumber(text: string, start: number): number {
   let at = start + 1;
   while (at < text.length && '0123456789.eE+-'.includes(text.charAt(at))) at++;
   return at - 1;
-}
-
-/** The offset of the closing quote, in valid JSON. */
-export function endOfString(text: string, start: number): number {
-  let at = start + 1;
-  while (text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
-  return at;
 }

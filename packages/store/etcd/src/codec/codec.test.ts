@@ -122,6 +122,7 @@ describe('a JSON request', () => {
     ['{"key":"YQ=x"}', /base64/],
     ['{"key":"YWJjZ"}', /base64/],
     ['{"range_end":"","rangeEnd":""}', /twice/],
+    ['{"key":"YQ==","key":"Yg=="}', /"key" must occur only once/],
     ['{"version":1,"lease":1}', /conflicts/],
   ])('%s is refused', (json, reason) => expect(() => requestOfJson('Compare', json)).toThrow(reason));
 });

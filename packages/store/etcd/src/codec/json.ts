@@ -1,4 +1,5 @@
 import { formOf, isSharedList } from '@skerry/api';
+import { fixedShapeProblem } from '@skerry/base';
 import { refusal } from '../errors.ts';
 import { schemas } from '../generated/rpc.ts';
 import type { FieldSchema } from './schema.ts';
@@ -22,6 +23,8 @@ export function requestOfJson(type: string, text: string): unknown {
   } catch {
     throw refusal('INVALID_ARGUMENT', 'the request is not valid JSON');
   }
+  const problem = fixedShapeProblem(text);
+  if (problem !== null) throw refusal('INVALID_ARGUMENT', problem);
   return new JsonReader().message(type, json);
 }
 

@@ -44,6 +44,13 @@ export function limitExceededMessage<Limit extends keyof ReplicaLimits>(
   return `${what}, the limit is ${limits[limit]}; to allow more, raise limits.${limit} on the nodes`;
 }
 
+/** `count` includes the conditions and the steps of both branches. */
+export function refusalOfTxnSize(count: number, limits: Pick<ReplicaLimits, 'txnOperationsMax'>): Refusal | null {
+  if (count <= limits.txnOperationsMax) return null;
+  const detail = limitExceededMessage(`the transaction has ${count} operations`, 'txnOperationsMax', limits);
+  return { code: 'TXN_TOO_LARGE', detail };
+}
+
 export function refusalOfLease(lease: string | null | undefined): Refusal | null {
   if (lease === undefined || lease === null || /^[A-Za-z0-9._-]{1,64}$/.test(lease)) return null;
   return { code: 'BAD_REQUEST', detail: 'a lease ID must be 1 to 64 characters from A-Z a-z 0-9 . _ -' };

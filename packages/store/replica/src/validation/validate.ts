@@ -7,6 +7,7 @@ import {
   limitExceededMessage,
   refusalOfKey,
   refusalOfLease,
+  refusalOfTxnSize,
   refusalOfValue,
   type Refusal,
 } from './refusals.ts';
@@ -224,11 +225,8 @@ function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: Re
     ...operation.then,
     ...operation.otherwise,
   ];
-  if (all.length > limits.txnOperationsMax)
-    return {
-      code: 'TXN_TOO_LARGE',
-      detail: limitExceededMessage(`the transaction has ${all.length} operations`, 'txnOperationsMax', limits),
-    };
+  const tooLarge = refusalOfTxnSize(all.length, limits);
+  if (tooLarge !== null) return tooLarge;
   if (all.length === 0) return { code: 'BAD_REQUEST', detail: 'the transaction is empty' };
   for (const one of all) {
     const value = one.kind === 'set' ? one.value : one.kind === 'value' ? one.equals : null;
