@@ -224,7 +224,7 @@ export class SkerryNode {
     this.#departures.stop();
   }
 
-  /** A leader of 0.6 would leave the records of vanished instances outdated, so they need cluster version 0.7. */
+  /** The records of vanished instances need cluster version 0.7. */
   #departureRole(): DepartureRole {
     if (this.access.clusterVersion() < 7 || this.isRegionRemoved) return 'none';
     const role = this.#replica?.status().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';

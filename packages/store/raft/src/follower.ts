@@ -32,7 +32,7 @@ function handleStaleAppend(core: RaftCore, message: AppendMessage): void {
   if (contradictsCommitted(log, prevIndex, prevTerm)) return;
   const last = lastCommittedHere(log, message);
   if (last !== undefined && contradictsCommitted(log, last.index, last.term)) return acknowledge(core, from, prevIndex);
-  const isCommitOfThisLeader = log.termAt(log.commit) === message.term && core.settings.comparesHistory(from);
+  const isCommitOfThisLeader = log.termAt(log.commit) === message.term;
   acknowledge(core, from, isCommitOfThisLeader ? log.commit : (last?.index ?? prevIndex));
 }
 

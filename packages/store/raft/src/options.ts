@@ -13,7 +13,6 @@ export function settingsOf(options: RaftOptions): RaftSettings {
     quietHeartbeatTicks: options.heartbeatTicks,
     preVote: true,
     checkQuorum: true,
-    comparesHistory: () => true,
   };
   const settings = { ...defaults, ...options };
   const { heartbeatTicks, electionTicksMin, electionTicksMax, appendBytesMax, inflightBytesMax } = settings;

@@ -133,11 +133,6 @@ export interface RaftOptions {
   /** A leader without contact to a majority steps down (thesis 6.2), and voters in contact with a leader refuse
    * to elect another one (thesis 4.2.3). Default true. */
   readonly checkQuorum?: boolean;
-  /**
-   * False for a peer with which the caller cannot exchange `historyMarks`. This node then has such a leader resend the
-   * committed entries that it probes for, and compares those. Default: true for all peers.
-   */
-  readonly comparesHistory?: (peer: NodeId) => boolean;
 }
 
 /**

@@ -105,7 +105,7 @@ export function checkAccess(
   // No role can allow "schema" before version 0.5, so a refusal for that right would suggest the wrong remedy.
   if (usesRecords && isBefore(5, access) && changesSchemas(request.operation))
     return refuseVersion('the schemas of a manifest', 5, access);
-  // A node of 0.6 would refuse the same write, and the administrator has yet to learn which roles gain rights.
+  // Below version 0.7, the administrator has yet to learn which roles gain rights.
   if (emergency?.lacksReason === false && !isEmergency) return refuseEarlyEmergency(audited, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
   // A node of 0.5 would enforce nothing.

@@ -22,7 +22,7 @@ interface Difference {
  * committed entries, and a node that has those entries returns.
  *
  * 1. Two nodes that connect exchange a sample of their committed entries, ahead of any Raft message. Raft also reports the
- *    conflicts that its own messages prove, which is all that a peer of 0.6 provides.
+ *    conflicts that its own messages prove.
  * 2. Nodes that differ ignore each other in all partitions, so neither can depose, elect, overwrite or accuse the other.
  * 3. The conflict does not show which side is right. A node stands aside once the other side has kept a working leader
  *    while its own has had none.
@@ -48,7 +48,6 @@ export class HistoryGuard {
   /** Call it before anything else is sent on the connection. */
   peerUp(peer: NodeId): void {
     this.forget(peer);
-    if (!this.#turn.versions.comparesHistory(peer)) return;
     const partitions = this.#partitions
       .map(({ id, raft }) => ({ partition: id, marks: raft.historyMarks() }))
       .filter(({ marks }) => marks.length > 0);
@@ -111,13 +110,7 @@ export class HistoryGuard {
     if (message.kind === 'chunk' && !this.#admitsSnapshot(from, message)) return false;
     if (this.#differences.size === 0 && this.#doubts.length === 0) return true;
     if (message.kind === 'history' || message.kind === 'historyDiffers' || message.kind === 'copies') return true;
-    if (this.#differences.has(from)) {
-      // Only the heartbeats of a leader of 0.6 show that it keeps its majority.
-      const isHeartbeat =
-        (message.kind === 'raft' || message.kind === 'raftOf') && message.message.kind === 'heartbeat';
-      if (isHeartbeat && !this.#turn.versions.comparesHistory(from)) this.#recordClaim(from, message.partition, from);
-      return false;
-    }
+    if (this.#differences.has(from)) return false;
     if (!isRaftGroupMessage(message) || !('partition' in message)) return true;
     return !this.#doubts.some(
       ({ peer, partition, term }) => peer === from && partition.id === message.partition && leadsIn(partition, term),
@@ -128,9 +121,7 @@ export class HistoryGuard {
   #admitsSnapshot(from: NodeId, { partition, meta }: Extract<PeerMessage, { kind: 'chunk' }>): boolean {
     const index = this.#partitions[partition]?.raft.conflictWith([{ ...meta, checksum: null }]) ?? null;
     if (index !== null) this.recordConflict(from, partition, index);
-    return ![...this.#differences].some(
-      ([peer, differences]) => differences.has(partition) && this.#turn.versions.comparesHistory(peer),
-    );
+    return ![...this.#differences.values()].some((differences) => differences.has(partition));
   }
 
   tick(): void {

@@ -55,10 +55,7 @@ export class RestoreWait {
   }
 
   peerUp(peer: NodeId): void {
-    if (!this.#turn.restored.isWaiting) return;
-    // A node of 0.6 can neither report its copy nor wait.
-    if (this.#turn.versions.comparesHistory(peer)) this.#report(peer);
-    else this.#compared.add(peer);
+    if (this.#turn.restored.isWaiting) this.#report(peer);
   }
 
   receive(from: NodeId, { isWaiting, compared, newest }: Extract<HistoryNotice, { kind: 'copies' }>): void {

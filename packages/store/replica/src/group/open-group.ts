@@ -57,7 +57,7 @@ export function openGroup(turn: Turn, id: PartitionId, { isSoleVoter, newestSnap
   return { generation, state, log, raft: new Raft(raftOptions(turn), log, stored) };
 }
 
-function raftOptions({ options, versions }: Turn): ConstructorParameters<typeof Raft>[0] {
+function raftOptions({ options }: Turn): ConstructorParameters<typeof Raft>[0] {
   const { node, random, timing, limits } = options;
   return {
     id: node,
@@ -74,6 +74,5 @@ function raftOptions({ options, versions }: Turn): ConstructorParameters<typeof 
     // one.
     entriesCachedBytesMax: limits.batchBytesMax,
     applyBytesMax,
-    comparesHistory: (peer) => versions.comparesHistory(peer),
   };
 }

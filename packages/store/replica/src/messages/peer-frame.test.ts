@@ -33,7 +33,7 @@ const frames = [
   [{ kind: 'peerState', storageFull: true }, '010a01'],
   [{ kind: 'relay', partition, region: 'r1', frame: Uint8Array.of(9), note: true }, '010b0102027231010901'],
   [{ kind: 'times', epoch: 1, leadMs: 2, partitions: [{ partition, index: 3, clusterMs: 4 }] }, '013401020101020304'],
-  // To 0.6, this is a `times` message and an announcement with an unknown field.
+  // This is a `times` message, followed by a notice with the hashes.
   [
     {
       kind: 'times',

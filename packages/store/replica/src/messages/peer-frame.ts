@@ -59,7 +59,7 @@ const outOfServiceReport = list(
 
 const announcementCode = 51;
 
-/** The `hashes` of a `times` message. They follow it as a notice, which release 0.6 skips. */
+/** The `hashes` of a `times` message. They follow it as a notice, because that message cannot take new fields. */
 interface TrailingHashes {
   readonly kind: 'hashes';
   readonly hashes: readonly HashReport[];

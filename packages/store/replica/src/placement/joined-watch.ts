@@ -5,7 +5,6 @@ import { behindAfterMs } from '../reads/leader-contact.ts';
 import { stateBroken, type WatchOperation } from '../reads/feed-watcher.ts';
 import type { RequestHandle, WatchPage } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
-import { errorAnswer } from '../writes/answers.ts';
 import { HintWatches } from './hint-watches.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
 import type { SubRequests, SentSubRequest } from './sub-requests.ts';
@@ -134,8 +133,6 @@ export class JoinedWatch {
   }
 
   #open(to: NodeId, partitions: readonly PartitionId[], cursor: string | null): void {
-    const { versions } = this.#context.turn;
-    if (this.#local !== null && (versions.releaseOf(to) ?? versions.cluster.release) < 7) return this.#refuse(to);
     this.#local?.hints.stop(partitions);
     const sent = this.#context.subRequests.send({
       to,
@@ -150,19 +147,6 @@ export class JoinedWatch {
     });
     const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false };
     this.#sources.add(source);
-  }
-
-  /** A node of 0.6 would send only committed changes. The error is delayed, because the router may not have this watch yet. */
-  #refuse(node: NodeId): void {
-    const { turn } = this.#context;
-    const generation = this.#generation;
-    turn.at(turn.now.monoMs, () => {
-      if (generation !== this.#generation) return;
-      this.stop();
-      const detail = `a watch with consistent: false needs Skerry 0.7, but node ${node} has its keys and runs 0.6; upgrade that node`;
-      turn.answer(this.#watch.handle, errorAnswer('UPGRADE_FIRST', detail));
-      this.#watch.onOver();
-    });
   }
 
   #onSourceLost(source: Source): void {

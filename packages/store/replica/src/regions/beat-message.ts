@@ -49,7 +49,7 @@ export interface BeatItems {
   readonly origin?: ReplicaId | undefined;
   /** The digest of the sender's state at its positions. */
   readonly digest?: Digest | undefined;
-  /** The hash of the bytes of that state's values, from release 0.7. Absent until the sender has scrubbed them. */
+  /** The hash of the bytes of that state's values. Absent until the sender has scrubbed them. */
   readonly payloads?: number | undefined;
   readonly announcement?: Announcement | undefined;
   readonly retired?: RetiredReport | undefined;

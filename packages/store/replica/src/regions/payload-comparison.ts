@@ -25,7 +25,7 @@ export class PayloadComparison {
       .map(([region]) => region);
   }
 
-  /** `payloads` is undefined if the region runs 0.6 or has not finished its first scrub. */
+  /** `payloads` is undefined if the region has not finished its first scrub. */
   compare(from: RegionId, { heartbeat: { digest }, positions }: ReceivedHeartbeat, payloads: number | undefined): void {
     const { state, turn, outOfService } = this.#partition;
     const own = state.values.records.sums.payloads;

@@ -1,7 +1,6 @@
 import { partitionOf } from '@skerry/api';
 import { nodeId, replicaId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { features } from '../state/features.ts';
 import { get, set, valueOf, World, type WorldOptions } from '../testing/world.ts';
 
 /* I36: a node whose committed entries conflict with the majority's stands aside with its data, and the majority continues. */
@@ -103,21 +102,6 @@ it.each<[string, Fork]>([
   expect(standingAside(world)).toEqual(['n1']);
   expect(world.replica('n1').historyConflict).toMatchObject([{ partition, leader: world.leader(partition) }]);
   expect(partitionOn(world, 'n2', partition).currentTerm).toBe(currentTerm);
-  expectMajorityContinues(world, options);
-  expectIntact(world, options);
-});
-
-it.each<[string, Fork]>([
-  ['has written more', { further: 30 }],
-  ['has written less', {}],
-  ['has written less in the same term', { elections: 1 }],
-  ['has a lower term', { elections: 3 }],
-])('a returning node stands aside without the notices that 0.6 lacks, if the majority %s', (_, options) => {
-  const world = fork({ ...options, initialRelease: 6, featuresOf: () => [...features, 'release=0.6'] });
-  world.passes = (_from, _to, { kind }) => kind !== 'historyDiffers';
-  world.start('n1');
-  world.run(2_500);
-  expect(standingAside(world)).toEqual(['n1']);
   expectMajorityContinues(world, options);
   expectIntact(world, options);
 });

@@ -98,11 +98,6 @@ export class Versions {
     return node === this.#ownNode ? currentRelease : (this.#releases.get(node) ?? null);
   }
 
-  /** False for a connected peer of 0.6 or earlier, which ignores the notices about histories. */
-  comparesHistory(node: NodeId): boolean {
-    return (this.#releases.get(node) ?? currentRelease) >= 7;
-  }
-
   /** True for a peer that could not read this node's logs. Nothing is exchanged with it, and the server closes its connection. */
   isTooOld(node: NodeId): boolean {
     return (this.#releases.get(node) ?? currentRelease) < this.cluster.release;

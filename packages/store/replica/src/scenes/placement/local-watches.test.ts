@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { pendingKeysMax, type ControlOperation } from '@skerry/api';
-import { features } from '../../state/features.ts';
 import { k1, region } from '../../testing/spanning.ts';
 import { filled, goes, isSplit, split } from '../../testing/splits.ts';
 import { set, World, type Call } from '../../testing/world.ts';
@@ -14,18 +13,6 @@ function eventsOf({ answers }: Call): { key: string; pending?: true }[] {
 }
 
 describe('a local watch', () => {
-  it('is refused by a node that would have to forward it to a node of 0.6', () => {
-    const featuresOf = (): string[] => [...features, 'release=0.6'];
-    const world = region({ nodeCount: 2, replication: 1, initialRelease: 6, featuresOf });
-    const lacking = (): string | undefined =>
-      world.names.find((name) => world.replica(name).partitionsForTests.some(({ hasState }) => !hasState));
-    world.until(() => lacking() !== undefined, 60_000);
-    world.run(500);
-    const call = world.call(lacking() ?? '', watch(k1));
-    world.run(100);
-    expect(call.answer).toMatchObject({ kind: 'error', code: 'UPGRADE_FIRST' });
-  });
-
   it('still follows the pending writes of a key that a split has moved', () => {
     const world = filled();
     const call = world.call('n1', watch(goes));
