@@ -318,7 +318,7 @@ export interface NodeStatus {
   readonly storageFull: boolean;
   /** The peers that the node is connected to. */
   readonly peers: readonly NodeId[];
-  /** The node's corrected wall clock, in milliseconds since the Unix epoch. A node of 0.6 does not report it. */
+  /** The node's corrected wall clock, in milliseconds since the Unix epoch. A client of 0.6 or earlier does not get it. */
   readonly timeMs?: number;
   /** Set once the cluster version lets writes give a deadline. */
   readonly acceptsDeadlines?: true;

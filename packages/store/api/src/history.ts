@@ -17,7 +17,7 @@ export interface HistoryOperation {
   readonly before?: string;
   /**
    * With `prefix`: a revision for each partition, by its number. The node does not search those revisions or earlier ones. Unlike
-   * `sinceMs`, this depends on no clock. It is only a hint, because a node of 0.6 may forward the query to one of 0.5, which ignores it.
+   * `sinceMs`, this depends on no clock.
    */
   readonly afterRevisions?: readonly number[];
 }

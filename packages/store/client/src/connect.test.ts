@@ -80,6 +80,7 @@ describe('connecting', () => {
     ['0.2', []],
     ['0.4', [{ kind: 'features', features: ['after', 'regions', 'history', 'release=0.4'] }]],
     ['0.5', [{ kind: 'features', features: ['after', 'regions', 'history', 'whole', 'release=0.5'] }]],
+    ['0.6', [{ kind: 'features', features: ['after', 'regions', 'history', 'whole', 'rules', 'release=0.6'] }]],
   ])('rejects a node of %s with the remedy, sends it no request, and uses a later node instead', async (_, old) => {
     const cluster = new FakeCluster();
     cluster.afterWelcome = (node) => (node === 'a' ? old : [nodeFeatures]);
@@ -87,7 +88,7 @@ describe('connecting', () => {
     await cluster.host.advance(100);
     expect(connecting.error).toMatchObject({
       code: 'PROTOCOL_VERSION',
-      detail: expect.stringContaining('runs Skerry 0.5 or earlier: upgrade it to 0.6'),
+      detail: expect.stringContaining('runs Skerry 0.6 or earlier: upgrade it to 0.7'),
     });
     expect(cluster.requests).toEqual([]);
     expect((await cluster.connect()).connection?.node).toBe('b');

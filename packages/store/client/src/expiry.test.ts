@@ -1,7 +1,6 @@
-import { expiryFeature, nodeFeatures } from '@skerry/protocol';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { expiryIn } from './expiry.ts';
-import { applied, FakeCluster, keyAnswer, track } from './testing/fake-cluster.ts';
+import { FakeCluster, keyAnswer, track } from './testing/fake-cluster.ts';
 
 const hour = { expiresInMs: 3_600_000 };
 
@@ -60,34 +59,3 @@ it.for([
     expect([second.value?.value, second.value?.behind]).toEqual([null, behind]);
   },
 );
-
-describe('with a node of 0.6', () => {
-  const old = { ...nodeFeatures, features: nodeFeatures.features.filter((name) => name !== expiryFeature) };
-
-  it('a write with a deadline is refused, and all other calls are sent without the new fields', async () => {
-    const cluster = new FakeCluster();
-    cluster.afterWelcome = () => [old];
-    cluster.onRequest = ({ request }) =>
-      request.operation.kind === 'list' ? { kind: 'list', entries: [], next: null, timeout: false } : applied;
-    const db = await cluster.connect();
-    const refused = [db.set('k', 'v', hour), db.expire('k', null), db.counter('c').add(1, hour)].map(track<object>);
-    const sent = track(Promise.all([db.set('k', 'v', { expiresInMs: null }), db.deletePrefix('a/')]));
-    await cluster.host.settle();
-    for (const { error } of refused) expect(error).toMatchObject({ code: 'UPGRADE_FIRST', definite: true });
-    expect(sent.value).toMatchObject([{ valid: true }, { timeout: false }]);
-    expect(JSON.stringify(cluster.requests)).not.toMatch(/expir/i);
-  });
-
-  it('a write whose response was lost is not retried there, and gets a ticket', async () => {
-    const cluster = new FakeCluster();
-    cluster.afterWelcome = (node) => [node === 'a' ? nodeFeatures : old];
-    const db = await cluster.connect();
-    const write = track(db.set('k', 'v', hour));
-    await cluster.host.settle();
-    cluster.dead.add('a');
-    cluster.cut('a');
-    await cluster.host.advance(2_000);
-    expect(write.error).toMatchObject({ code: 'UPGRADE_FIRST', definite: false, ticket: expect.any(String) });
-    expect(cluster.requests.map(({ node }) => node)).toEqual(['a']);
-  });
-});

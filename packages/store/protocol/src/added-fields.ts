@@ -37,10 +37,10 @@ export const rulesFeature = 'rules';
 export const expiryFeature = 'expiry';
 
 /** The node accepts the steps `read` and `update` in a transaction. Responses have `view` and `short` only in reply to them. */
-export const typedStepsFeature = 'typedSteps';
+const typedStepsFeature = 'typedSteps';
 
 /** The node accepts the operation `restore`. */
-export const restoreFeature = 'restore';
+const restoreFeature = 'restore';
 
 /** A client can read maps, and the `field` of a conflict. A node accepts reads and updates of maps. */
 export const mapsFeature = 'maps';
@@ -49,7 +49,7 @@ export const mapsFeature = 'maps';
 export const fixedStagesFeature: string = mapsFeature;
 
 /** The node accepts `pendingKeys` on a watch. Events have `pending` only in reply to it. */
-export const localWatchFeature = 'localWatch';
+const localWatchFeature = 'localWatch';
 
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';

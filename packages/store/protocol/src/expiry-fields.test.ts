@@ -1,7 +1,7 @@
 import { isSharedList, shareList } from '@skerry/api';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { forNodeWithoutExpiry, withoutDeadlines } from './expiry-fields.ts';
+import { withoutDeadlines } from './expiry-fields.ts';
 import { messagesOf, thisBuild } from './testing/arbitraries.ts';
 
 function hasField(value: unknown, name: RegExp): boolean {
@@ -17,17 +17,6 @@ it('no response to an older client has a field about expiry', () => {
     expect(hasField(withoutDeadlines(message.answer), /expire[sd](AtMs)?$/i), message.answer.kind).toBe(false);
   }
   expect([...kinds].toSorted()).toEqual(['conflicts', 'history', 'key', 'list', 'range', 'txn', 'watch']);
-});
-
-it('a request to an older node is refused exactly if it has a deadline, and otherwise has no field about expiry', () => {
-  const refused = new Set<string>();
-  for (const message of fc.sample(messagesOf(thisBuild, 'client', 2), { numRuns: 600, seed: 1 })) {
-    if (message.kind !== 'request') continue;
-    const sent = forNodeWithoutExpiry(message.operation);
-    expect([sent === null, hasField(sent, /expir/i)]).toEqual([hasField(message.operation, /^expiry$/), false]);
-    if (sent === null) refused.add(message.operation.kind);
-  }
-  expect([...refused].toSorted()).toEqual(['expire', 'restore', 'set', 'swap', 'txn', 'update']);
 });
 
 it('older clients share one copy of a shared list, and a list without deadlines is not copied', () => {

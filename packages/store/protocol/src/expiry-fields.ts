@@ -1,21 +1,5 @@
-/* Converts requests and responses for a peer that has not announced the feature `expiry`, and would reject its fields. */
-import { mapList, type Answer, type ControlOperation, type Operation } from '@skerry/api';
-
-/** Returns the operation as a node of 0.6 can read it, or null if that would drop a deadline. */
-export function forNodeWithoutExpiry(operation: Operation | ControlOperation): Operation | ControlOperation | null {
-  if (operation.kind === 'list') {
-    // No value can have expired while such a node is in the cluster.
-    const { withExpired: _, ...known } = operation;
-    return known;
-  }
-  if ('withDeleted' in operation) {
-    // The client then treats the key as one that may not have reached the node.
-    const { withDeleted: _, ...known } = operation;
-    return known;
-  }
-  const writes = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
-  return writes.some((write) => 'expiry' in write) ? null : operation;
-}
+/* Converts responses for a client that has not announced the feature `expiry`, and would reject its fields. */
+import { mapList, type Answer } from '@skerry/api';
 
 /** Returns the response as a client of 0.6 or earlier can read it. An expiry then looks like any other delete. */
 export function withoutDeadlines<A extends Answer>(answer: A): A {

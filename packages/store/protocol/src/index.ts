@@ -42,15 +42,12 @@ export {
   historyFeature,
   indirectFeature,
   knowsRemovalHeader,
-  localWatchFeature,
   regionRemovedFeature,
   regionsFeature,
   renewalField,
   renewalTimeIn,
   rulesFeature,
   schemasFeature,
-  restoreFeature,
-  typedStepsFeature,
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,
@@ -75,10 +72,10 @@ export {
   standardResponse,
 } from './login-providers.ts';
 export { detailsFeature, withoutDetails } from './error-details.ts';
-export { forNodeWithoutExpiry, withoutDeadlines } from './expiry-fields.ts';
+export { withoutDeadlines } from './expiry-fields.ts';
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
-export { concernsMap, withMapsAsRegisters } from './map-fields.ts';
+export { withMapsAsRegisters } from './map-fields.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
 export { creditDefault, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';

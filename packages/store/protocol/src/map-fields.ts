@@ -1,19 +1,5 @@
-/* Converts requests and responses for a peer that has not announced the feature `maps`, and could not decode one. */
-import {
-  mapList,
-  type Answer,
-  type ConflictEntry,
-  type ControlOperation,
-  type Operation,
-  type ValueView,
-} from '@skerry/api';
-
-/** True if the operation reads or updates a map. */
-export function concernsMap(operation: Operation | ControlOperation): boolean {
-  return operation.kind === 'read'
-    ? operation.type === 'map'
-    : operation.kind === 'update' && operation.change.type === 'map';
-}
+/* Converts responses for a client that has not announced the feature `maps`, and could not decode one. */
+import { mapList, type Answer, type ConflictEntry, type ValueView } from '@skerry/api';
 
 /** Returns the response as a client of 0.6 or earlier can read it: each map is a register that holds its JSON. */
 export function withMapsAsRegisters<A extends Answer>(answer: A): A {

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { assertPresent } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
@@ -40,8 +41,8 @@ export async function requireVersion7(
 ): Promise<void> {
   const untilMs = performance.now() + (isNew ? finalizeMsMax : 0);
   for (;;) {
-    const { acceptsDeadlines, timeMs = Date.now() } = await db.status({ signal });
-    if (acceptsDeadlines === true || latestMs <= timeMs) return;
+    const { acceptsDeadlines, timeMs } = await db.status({ signal });
+    if (acceptsDeadlines === true || latestMs <= assertPresent(timeMs, 'the node reports no time')) return;
     if (performance.now() >= untilMs)
       throw new CliError(
         'UPGRADE_FIRST: the backup has maps or keys with a deadline, which need cluster version 0.7. Nothing was changed. ' +

@@ -1,3 +1,4 @@
+import { assertPresent } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import type { CallOptions } from './call-options.ts';
 
@@ -8,8 +9,7 @@ export interface ClusterClock {
 }
 
 export async function readClusterClock(db: Client, { signal, timeoutMs }: CallOptions): Promise<ClusterClock> {
-  // A node of 0.6 reports no time. It also refuses every deadline.
-  const { timeMs = Date.now() } = await db.status({ signal, ...(timeoutMs !== undefined && { timeoutMs }) });
-  const offsetMs = timeMs - db.runtime.nowMs();
+  const { timeMs } = await db.status({ signal, ...(timeoutMs !== undefined && { timeoutMs }) });
+  const offsetMs = assertPresent(timeMs, 'the node reports no time') - db.runtime.nowMs();
   return { hasPassed: (expiresAtMs) => expiresAtMs !== undefined && expiresAtMs <= db.runtime.nowMs() + offsetMs };
 }

@@ -145,9 +145,7 @@ async function collect(
 ): Promise<{ readonly writes: readonly Write[]; readonly isCut: boolean }> {
   const writes: Write[] = [];
   if (from === Infinity) return { writes, isCut: false };
-  for await (const write of typeof from === 'number'
-    ? writesSince(source, region, from)
-    : writesAfter(source, region, from)) {
+  for await (const write of typeof from === 'number' ? writesSince(source, region, from) : writesAfter(source, from)) {
     if (writes.length === entriesMax) return { writes, isCut: true };
     writes.push(write);
   }
@@ -162,24 +160,10 @@ async function* writesSince(source: Source, region: Region, since: number): Asyn
   }
 }
 
-async function* writesAfter(
-  source: Source,
-  { partitions }: Region,
-  from: HistoryPosition,
-): AsyncGenerator<Write, void, undefined> {
+function writesAfter(source: Source, from: HistoryPosition): AsyncGenerator<Write, void, undefined> {
   const floors = new Map(from.map((one) => [one[0], completeRevision(one)]));
   const afterRevisions = Array.from({ length: Math.max(...floors.keys()) + 1 }, (_, id) => floors.get(id) ?? 0);
-  const unfinished = new Set(
-    partitions.flatMap((one) => (one.revision === floors.get(one.partition) ? [] : one.partition)),
-  );
-  for await (const write of writesOf(source, { afterRevisions })) {
-    if (write.revision > (floors.get(write.partition) ?? 0)) {
-      unfinished.add(write.partition);
-      yield write;
-    } else unfinished.delete(write.partition);
-    // `afterRevisions` is only a hint, so older writes may follow.
-    if (unfinished.size === 0) return;
-  }
+  return writesOf(source, { afterRevisions });
 }
 
 function trimmedLine(region: Region, from: HistoryRequest['from']): ChangeLine | null {

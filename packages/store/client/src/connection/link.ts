@@ -8,10 +8,8 @@ import {
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
-  fixedStagesFeature,
   mapsFeature,
   lifeIn,
-  localWatchFeature,
   pacingFeature,
   ProtocolError,
   protocolVersion,
@@ -20,8 +18,6 @@ import {
   rulesFeature,
   schemasFeature,
   smallPiecesFeature,
-  restoreFeature,
-  typedStepsFeature,
   votersIn,
   type AnnouncedVoters,
   type ClientMessage,
@@ -100,7 +96,7 @@ const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAM
 const unsupportedNode: GoodbyeMessage = {
   kind: 'goodbye',
   code: 'PROTOCOL_VERSION',
-  detail: 'the node runs Skerry 0.5 or earlier: upgrade it to 0.6 or later, or use a client or CLI of its release',
+  detail: 'the node runs Skerry 0.6 or earlier: upgrade it to 0.7 or later, or use a client or CLI of its release',
 };
 
 /**
@@ -114,17 +110,6 @@ export class Link {
   isRegionRemoved = false;
   /** The life of the node's region: 0 while it has none, and null if the node does not say. */
   life: number | null = null;
-  /** False for a node of 0.6, which cannot read a request with a deadline. */
-  knowsExpiry = false;
-  knowsMaps = false;
-  /** True if the node enforces the stages that a protection fixes. */
-  knowsFixedStages = false;
-  /** False for a node of 0.6, whose watches cannot follow pending writes. */
-  knowsLocalWatch = false;
-  /** False for a node of 0.6, whose transactions use only registers. */
-  knowsTypedSteps = false;
-  /** True if the node accepts the operation `restore`. */
-  knowsRestore = false;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -140,7 +125,7 @@ export class Link {
   /** When the node was found to be silent, or null while it responds. */
   #silentSinceMs: number | null = null;
   #hasSentFeatures = false;
-  /** True once the node has announced the features of 0.6, the oldest release that this client supports. */
+  /** True once the node has announced the features of 0.7, the oldest release that this client supports. */
   #isSupported = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
@@ -402,15 +387,9 @@ export class Link {
     // requests that it sends on the welcome.
     for (const message of messages) {
       if (message.kind !== 'features') continue;
-      this.#isSupported ||= message.features.includes(rulesFeature);
+      this.#isSupported ||= message.features.includes(expiryFeature);
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
-      this.knowsExpiry = message.features.includes(expiryFeature);
-      this.knowsLocalWatch = message.features.includes(localWatchFeature);
-      this.knowsRestore = message.features.includes(restoreFeature);
-      this.knowsTypedSteps = message.features.includes(typedStepsFeature);
-      this.knowsFixedStages = message.features.includes(fixedStagesFeature);
-      this.knowsMaps = message.features.includes(mapsFeature);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));

@@ -63,8 +63,6 @@ export interface StreamRequest {
 type Settle = (result: CallResult<Settlement>) => void;
 
 interface Attempt {
-  /** The call's operation, in a form that the receiving node can read. */
-  readonly operation: Operation | ControlOperation;
   readonly timeoutMs: number | null;
   readonly retry: boolean;
   readonly after: After | null;
@@ -123,8 +121,8 @@ export class CallEntry implements Linked<CallEntry> {
   }
 
   /** Builds the request message for one attempt. */
-  message(requestId: number, { operation, timeoutMs, retry, after }: Attempt): RequestMessage {
-    const { partition } = this.request;
+  message(requestId: number, { timeoutMs, retry, after }: Attempt): RequestMessage {
+    const { operation, partition } = this.request;
     if (this.id !== null) {
       const id = this.id.session.writeId(partition ?? 0, this.id.sequence, retry);
       if (after === null) return { kind: 'request', requestId, operation, id, timeoutMs };

@@ -8,7 +8,6 @@ import type { Host } from '../host.ts';
 import type { DispatcherListener, DispatcherOptions, DispatcherParts } from './options.ts';
 import type { Link, LinkEnd } from '../connection/link.ts';
 import { RouteHealth } from './route-health.ts';
-import { operationFor } from './older-nodes.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
 import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
@@ -346,11 +345,6 @@ export class Dispatcher {
     const { request } = entry;
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
-    const operation = operationFor(link, request.operation);
-    if (typeof operation === 'string') {
-      const detail = `${operation} needs cluster version 0.7, but node ${link.welcome?.node} runs Skerry 0.6`;
-      return this.#apply(entry, entry.call.refuse('UPGRADE_FIRST', detail));
-    }
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
     const isOnlyRegion = this.welcome?.regions.length === 1;
@@ -358,7 +352,7 @@ export class Dispatcher {
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;
-    const message = entry.message(requestId, { operation, timeoutMs: action.timeoutMs, retry: action.retry, after });
+    const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);

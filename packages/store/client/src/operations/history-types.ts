@@ -24,7 +24,7 @@ export interface HistoryOptions<F extends Form = Form> extends ConsistencyOption
   readonly before?: string;
   /**
    * With `prefix`: a revision for each partition, by its number, as `db.historyStatus()` returns them. The node then searches only the
-   * later revisions. It is only a hint, so also compare the revisions of the entries.
+   * later revisions.
    */
   readonly afterRevisions?: readonly number[];
 }

@@ -89,12 +89,6 @@ export class Streams {
     }
     const { open, main, catchUpMs } = this.#parts;
     const asked = entry.stream.operation(link.welcome.region);
-    if (asked.kind === 'watch' && asked.pendingKeys !== undefined && !link.knowsLocalWatch) {
-      const detail = `a watch with consistent: false needs Skerry 0.7, but node ${link.welcome.node} runs 0.6; upgrade that node`;
-      // The caller may still be opening the watch, and could not close it yet.
-      this.#host.setTimer(0, () => entry.stream.onAnswer({ kind: 'error', code: 'UPGRADE_FIRST', detail }, null));
-      return;
-    }
     const cursor = asked.kind === 'watch' ? asked.cursor : null;
     if (--this.#room === 0) link.measure(() => this.#goOn(link));
     const requestId = open.add(entry, this.#host.nowMs());

@@ -1,4 +1,4 @@
-import { localWatchFeature, nodeFeatures, type Answer } from '@skerry/protocol';
+import type { Answer } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
 import { errorAnswer, FakeCluster, track } from '../testing/fake-cluster.ts';
 
@@ -31,19 +31,6 @@ describe('a watch', () => {
       region: 'region-1',
     });
     await expect(watch.next()).resolves.toMatchObject({ value: { cursor: 'c2' } });
-  });
-
-  it('with consistent: false is refused if its node runs 0.6, which would ignore the option', async () => {
-    const cluster = new FakeCluster();
-    const features = nodeFeatures.features.filter((name) => name !== localWatchFeature);
-    cluster.afterWelcome = () => [{ ...nodeFeatures, features }];
-    const db = await cluster.connect();
-    const options = { consistent: false };
-    const watches = [db.watch('k', options), db.counter('k').watch(options), db.watchWhole(['k'], options)];
-    const firsts = watches.map((watch) => track<unknown>(watch[Symbol.asyncIterator]().next()));
-    await cluster.host.advance(1);
-    for (const { error } of firsts) expect(error).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(cluster.requests).toEqual([]);
   });
 
   it('resumes on another node from the last received cursor, even if that batch is unread', async () => {

@@ -77,10 +77,7 @@ function record(db: Client, name: 'summary' | 'promotion' | 'abort', id: string,
 it('resumed after every line, it lists each write once, across a split and a new leader whose clock is behind', async () => {
   const cluster = new ScriptedCluster(1, { ...options, nodeCount: 3, partitionCount: 4 });
   const [db] = await cluster.clients([1]);
-  let pageCount = 0;
-  // Two of three pages come from a node of 0.5, which ignores `afterRevisions`.
-  const history: Client['history'] = (key, { afterRevisions, ...query } = {}) =>
-    db.history(key, { ...query, limit: 5, ...(pageCount++ % 3 === 0 && afterRevisions && { afterRevisions }) });
+  const history: Client['history'] = (key, query = {}) => db.history(key, { ...query, limit: 5 });
   const consumer = new Consumer(cluster, proxyOf(db, { history }));
   const written: string[] = [];
   const write = async (...messages: string[]): Promise<void> => {

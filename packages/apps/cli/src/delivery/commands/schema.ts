@@ -1,4 +1,3 @@
-import { schemaWarnings } from '@skerry/delivery-records';
 import {
   isEncryptionFormat,
   valueFormats,
@@ -88,7 +87,6 @@ function setCommand(context: CliContext): Command {
     const { schemas, terminal, output } = session;
     const { keys, format = null, secret = false, allowExisting = false } = flags;
     const schema = file === undefined ? null : await readSchemaFile(file, terminal);
-    const before = await schemas.find(name);
     let stored: HttpSchemaResponse;
     try {
       stored = await showingTime(terminal, schemas.set(name, { keys, format, schema, secret }, { allowExisting }));
@@ -98,8 +96,7 @@ function setCommand(context: CliContext): Command {
     }
     if (output !== 'json') terminal.out(schemaTable([stored]));
     const { violating } = allowExisting ? await check(schemas.violations(name, true), terminal) : { violating: 0 };
-    // A node of 0.6 reports no warnings.
-    printWarnings(terminal, stored.warnings ?? schemaWarnings(before, stored));
+    printWarnings(terminal, stored.warnings ?? []);
     printWarnings(terminal, await regionWarnings(context, flags));
     if (output === 'json') terminal.out(formatJson({ ...stored, violating }));
     else if (violating > 0)
@@ -221,7 +218,7 @@ function removeCommand(context: CliContext): Command {
   return onSchemas(context, command, async ({ schemas, terminal, output }, flags, [name = '']) => {
     const gone = await schemas.delete(name);
     terminal.out(output === 'json' ? formatJson(gone) : 'deleted\n');
-    printWarnings(terminal, [...schemaWarnings(gone, null), ...(await regionWarnings(context, flags))]);
+    printWarnings(terminal, [...(gone.warnings ?? []), ...(await regionWarnings(context, flags))]);
     return exitCode.valid;
   });
 }
