@@ -1,10 +1,18 @@
 import { regionId, utf8Encode } from '@skerry/base';
-import { lockRulesMax, type Answer, type LockRegionRule, type Operation, type ProgramStep } from '@skerry/api';
+import {
+  lockRulesMax,
+  systemPrefix,
+  type Answer,
+  type LockRegionRule,
+  type Operation,
+  type ProgramStep,
+} from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
 import { evict, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { program } from '../../testing/programs.ts';
 import { firstPageOnly, RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { finalize, untilFinalized } from '../../testing/upgrades.ts';
 import { set } from '../../testing/world.ts';
 
 const value = utf8Encode('v');
@@ -59,6 +67,14 @@ function hold(world: RegionsWorld, region: string, key: string): () => void {
   world.ask(region, { kind: 'leaseGrant', lease, ttlMs: 600_000, key: '' });
   expect(world.ask(region, program({ kind: 'put', key, value, lease }))).toMatchObject({ outcome: 'applied' });
   return () => void world.ask(region, { kind: 'leaseRevoke', lease, key: '' });
+}
+
+/** Stores a system key on a lease, as every running agent and config binding does. */
+function report(world: RegionsWorld, region: string): void {
+  const key = `${systemPrefix}delivery/report/prod/\u0000${region}`;
+  world.ask(region, { kind: 'leaseGrant', lease: 'report', ttlMs: 600_000, key });
+  const answer = world.ask(region, { kind: 'set', key, value, consistent: true, lease: 'report' });
+  expect(answer).toMatchObject({ outcome: 'applied' });
 }
 
 describe('a write that requires a lock region', () => {
@@ -212,6 +228,32 @@ describe('a change of a lock-region rule', () => {
     hold(world, 'r1', 'a/lock');
     expect(assign(world, 'r1', ['', 'r2'])).toEqual(done);
     expect([acceptingLater(world, 'k'), accepting(world, 'a/k')]).toEqual([['r2'], ['r1']]);
+  });
+
+  it.each(['r2', 'any'])('to %s ignores the leased reports of running instances', (region) => {
+    const world = withRule(['', 'any'], 2);
+    for (const name of world.regions) report(world, name);
+    world.run(1_000);
+    expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
+    world.run(2_000);
+    expect(accepting(world, 'k')).toEqual(['r1']);
+    expect(assign(world, 'r1', ['', region])).toEqual(done);
+    world.run(2_000);
+    expect(accepting(world, 'k')).toEqual(region === 'any' ? ['r1', 'r2'] : ['r2']);
+  });
+
+  it('waits for those reports as in 0.7, until the upgrade is finalized', () => {
+    const world = withRule(['', 'any'], 2, { upgraded: ['r1', 'r2'], upgradedFrom: 7 });
+    connectOnly(world);
+    report(world, 'r2');
+    expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
+    world.heal();
+    world.run(2_000);
+    expect(rules(world, 'r1')[0]?.pending).toContain('waiting for r2 to give up the prefix');
+    expect(world.ask('r1', finalize)).toEqual(done);
+    untilFinalized(world);
+    world.run(2_000);
+    expect(accepting(world, 'k')).toEqual(['r1']);
   });
 
   it('is refused for a lease under the prefix, even if there are more leased keys than one command scans', () => {

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import { prefixEnd } from '@skerry/api';
+import { isSystemKey, prefixEnd, systemPrefix } from '@skerry/api';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { Machine } from '../machine.ts';
 import { isGone } from '../regions/ended-logs.ts';
@@ -20,15 +20,22 @@ interface KeyFilter {
   readonly includes: (key: string) => boolean;
 }
 
-/** Finds leased keys under prefixes, for one command and with a bounded amount of work. */
+/**
+ * Finds leased keys under prefixes, for one command and with a bounded amount of work.
+ *
+ * From cluster version 0.8, it ignores system keys. Every running agent keeps its report on a lease, which would block
+ * the rule of the empty prefix for good, although no etcd or Consul client can lock such a key.
+ */
 export class LeasedKeys {
   readonly #machine: Machine;
+  readonly #ignoresSystemKeys: boolean;
   /** This region's leased keys; null: there are too many; undefined: they have not been read. */
   #index: readonly { readonly key: string; readonly lease: string }[] | null | undefined;
   #recordsLeft = leaseScanMax;
 
   constructor(machine: Machine) {
     this.#machine = machine;
+    this.#ignoresSystemKeys = isAtLeast(machine.header.clusterVersion, 8);
   }
 
   /** A key that is attached to a lease of this region. */
@@ -61,14 +68,13 @@ export class LeasedKeys {
       const slash = name.indexOf('/', range.from.length);
       return { lease: name.slice(range.from.length, slash), key: name.slice(slash + 1) };
     });
-    return index.length > leaseScanMax ? null : index;
+    if (index.length > leaseScanMax) return null;
+    return this.#ignoresSystemKeys ? index.filter(({ key }) => !isSystemKey(key)) : index;
   }
 
   #scan({ prefix, includes }: KeyFilter, isLeased: (key: string, record: KeyRecord) => boolean): LeasedKey {
-    const { store, keys, header } = this.#machine;
-    const end = prefixEnd(prefix);
-    const range = { from: keys.user(prefix), to: end === null ? keys.userTo : keys.user(end) };
-    for (const { key: name, value } of store.scan(range)) {
+    const { keys, header } = this.#machine;
+    for (const { key: name, value } of this.#recordsUnder(prefix)) {
       if (this.#recordsLeft-- <= 0) return 'unknown';
       const key = name.slice(keys.userFrom.length);
       // Version 0.3 misses a register that hides another type, and all replicas must decide alike.
@@ -76,5 +82,15 @@ export class LeasedKeys {
       if (isCandidate && isLeased(key, viewKeyRecord(value)) && includes(key)) return { key };
     }
     return null;
+  }
+
+  *#recordsUnder(prefix: string): Generator<{ readonly key: string; readonly value: Uint8Array }> {
+    const { store, keys } = this.#machine;
+    const end = prefixEnd(prefix);
+    const [from, to] = [keys.user(prefix), end === null ? keys.userTo : keys.user(end)];
+    if (this.#ignoresSystemKeys && systemPrefix.startsWith(prefix)) {
+      yield* store.scan({ from, to: keys.user(systemPrefix) });
+      yield* store.scan({ from: keys.user(prefixEnd(systemPrefix) as string), to });
+    } else yield* store.scan({ from, to });
   }
 }
