@@ -1,3 +1,4 @@
+import type { ClientRequest } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket, type ClientOptions } from 'ws';
 import { AddressCache } from './dns/address-cache.ts';
@@ -35,9 +36,17 @@ export function tlsOptionsOf({ ca, cert, key }: CallerTls = {}): CallerTls {
 type OpenOptions = Omit<ClientOptions, 'checkServerIdentity'> &
   Pick<ConnectionOptions, 'lookup' | 'checkServerIdentity'>;
 
-function open(url: string | URL, options: OpenOptions): WebSocket {
+function open(url: string | URL, { finishRequest, ...options }: OpenOptions): WebSocket {
   try {
-    return new WebSocket(url, { ...(options as object), ...always });
+    return new WebSocket(url, {
+      ...(options as object),
+      ...always,
+      finishRequest: (request, socket) => {
+        probeUntilUpgraded(request);
+        if (finishRequest === undefined) request.end();
+        else finishRequest(request, socket);
+      },
+    });
   } catch (error) {
     // Callers dial from timers, where an exception would end the process. This socket fails without any network traffic.
     return new WebSocket('ws://invalid', {
@@ -46,6 +55,19 @@ function open(url: string | URL, options: OpenOptions): WebSocket {
       },
     });
   }
+}
+
+/** The silence after which the kernel probes an accepted dial. It then repeats the probe every second. */
+const dialProbeMs = 1_000;
+
+/**
+ * Callers wait long for an accepted dial, because a paused or busy node serves it later. If that node's machine restarts
+ * meanwhile, nothing is left to send, so only a TCP keepalive probe provokes the reset that ends the wait. The kernel
+ * responds to the probes, so they add no work to a busy node.
+ */
+function probeUntilUpgraded(request: ClientRequest): void {
+  request.setSocketKeepAlive(true, dialProbeMs);
+  request.once('upgrade', (_response, tcp) => tcp.setKeepAlive(false));
 }
 
 const always: ClientOptions = {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { expect, test } from 'vitest';
+import { existsSync, readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { dial, dialFailure, isPortFree, listen, makeServer, request } from './index.ts';
 
@@ -22,6 +23,29 @@ test('a server accepts HTTP requests and WebSockets on the port that listen retu
   server.close();
   await once(server, 'close');
   expect(await isPortFree(port)).toBe(true);
+});
+
+/** Whether the kernel's table of connections shows the keepalive timer, which has the number 2, for this local port. */
+function isProbing(port: number): boolean {
+  const address = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  const rows = readFileSync('/proc/net/tcp', 'utf8').split('\n');
+  const columns = rows.map((row) => row.trim().split(/ +/));
+  return columns.some(([, local, , , , timer]) => local === address && timer?.startsWith('02:'));
+}
+
+test('the kernel probes an accepted dial until the node responds, and not afterwards', async ({ skip }) => {
+  if (!existsSync('/proc/net/tcp')) skip('only Linux lists the timers of connections');
+  const server = makeServer(() => {});
+  const socket = dial(`ws://${host}:${await listen(server, { host, port: 0 })}`);
+  onTestFinished(() => {
+    socket.terminate();
+    server.close();
+  });
+  const [upgrade, tcp, head] = await once(server, 'upgrade');
+  await expect.poll(() => isProbing(tcp.remotePort)).toBe(true);
+  new WebSocketServer({ noServer: true }).handleUpgrade(upgrade, tcp, head, () => {});
+  await once(socket, 'open');
+  expect(isProbing(tcp.remotePort)).toBe(false);
 });
 
 test('listening on a port that is in use fails with EADDRINUSE', async () => {

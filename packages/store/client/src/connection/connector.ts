@@ -488,7 +488,8 @@ export class Connector {
     }
     const dial = this.#dials.remove(link, end);
     if (dial === 'awaited') this.#dialFailed(link, end);
-    else if (dial === 'slow' && this.#current === null) this.#listener.onFailure(end, link.url);
+    // A machine that has restarted resets the old dials, so only a prompt refusal shows that its node is down now.
+    else if (dial === 'slow' && this.#current === null) this.#listener.onFailure({ ...end, silent: true }, link.url);
   }
 
   /** Schedules the next dial: immediately within a round, and after a backoff once the whole round has failed. */

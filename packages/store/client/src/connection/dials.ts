@@ -79,11 +79,14 @@ export class Dials {
    * A load balancer accepts a dial even if it passes it to a paused node, and the next dial may reach another node. This
    * method therefore closes the oldest slow dial that may be such a case. All addresses share one growing timeout, so that
    * a pause of all nodes causes few dials. `nextMs` is when to call it again.
+   *
+   * The same holds for every dial in a browser, which sends no TCP probes. If a paused node's machine restarts, the dial
+   * stays silent although the next one would succeed.
    */
   closeSilentShared(nowMs: number, firstTimeoutMs: number): { readonly isClosed: boolean; readonly nextMs: number } {
     const dial = [...this.#open.values()].find(
       ({ link, mayBeShared, awaitedUntilMs }) =>
-        mayBeShared && awaitedUntilMs === null && link.isAccepted && link.heardMs === 0,
+        (mayBeShared || link.isShortSighted) && awaitedUntilMs === null && link.isAccepted && link.heardMs === 0,
     );
     if (dial === undefined) return { isClosed: false, nextMs: Number.POSITIVE_INFINITY };
     const { link, startMs } = dial;

@@ -182,6 +182,18 @@ describe('a client dials again soon', () => {
     expect(call.value?.outcome).toBe('applied');
   });
 
+  it('in a browser, if the machine of a paused node has restarted and forgotten its dial', async () => {
+    const region = ledRegion(['a', 'a', 'a', 'a']);
+    region.host.shortSighted = true;
+    const db = await region.connect({ endpoints: nodes.map((node) => `ws://${node}`) });
+    for (const node of nodes) region.paused.add(node);
+    const call = track(db.set('k', 'v'));
+    await region.host.advance(1_500);
+    region.paused.clear();
+    await region.host.advance(1_500);
+    expect(call.value?.outcome).toBe('applied');
+  });
+
   it('if a load balancer has passed its very first dial to a paused node', async () => {
     const region = ledRegion(['a', 'a', 'a', 'a']);
     region.paused.add('balancer');

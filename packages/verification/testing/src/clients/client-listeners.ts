@@ -41,12 +41,16 @@ const pingEveryBytes = 32 * 1_024;
 const pongBytes = 6;
 /** The kernel repeats a dial that gets no response, so it reaches a machine whose power has returned. */
 const synRetryMs = 1_000;
+/** The client's Node.js socket sends TCP keepalive probes at this interval, until the node has responded to its dial. */
+const dialProbeMs = 1_000;
 
 /** The client ports of all simulated machines, which real clients dial by address. */
 export class ClientListeners {
   watcher: ConnectionWatcher | null = null;
   readonly #shared: Environment;
   readonly #sockets: Map<Machine, Set<ServedSocket>> = new Map();
+  /** The dials that a machine's kernel has accepted and its node has not served yet, each as the function that drops it. */
+  readonly #backlogs: Map<Machine, Set<() => void>> = new Map();
   /** The machines that have lost power. Connections to them get no reset, so they time out. */
   readonly #dark: Set<Machine> = new Set();
   readonly #machines: ReadonlyMap<string, Machine>;
@@ -67,6 +71,7 @@ export class ClientListeners {
   started(machine: Machine): void {
     this.#dark.delete(machine);
     this.#sockets.set(machine, new Set());
+    this.#backlogs.set(machine, new Set());
   }
 
   /** Drops the connections of a process that has exited. With `reset`, its kernel notifies the clients. */
@@ -74,6 +79,8 @@ export class ClientListeners {
     if (!reset) this.#dark.add(machine);
     for (const socket of this.#sockets.get(machine) ?? []) socket.die(reset);
     this.#sockets.delete(machine);
+    for (const drop of this.#backlogs.get(machine) ?? []) drop();
+    this.#backlogs.delete(machine);
   }
 
   /**
@@ -146,10 +153,17 @@ export class ClientListeners {
     const retry = (): void => {
       if (!isOver) to.send(handshakeBytes, arrive);
     };
+    /** A kernel resets its backlog when the process exits. After a power cut, the first probe that it receives does that. */
+    const drop = (): void => {
+      if (isOver) return;
+      if (this.#dark.has(machine)) queue.after(dialProbeMs, () => to.send(headBytes, drop));
+      else refuse('the connection was reset');
+    };
     const arrive = (): void => {
       if (this.#dark.has(machine)) return queue.after(synRetryMs, retry);
       if (!machine.isUp) return refuse('the node is stopped');
       const accept = (gateway: ClientGateway, client: ConnectingClient): void => {
+        this.#backlogs.get(machine)?.delete(drop);
         if (isAbandoned) return;
         const refusal = gateway.refusalOf(client);
         if (refusal?.kind === 'upgrade') return refuse(refusal.code);
@@ -177,6 +191,7 @@ export class ClientListeners {
         gateway.accept(served, () => to.heardBytes, client);
         open.set(machine, queue.nowMs);
       };
+      this.#backlogs.get(machine)?.add(drop);
       authenticate(machine, accessToken ?? null, accept);
     };
     to.send(handshakeBytes, arrive);
