@@ -14,6 +14,10 @@ export type SubRequest = ClientRequest & {
   readonly waitOnly?: true;
   /** The removal has been applied, and is repeated for the writes of other regions. Sent from cluster version 0.4. */
   readonly isSecondStep?: true;
+  /** The write has not read from other regions, so it must not clear a hidden value. */
+  readonly sparesHidden?: true;
+  /** The write's time ran out during that read. The receiver only determines its outcome, with a fence. */
+  readonly fenceOnly?: true;
 };
 
 /** The part of a request that one node serves. */

@@ -8,7 +8,7 @@ import type { Effects } from '../replica-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
 import type { Turn } from '../turn/turn.ts';
 import { type Refusal } from '../validation/validate.ts';
-import { timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { isHiddenAnswer, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
 import { noVoterText, type VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
@@ -40,19 +40,19 @@ const noneParked: Effects['parked'] = [];
  * Splits a request that waits for other regions into the `request` that the later stages serve and the `call` that this
  * stage keeps. Returns null for other requests.
  */
-export function regionCallOf(given: ClientRequest): { request: ClientRequest; call: RegionCall } | null {
+export function regionCallOf(given: ClientRequest): { request: SubRequest; call: RegionCall } | null {
   if (given.regions === undefined && given.operation.kind !== 'replicated') return null;
   const { regions = 1, ...request } = given;
   const { operation } = request;
-  return {
-    request: operation.kind === 'replicated' ? { ...request, operation: barrier } : request,
-    call: { operation, regions },
-  };
+  const call = { operation, regions };
+  if (operation.kind === 'replicated') return { request: { ...request, operation: barrier }, call };
+  return { request: regions !== 1 && readsIfHidden(operation) ? { ...request, sparesHidden: true } : request, call };
 }
 
 /**
  * The stage in which a request waits for other regions (I19): a read before it is served, and a write afterwards. A
  * removal is served, waits like a read, is served again for the writes that have arrived, and then waits like a write.
+ * A write that would clear a hidden value comes back unapplied, waits like a read, and is served again.
  * A request that waits here is *parked*.
  */
 export class RegionStage {
@@ -99,6 +99,7 @@ export class RegionStage {
   /** Takes the response of the serve stage. Returns the final response, or null if the request now waits for other regions. */
   onServed(open: OpenRequest, call: RegionCall, given: Answer): Answer | null {
     if (call.firstStep !== undefined) return this.#secondStepServed(open, call, given);
+    if (isHiddenAnswer(given)) return this.#readBeforeClearing(open, call);
     const isBarrier = call.operation.kind === 'replicated' && given.kind === 'list';
     if (isBarrier && (given.timeout || (given.behind === true && needsSession(open.request))))
       return { kind: 'replicated', replicatedTo: [], timeout: true };
@@ -106,6 +107,7 @@ export class RegionStage {
     const kind = replicationOf(call.operation, answer);
     if (kind === null) return answer;
     if (call.regions === 1) return withRegions(answer, [this.#turn.options.region], false);
+    if (open.request.fenceOnly === true) return this.#timeoutAnswer(answer, []);
     const parked = this.#parts.park(open);
     this.#parked.push({ handle: open.handle, isServed: true });
     if (isRemoval(call.operation)) this.#awaitRemoteWrites(parked, call, answer);
@@ -115,6 +117,25 @@ export class RegionStage {
 
   takeParked(): Effects['parked'] {
     return this.#parked.length === 0 ? noneParked : this.#parked.splice(0);
+  }
+
+  /**
+   * Fetches the renewals that this region may lack, and then repeats the write without its condition. A duplicate of the
+   * first attempt may still be on its way to the log, so only a fence can tell the outcome at the deadline.
+   */
+  #readBeforeClearing(open: OpenRequest, call: RegionCall): null {
+    const parked = this.#parts.park(open);
+    const { sparesHidden: _, after, ...request } = parked.request;
+    const id = { ...assertPresent(request.id, 'a write has an ID'), retry: true };
+    const proceed = (next: SubRequest): void => {
+      if (parked.open) this.#parts.proceed(parked, next);
+    };
+    this.#wait(parked, call, { kind: 'read', onDone: () => proceed({ ...request, id, ...(after && { after }) }) });
+    this.#parked.push({ handle: open.handle, isServed: false });
+    if (request.timeoutMs === null) return null;
+    const fence = (): void => proceed({ ...request, id, fenceOnly: true });
+    this.#turn.atDeadline(parked.sinceMs + request.timeoutMs, () => parked.open, fence);
+    return null;
   }
 
   /** False in a cluster that stays at version 0.3 until an operator finalizes it. Such a cluster removes as 0.3 does, without a second step. */
@@ -248,6 +269,12 @@ function readsFirst(operation: Operation): boolean {
   if (operation.kind !== 'update')
     return ['get', 'read', 'list', 'history', 'range', 'swap', 'txn', 'expire'].includes(operation.kind);
   return operation.change.type === 'boundedCounter' && operation.change.action === 'take';
+}
+
+/** True for the writes that read first only if they would clear a hidden value. */
+function readsIfHidden(operation: Operation): boolean {
+  if (operation.kind === 'restore') return operation.mode === 'create' || operation.mode === 'update';
+  return operation.kind === 'set' || (operation.kind === 'update' && !readsFirst(operation));
 }
 
 /**

@@ -36,6 +36,7 @@ import { withTypeDetail } from '../writes/type-detail.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import { idAtVersion } from './failed-condition.ts';
+import { submitSparingHidden } from './hidden-values.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
@@ -105,7 +106,7 @@ export class ServeStage {
   writeAnswer(open: OpenRequest, outcome: WriteOutcome): Answer {
     const { operation } = open.request;
     const { options, slices } = this.#turn;
-    const ticket = outcome.kind === 'undecided' ? this.#ticketOf(open) : '';
+    const ticket = outcome.kind === 'undecided' || outcome.kind === 'hidden' ? this.#ticketOf(open) : '';
     let answer: Answer;
     if (operation.kind === 'resolve')
       answer = withSubject(writeAnswer('resolve', ticket, outcome), resultKeyOf(outcome));
@@ -293,7 +294,10 @@ export class ServeStage {
     if (command.kind === 'txn') command = withReadLimit(command, this.#turn.options.limits);
     if (command.kind === 'txn' && id.retry) rereadIfResultDropped(partition, command, { waiter: open, timeoutMs });
     const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
-    partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace });
+    const write = { command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace };
+    if (open.request.fenceOnly === true) partition.writes.resolve(command.id, waiter, timeoutMs);
+    else if (open.request.sparesHidden === true) submitSparingHidden(partition, write);
+    else partition.writes.submit(write);
     return null;
   }
 

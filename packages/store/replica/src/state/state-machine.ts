@@ -22,6 +22,7 @@ import {
   type Command,
   type CommandId,
 } from './command.ts';
+import { sparedHidden } from './commands/hidden-values.ts';
 import { DuplicateWrites } from './promotion/duplicate-writes.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
 import { encodeChanges, type AppliedChange } from './values/feed.ts';
@@ -323,7 +324,7 @@ export class StateMachine implements Machine {
     // A re-seeding replaces the state and would lose this write, so report it as not applied.
     const result =
       this.header.reseeding === null ? withResultKey(this.#runIdempotently(command, type), command) : notApplied;
-    this.sessions.finish(id.client, session, { sequence: id.sequence, result });
+    if (result !== sparedHidden) this.sessions.finish(id.client, session, { sequence: id.sequence, result });
     results.push({ id, result });
   }
 

@@ -173,6 +173,8 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
       return keyReusedError;
     case 'undecided':
       return { ...withoutEffect(operation, 'undecided', true), ticket } as Answer;
+    case 'hidden':
+      return { ...withoutEffect(operation, 'undecided', true), ticket, isHidden: true } as Answer;
     case 'applied':
       return withDeadline(keyAnswer(result.stamp, 'applied'), result.expiresAtMs);
     case 'updated':
@@ -205,6 +207,11 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
         return errorAnswer('TICKET_UNKNOWN', 'the session has expired');
       return errorAnswer(result.code, result.detail ?? errorDetailOf(operation, result.code));
   }
+}
+
+/** True for the response to a write that has spared a hidden value. It stays among the nodes of a region. */
+export function isHiddenAnswer(answer: Answer): boolean {
+  return 'isHidden' in answer;
 }
 
 function txnAnswer({ succeeded, results: all, short }: Extract<WriteOutcome, { kind: 'txn' }>): Answer {

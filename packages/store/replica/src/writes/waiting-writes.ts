@@ -31,6 +31,8 @@ export interface WaitingWrite {
    * was applied first.
    */
   isFencing: boolean;
+  /** True if one of the waiters resolves the write's ticket, and therefore needs a final outcome. */
+  isResolving: boolean;
 }
 
 export interface WriteRequest {
@@ -65,6 +67,8 @@ export type WriteOutcome =
   | { readonly kind: 'timedOut' }
   /** The write may be in a log, but its outcome cannot be determined now. */
   | { readonly kind: 'undecided' }
+  /** This attempt would have cleared a hidden value, and has changed nothing. Another attempt may still be applied. */
+  | { readonly kind: 'hidden' }
   /** The log had no room for the write, so it definitely has no effect. */
   | { readonly kind: 'overloaded' }
   /** The disks filled up before the write reached a log, so it definitely has no effect. */

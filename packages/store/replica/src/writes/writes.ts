@@ -1,6 +1,7 @@
 import type { PartitionCore } from '../group/core.ts';
 import { isPartitionFull, uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
+import { sparedHidden } from '../state/commands/hidden-values.ts';
 import type { CommandResult } from '../state/result.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { InternalCommandIds } from './internal-client.ts';
@@ -128,6 +129,7 @@ export class Writes {
         lastForward: 0,
         inFlight: false,
         isFencing: false,
+        isResolving: false,
       };
       this.#waiting.add(write);
       this.#partition.turn.schedule.wake(this.#partition.id);
@@ -159,16 +161,32 @@ export class Writes {
   /** Determines the outcome of the write `id` by proposing its fence. Whichever of the two is applied first decides. */
   resolve(id: CommandId, waiter: WriteWaiter, timeoutMs: number | null): void {
     this.submit({ command: { kind: 'fence', id }, keys: [], retry: true, timeoutMs, waiter });
+    const write = this.#waiting.find(id);
+    if (write !== null) write.isResolving = true;
   }
 
   /** Called when this node has applied a command. */
   onApplied(id: CommandId, result: CommandResult): void {
     if (result.kind === 'lease' && 'ofRenewals' in result) this.#renewalWait.restartPeriod();
     const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
-    if (write !== null) {
+    if (write !== null && result === sparedHidden) this.#onSparedHidden(write);
+    else if (write !== null) {
       if (!this.#isPaused) this.#pause = null;
       this.#answer(this.#waiting.end(write), result);
     } else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.recordWrite(this.#partition.id);
+  }
+
+  /** The write is still undecided. Its caller reads from other regions and repeats it, unless it is being fenced. */
+  #onSparedHidden(write: WaitingWrite): void {
+    if (write.isFencing || write.isResolving) this.#fence(write);
+    else this.#answer(this.#waiting.end(write), { kind: 'hidden' });
+  }
+
+  #fence(write: WaitingWrite): void {
+    if (write.isFencing) return;
+    write.isFencing = true;
+    this.#fences.push(write);
+    this.#partition.turn.schedule.wake(this.#partition.id);
   }
 
   /**
@@ -356,11 +374,7 @@ export class Writes {
         tell(waiter, { kind: 'timedOut' });
         return;
       }
-      if (!write.isFencing) {
-        write.isFencing = true;
-        this.#fences.push(write);
-        turn.schedule.wake(this.#partition.id);
-      }
+      this.#fence(write);
       turn.at(turn.now.monoMs + fenceGraceMs, () => {
         if (!waiter.open) return;
         tell(waiter, { kind: 'undecided' });

@@ -251,3 +251,111 @@ test('before the upgrade is finalized, a deadline is refused and deletePrefix wo
   await expect(db.set('a/2', 'v', { ...hour, ...local })).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
   expect(await db.deletePrefix('a/')).toMatchObject({ deleted: 1 });
 });
+
+describe('in a region that has missed a renewal by a majority', () => {
+  const majority = { regions: 'majority' } as const;
+  const briefly = { expiresInMs: 1_000 };
+  let cluster: VirtualCluster;
+  let eu: Client;
+  let ap: Client;
+
+  beforeAll(async () => {
+    cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 }, partitions: 2 });
+    [eu, ap] = [await cluster.connect('eu'), await cluster.connect('ap')];
+    return () => cluster.close();
+  });
+
+  async function missRenewal(key: string): Promise<void> {
+    await cluster.converged();
+    cluster.cut('ap');
+    expect((await cluster.finish(eu.expire(key, hourMs, majority))).valid).toBe(true);
+    await cluster.advance(1_500);
+  }
+
+  async function afterHealing<T>(call: Promise<T>): Promise<T> {
+    call.catch(() => {});
+    await cluster.advance(100);
+    cluster.heal();
+    await cluster.converged();
+    return cluster.finish(call);
+  }
+
+  const createMap = (key: string) => eu.map(key).update({ a: 1, b: 2 }, briefly);
+  const readMap = (key: string) => eu.map(key).get();
+  type Step = (key: string) => Promise<unknown>;
+  const updates: Record<string, [create: Step, update: Step, read: Step, value: unknown]> = {
+    'an update of a map': [createMap, (key) => ap.map(key).update({ c: 3 }, majority), readMap, { a: 1, b: 2, c: 3 }],
+    'a removal of a field': [createMap, (key) => ap.map(key).remove('a', majority), readMap, { b: 2 }],
+    'a step of a transaction': [
+      createMap,
+      (key) => ap.txn({ then: [{ map: key, update: { b: 3 } }] }, majority),
+      readMap,
+      { a: 1, b: 3 },
+    ],
+    'an increment': [
+      (key) => eu.counter(key).add(2, briefly),
+      (key) => ap.counter(key).add(1, majority),
+      (key) => eu.counter(key).get(),
+      3n,
+    ],
+    'an addition to a set': [
+      (key) => eu.setOf(key).add('a', briefly),
+      (key) => ap.setOf(key).add('b', majority),
+      (key) => eu.setOf(key).values(),
+      ['a', 'b'],
+    ],
+    'enabling a flag': [
+      (key) => eu.flag(key).enable(briefly),
+      (key) => ap.flag(key).enable(majority),
+      (key) => eu.flag(key).get(),
+      true,
+    ],
+    'a write of a multi-value register': [
+      (key) => eu.multi(key).set('a', briefly),
+      (key) => ap.multi(key).set('b', majority),
+      (key) =>
+        eu
+          .multi(key)
+          .get()
+          .then((read) => ({ ...read, value: read.values })),
+      ['a', 'b'],
+    ],
+    'an edit of a document': [
+      (key) => eu.document(key).save({ a: 1 }, briefly),
+      (key) => ap.document(key).change((draft) => (draft['b'] = 2), majority),
+      (key) => eu.document(key).get(),
+      { a: 1, b: 2 },
+    ],
+  };
+
+  test.for(Object.entries(updates))(
+    '%s with a majority keeps the content and the deadline',
+    async ([key, [create, update, read, value]]) => {
+      await create(key);
+      await missRenewal(key);
+      await afterHealing(update(key));
+      await cluster.converged();
+      expect(await read(key)).toEqual(expect.objectContaining({ value, expiresAtMs: expect.any(Number) }));
+    },
+  );
+
+  test('a plain set with a majority does not replace the map', async () => {
+    await createMap('typed');
+    await missRenewal('typed');
+    await expect(afterHealing(ap.set('typed', 'v', majority))).rejects.toMatchObject({ code: 'WRONG_TYPE' });
+  });
+
+  test('an update that cannot read is not applied, and the writes that clear nothing commit without a read', async () => {
+    await createMap('hidden');
+    await eu.set('register', 'old', briefly);
+    await eu.map('visible').update({ a: 1 }, hour);
+    await missRenewal('hidden');
+    const options = { ...majority, blocking: false, timeoutMs: 200 };
+    const writes = ['hidden', 'visible', 'missing'].map((key) => ap.map(key).update({ c: 3 }, options));
+    const responses = await cluster.finish(Promise.all([...writes, ap.set('register', 'new', options)]));
+    expect(responses.map(({ outcome }) => outcome)).toEqual(['notApplied', 'applied', 'applied', 'applied']);
+    cluster.heal();
+    await cluster.converged();
+    expect((await ap.map('hidden').get()).value).toEqual({ a: 1, b: 2 });
+  });
+});

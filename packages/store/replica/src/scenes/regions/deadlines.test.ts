@@ -1,4 +1,7 @@
+import { ticketText, type Answer } from '@skerry/api';
+import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
+import { previousRelease } from '../../state/cluster-version.ts';
 import { dayMs } from '../../testing/aging.ts';
 import { expire, expiring, watched } from '../../testing/deadlines.ts';
 import {
@@ -13,8 +16,8 @@ import {
   update,
 } from '../../testing/evictions.ts';
 import { answerOf } from '../../testing/history.ts';
-import { RegionsWorld } from '../../testing/regions-world.ts';
-import { get, set, valueOf } from '../../testing/world.ts';
+import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { get, set, valueOf, type Call } from '../../testing/world.ts';
 
 const ledger = (world: RegionsWorld, region: string) =>
   answerOf(world.ask(region, { kind: 'conflicts', prefix: '', limit: 100 }), 'conflicts').entries.map(({ key }) => key);
@@ -110,6 +113,71 @@ describe('deadlines in several regions', () => {
       ['k'],
       'b',
     ]);
+  });
+});
+
+describe('a majority update in a region that has missed a renewal', () => {
+  const majority = { regions: 'majority' } as const;
+
+  /** The set `k` expires in r3 in about a second, and the other regions have renewed it. */
+  function lagging(options: RegionsOptions = {}): RegionsWorld {
+    const world = new RegionsWorld({ nodes: [1, 1, 1], ...options });
+    world.awaitLeaders();
+    world.run(1_000);
+    world.ask('r1', expiring(1_500, addElement('k', 'old')), { regions: 'all' });
+    connectOnly(world, 'r1r2');
+    expect(world.ask('r1', expire('k', dayMs), majority)).toMatchObject({ valid: true });
+    return world;
+  }
+
+  function settled(world: RegionsWorld, call: Call): [Answer, string[] | null] {
+    world.run(1_000);
+    world.heal();
+    const answer = world.settle(call);
+    world.run(500);
+    return [answer, elements(world, 'r3')];
+  }
+
+  const kept = [{ valid: true, expiresAtMs: expect.any(Number) }, ['new', 'old']];
+
+  it('reads first if the value expires between the admission and the commit', () => {
+    const world = lagging({ nodes: [1, 1, 3] });
+    const region = world.world('r3');
+    const node = region.names.find((name) => name !== region.leader()) as string;
+    region.isolate(node);
+    const call = world.call('r3', addElement('k', 'new'), { ...majority, node });
+    world.run(2_000);
+    region.heal();
+    expect(settled(world, call)).toMatchObject(kept);
+  });
+
+  it.for(['n1', 'n2'])('reads first through %s, although only one node has the partition', (node) => {
+    const world = lagging({ nodes: [1, 1, 2], partitionCount: 2, replication: 1 });
+    world.run(2_000);
+    expect(settled(world, world.call('r3', addElement('k', 'new'), { ...majority, node }))).toMatchObject(kept);
+  });
+
+  it('reads first before the upgrade is finalized, if the value is hidden already', () => {
+    const world = lagging({ upgraded: ['r1', 'r2', 'r3'], upgradedFrom: previousRelease });
+    world.run(2_000);
+    expect(settled(world, world.call('r3', addElement('k', 'new'), majority))).toMatchObject(kept);
+  });
+
+  it('is never applied once its ticket has been resolved during the read', () => {
+    const world = lagging();
+    world.run(2_000);
+    const call = world.call('r3', addElement('k', 'new'), { ...majority, client: 'b', sequence: 1 });
+    const ticket = ticketText({ region: 'r3', partition: 0, client: world.world('r3').clientIdOf('b'), sequence: 1 });
+    expect(world.ask('r3', { kind: 'resolve', ticket })).toMatchObject({ outcome: 'notApplied' });
+    expect(settled(world, call)).toMatchObject([{ outcome: 'notApplied' }, ['old']]);
+  });
+
+  it('finds the key if it restores a value only where that is missing', () => {
+    const world = lagging();
+    world.run(2_000);
+    const changes = [{ type: 'set', action: 'add', element: utf8Encode('new') }] as const;
+    const call = world.call('r3', { kind: 'restore', key: 'k', mode: 'create', changes }, majority);
+    expect(settled(world, call)).toMatchObject([{ outcome: 'refused' }, ['old']]);
   });
 });
 

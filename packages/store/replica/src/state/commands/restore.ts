@@ -20,6 +20,7 @@ import type { CommandResult, Rejection } from '../result.ts';
 import { stagePart, takeParts } from '../uploads.ts';
 import { joinedRequests } from '../values/joined-requests.ts';
 import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
+import { clearingFields, mustSpareHidden, sparedHidden, type ClearingFields } from './hidden-values.ts';
 
 /** See {@link RestoreOperation}. It needs cluster version 0.7. */
 export interface RestoreCommand {
@@ -31,6 +32,7 @@ export interface RestoreCommand {
   readonly mode: RestoreOperation['mode'];
   readonly isLimited: boolean;
   readonly requests: readonly UpdateRequest[];
+  readonly added?: ClearingFields;
 }
 
 const requestsLayout = list<UpdateRequest>({ write: encodeRequest, read: decodeRequest });
@@ -47,7 +49,9 @@ export const restoreCommands: WriteDefinitions<RestoreCommand> = {
       isLimited: bool,
       requests: requestsLayout,
     },
+    added: clearingFields,
     answer(machine, command) {
+      if (mustSpareHidden(machine, command)) return sparedHidden;
       const { id, key, upload, mode } = command;
       const data = encoded(requestsLayout, command.requests);
       const name = upload && { ...upload, client: id.client, key };

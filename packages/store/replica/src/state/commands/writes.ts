@@ -1,6 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest, type Value } from '@skerry/crdt';
 import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
+import { clearingFields, mustSpareHidden, sparedHidden, type ClearingFields } from './hidden-values.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bytes, optional, text, deadline, uint48, list } from '../record.ts';
@@ -20,6 +21,7 @@ export type WriteCommand =
       readonly value: Uint8Array;
       readonly expiresAtMs?: number | undefined;
       readonly lease: string | null;
+      readonly added?: ClearingFields;
     }
   | { readonly kind: 'delete'; readonly id: CommandId; readonly key: string }
   /** Compare-and-swap. A null `oldValue` requires that the key does not exist, and a null `newValue` deletes it. */
@@ -38,6 +40,7 @@ export type WriteCommand =
       readonly key: string;
       readonly expiresAtMs?: number | undefined;
       readonly request: UpdateRequest;
+      readonly added?: ClearingFields;
     }
   /** Changes only the deadline. It needs cluster version 0.7, as does `expiresAtMs` in the other commands. */
   | { readonly kind: 'setDeadline'; readonly id: CommandId; readonly key: string; readonly expiresAtMs: number }
@@ -58,7 +61,8 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
       expiresAtMs: deadline.read(r),
       lease: r.bool() ? r.text() : null,
     }),
-    answer: setKey,
+    added: clearingFields,
+    answer: (machine, command) => (mustSpareHidden(machine, command) ? sparedHidden : setKey(machine, command)),
   },
 
   delete: {
@@ -95,7 +99,10 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
   update: {
     code: 20,
     fields: { id: commandId, key: text, expiresAtMs: deadline, request: { write: encodeRequest, read: decodeRequest } },
-    answer(machine, { key, request, expiresAtMs }) {
+    added: clearingFields,
+    answer(machine, command) {
+      if (mustSpareHidden(machine, command)) return sparedHidden;
+      const { key, request, expiresAtMs } = command;
       if (request.type === 'document' && request.action === 'change') {
         const value = machine.values.read(key)?.value ?? null;
         const refusal = refusalOfEdit(machine.header, request.bytes, { value, timeMs: machine.values.expiry.timeMs });
