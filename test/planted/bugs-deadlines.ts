@@ -7,6 +7,33 @@ const sweep = `${replica}/writes/deadline-sweep.ts`;
 /** Bugs in the expiry of values. */
 export const deadlineBugs: readonly PlantedBug[] = [
   {
+    name: 'deadline-cleared-without-a-read',
+    what: 'A majority update clears a hidden value, although its region has missed a renewal by a majority.',
+    edits: [
+      {
+        file: `${replica}/requests/region-stage.ts`,
+        find: 'regions !== 1 && readsIfHidden(operation)',
+        replace: "regions === 'all' && readsIfHidden(operation)",
+      },
+    ],
+    caughtBy: plan('deadlines-51'),
+  },
+  {
+    name: 'deadline-checked-only-at-admission',
+    what: 'A majority update clears a value without a read if that value expires between the admission and the commit.',
+    edits: [
+      {
+        file: `${replica}/requests/hidden-values.ts`,
+        find: 'isAtLeast(turn.versions.cluster, 8)',
+        replace: 'isAtLeast(turn.versions.cluster, 99)',
+      },
+    ],
+    caughtBy: test(
+      `${replica}/scenes/regions/deadlines.test.ts`,
+      'reads first if the value expires between the admission and the commit',
+    ),
+  },
+  {
     name: 'deadline-lost-in-anti-entropy',
     what: 'Anti-entropy copies an expired register without its deadline, which revives it.',
     edits: [

@@ -275,6 +275,7 @@ export const sometimesNames = [
   'hidden value deleted by prefix',
   'session renewed after its logout',
   'cart returned after a partition',
+  'majority update after a renewal',
   'write refused before the finalization',
   'regions expired values at different times',
   'flood of sessions expired',

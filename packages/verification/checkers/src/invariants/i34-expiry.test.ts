@@ -204,3 +204,16 @@ describe('the checker of expiry', () => {
     expect(accepts('register', [...calls, local({ ...final(value(never, 3)), region: 1 })])).toBe(false);
   });
 });
+
+it('a majority update may clear a hidden value only if it has every renewal that a majority confirmed', () => {
+  const clears = (majority: 'asked' | 'confirmed'): boolean =>
+    accepts(
+      'set',
+      [
+        { ...call(0, 200, expire(60_000)), majority },
+        { ...call(1, 4_000, write(2)), majority: 'confirmed', shown: value(never, 2) },
+      ],
+      { isolations: [] },
+    );
+  expect([clears('asked'), clears('confirmed')]).toEqual([true, false]);
+});

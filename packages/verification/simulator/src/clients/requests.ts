@@ -12,6 +12,8 @@ export interface Target {
   readonly node?: NodeId;
   /** With a timeout, the outcome of a write can remain unknown. */
   readonly timeoutMs?: number | null;
+  /** It applies to writes, and needs a timeout. */
+  readonly regions?: 'majority';
 }
 
 export interface Reply {
@@ -53,10 +55,10 @@ export class Requests {
 
   /** Each write has a session of its own. `key` is the operation's first key. */
   write(target: Target, key: string, operation: WriteOperation): Promise<CallEnd> {
-    const { world, timeoutMs = null } = target;
+    const { world, timeoutMs = null, regions } = target;
     const random = this.#random;
     const id = { client: newClientId({ sessionStartMs: () => startWallMs }, random), sequence: 1 };
-    const call = { world, random, operation, id, answeredBelow: () => 1, timeoutMs, mayNeedUpgrade: true };
+    const call = { world, random, operation, id, answeredBelow: () => 1, timeoutMs, regions, mayNeedUpgrade: true };
     const partition = hashText(key) % world.plan.partitionCount;
     return this.#send(
       target,

@@ -30,6 +30,8 @@ export interface WriteCallOptions {
   readonly answeredBelow: () => number;
   /** Null for a blocking call. */
   readonly timeoutMs: number | null;
+  /** The write waits for a majority of the regions. That may never come, so every attempt keeps its timeout. */
+  readonly regions?: 'majority' | undefined;
   /** True if a node may refuse the write until it knows that the cluster is finalized. */
   readonly mayNeedUpgrade?: boolean;
   readonly pickNode: (world: World) => NodeId;
@@ -79,12 +81,17 @@ export class WriteCall {
   }
 
   #attempt(timeoutMs: number | null): void {
-    const { world, operation, id, answeredBelow, pickNode, random } = this.#options;
+    const { world, operation, id, answeredBelow, pickNode, random, regions } = this.#options;
     if (this.#isOfLostLife) return this.#end({ kind: 'unknown' });
     const attempt = ++this.#attempts;
     const request = this.#resolving
       ? { operation: { kind: 'resolve' as const, ticket: this.#ticket }, timeoutMs: null }
-      : { operation, id: { ...id, answeredBelow: answeredBelow(), retry: attempt > 1 }, timeoutMs };
+      : {
+          operation,
+          id: { ...id, answeredBelow: answeredBelow(), retry: attempt > 1 },
+          timeoutMs,
+          ...(regions && { regions }),
+        };
     const handle = world.request(pickNode(world), request, {
       onAnswer: (answer, label, seen) => this.#answered(answer, { label, seen, attempt }),
       onLost: () => this.#silent(attempt),
@@ -151,11 +158,11 @@ export class WriteCall {
   }
 
   #againSoon(attempt: number): void {
-    const { world, random, timeoutMs } = this.#options;
+    const { world, random, timeoutMs, regions } = this.#options;
     world.queue.after(randomInt(random, 0, 120), () => {
       if (this.#over || attempt !== this.#attempts) return;
       if (randomChance(random, 0.5)) this.#cancel();
-      this.#attempt(this.#resolving || randomChance(random, 0.5) ? null : timeoutMs);
+      this.#attempt(this.#resolving || (regions === undefined && randomChance(random, 0.5)) ? null : timeoutMs);
     });
   }
 

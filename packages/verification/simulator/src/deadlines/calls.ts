@@ -31,7 +31,7 @@ export interface Via extends Target {
   readonly isFinal?: boolean;
 }
 
-type Result = Pick<DeadlineCall, 'outcome' | 'shown' | 'reportedMs' | 'node'>;
+type Result = Pick<DeadlineCall, 'outcome' | 'shown' | 'reportedMs' | 'node' | 'majority'>;
 type Step = (Change & { readonly item: number }) | { readonly kind: 'read' };
 type Shown = ExpiringValue | null;
 
@@ -165,6 +165,7 @@ export class Calls {
     const applied = {
       outcome: 'applied',
       ...served,
+      ...(via.regions && { majority: answer.replicatedTo === undefined || answer.timeout ? 'asked' : 'confirmed' }),
       ...(isCertain && shown && change.kind !== 'delete' && { shown }),
       ...(isCertain && expiresAtMs !== undefined && { reportedMs: expiresAtMs }),
     } as const;

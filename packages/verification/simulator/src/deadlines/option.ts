@@ -73,6 +73,7 @@ function draw(plan: Plan, drawing: Drawing): Plan {
     cutsOff: plan.others.length > 0 && allows('regionCutOff') && randomChance(random, 0.7),
     episodes: plan.options.every((name) => quietOptions.has(name)) ? drawEpisodes(plan, drawing) : [],
     withMaps: randomChance(random, 0.5),
+    withMajorities: plan.others.length > 0,
   };
   return { ...plan, deadlines: section };
 }

@@ -14,6 +14,8 @@ export interface DeadlinesPlan {
   readonly episodes: readonly Episode[];
   /** Maps take the place of sets. The model treats both alike. */
   readonly withMaps?: boolean;
+  /** Some updates and renewals wait for a majority of the regions. */
+  readonly withMajorities?: boolean;
 }
 
 export function typesOf(plan: DeadlinesPlan | undefined): readonly ExpiringType[] {

@@ -117,6 +117,7 @@ export class DeadlinesRun implements Workload {
     for (let left = 3; left > 0; left--) {
       this.#follow(this.#stories.cart(sides).then((key) => this.#carts.add(key)));
       for (const kind of ['logout', 'mixed', 'mixed'] as const) this.#follow(this.#stories[kind](sides));
+      if (this.#plan.withMajorities === true) this.#follow(this.#stories.missedRenewal(sides));
     }
     await sides.hasBegun;
     system.trace.line(`fault: ${far.region} is cut off while keys expire`);

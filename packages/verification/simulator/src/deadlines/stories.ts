@@ -5,8 +5,9 @@ import { startWallMs } from '@skerry/testing/internal';
 import type { Run } from '../framework/option.ts';
 import { sleep } from '../framework/time.ts';
 import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
 import type { World } from '../world.ts';
-import type { Calls, Change, Key } from './calls.ts';
+import type { Calls, Change, Key, Via } from './calls.ts';
 import { longMs, typesOf } from './plan.ts';
 
 /** The first lifetime of the keys that are used during a partition, and that of each renewal of a cart. */
@@ -115,6 +116,26 @@ export class Stories {
     return (await this.#calls.read(key, { world: sides.near })) === null ? key : null;
   }
 
+  /**
+   * A majority of the regions renews a value, while the far region may be cut off. That region then updates the value with a
+   * majority, shortly before or after the old deadline. The update must keep the renewed content (I19).
+   */
+  async missedRenewal(sides: Sides): Promise<void> {
+    const [system, random, calls] = [this.#system, this.#random, this.#calls];
+    const mergingTypes = typesOf(system.plan.deadlines).filter((type) => type !== 'register');
+    const dueMs = system.queue.nowMs + cartMs;
+    const key = await this.#share('renewed', randomPick(random, mergingTypes), sides);
+    const kind = randomPick(random, ['expire', 'write'] as const);
+    await calls.change(key, { kind, expiry: within(longMs) }, this.#withMajority(sides.near, cartMs / 2));
+    const isRenewed = key.calls.at(-1)?.majority === 'confirmed';
+    const offsetMs = randomChance(random, 0.4) ? randomInt(random, -20, 20) : randomInt(random, 0, 800);
+    await sleep(system, Math.max(0, dueMs + offsetMs - system.queue.nowMs));
+    const via = this.#withMajority(sides.far, randomPick(random, [300, 8_000, 8_000]));
+    const isUpdated = await calls.change(key, { kind: 'write', ...this.#maybeExpiry() }, via);
+    if (isRenewed && isUpdated && via.regions !== undefined) system.sometimes.saw('majority update after a renewal');
+    await calls.read(key, { world: sides.far });
+  }
+
   /** Up to three regions make random changes, before and after the key's deadlines, while it is read everywhere. */
   async mixed(sides: Sides): Promise<void> {
     const random = this.#random;
@@ -162,9 +183,21 @@ export class Stories {
   async #change(key: Key, change: Change, world: World): Promise<boolean> {
     const target = this.#calls.pickNode(world);
     const consistent = randomChance(this.#random, 0.6);
+    if (consistent && change.kind !== 'delete' && this.#drawsMajority())
+      return this.#calls.change(key, change, this.#withMajority(world, randomPick(this.#random, [100, 1_000])));
     // The read tells the checker what the node has seen. Without it, the write can reach a node that has no quorum.
     if (!consistent && key.nextItem > 0 && randomChance(this.#random, 0.5)) await this.#calls.read(key, target);
     return this.#calls.change(key, change, { ...target, consistent });
+  }
+
+  #drawsMajority(): boolean {
+    return this.#system.plan.deadlines?.withMajorities === true && randomChance(this.#random, 0.3);
+  }
+
+  /** Until the finalization, a value that expires just before the commit is still cleared, so the call is an ordinary one. */
+  #withMajority(world: World, timeoutMs: number): Via {
+    const isReady = [...world.machines.values()].every((machine) => machine.replica === null || isFinalized(machine));
+    return isReady ? { world, regions: 'majority', timeoutMs } : { world };
   }
 
   #read(key: Key): Promise<unknown> {

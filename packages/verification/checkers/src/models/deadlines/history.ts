@@ -49,6 +49,8 @@ export interface DeadlineCall {
   readonly reportedMs?: number;
   /** The process whose replica served the call, if that is known. */
   readonly node?: string;
+  /** Set on an applied write with `regions: 'majority'`. It is `confirmed` if a majority had it before the response. */
+  readonly majority?: 'asked' | 'confirmed';
   /** Set on a read that was made after the regions had converged. */
   readonly isFinal?: boolean;
 }
@@ -87,6 +89,7 @@ export function describeCall(call: DeadlineCall): string {
     node,
     isFinal === true && 'final',
     !consistent && 'local',
+    call.majority !== undefined && `majority ${call.majority}`,
     action.kind,
     'oldItem' in action && `${action.oldItem} to`,
     'item' in action && `${action.item}`,

@@ -20,6 +20,8 @@ export interface ModelWrite {
   readonly givenMs: number | null;
   /** Stands for the timestamp of a register's set or delete. It is 0 for all other writes. */
   readonly rank: number;
+  /** True if a majority of the regions had the write by `toMs`. */
+  readonly isOnMajority?: boolean;
 }
 
 export interface Merged {

@@ -109,7 +109,7 @@ export class Steps {
       action.kind === 'swap'
         ? action.oldItem !== (visible?.content[0]?.item ?? null)
         : action.kind === 'expire' && visible === null;
-    if (isRefused !== (outcome === 'refused')) return;
+    if (isRefused !== (outcome === 'refused') || this.#skipsRead(state, call, view)) return;
     if (action.kind === 'read' || isRefused) {
       if (this.#matches(visible, call)) yield [];
     } else if (outcome === 'lost') {
@@ -117,16 +117,24 @@ export class Steps {
       if (known.some((write) => !saw.includes(write) && (write.clears || write.rank > 0))) yield [];
     } else {
       const item = 'item' in action ? action.item : null;
+      const isOnMajority = call.majority === 'confirmed';
       const clears = isHidden || action.kind === 'delete';
       const isRanked = this.#history.type === 'register' && action.kind !== 'expire';
       for (const givenMs of this.#givenDeadlines(call))
         for (const rank of isRanked ? ranksAbove(highestRank(known), state.writes) : [0]) {
-          const write = { region, fromMs, toMs, saw, found, clears, item, givenMs, rank };
+          const write = { region, fromMs, toMs, saw, found, clears, item, givenMs, rank, isOnMajority };
           if (!merge(this.#history.type, [...saw, write]).some((after) => this.#matches(after, call))) continue;
           yield [write];
           yield* this.#lateClearings(write, call, known);
         }
     }
+  }
+
+  /** With a majority, `expire` and an update that clears a hidden value must have every earlier write of a majority (I19). */
+  #skipsRead({ writes }: ModelState, { majority, action, fromMs }: DeadlineCall, { known, isHidden }: View): boolean {
+    const readsFirst = action.kind === 'expire' || (isHidden && this.#history.type !== 'register');
+    if (majority === undefined || !readsFirst) return false;
+    return writes.some((write) => write.isOnMajority === true && write.toMs < fromMs && !known.includes(write));
   }
 
   /** An update whose node did not know that the key is hidden may still start from nothing, at its promotion. */
