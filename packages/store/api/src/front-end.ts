@@ -58,13 +58,19 @@ export interface FrontEndLimits {
   readonly handshakeMs: number;
 }
 
+/** Why a node does not accept a token. `NO_LEADER` means that it cannot tell yet, so the caller must retry or fail over. */
+export interface TokenProblem {
+  readonly code: 'UNAUTHENTICATED' | 'NO_LEADER';
+  readonly detail: string;
+}
+
 export interface FrontEndCaller {
   /** The same for every JWT of one issuer and subject; null for other tokens. */
   identity(): string | null;
   /** Verifies a JWT, after which `problem` and `identity` are valid. Null if there is nothing to wait for. `call` does this by itself. */
   authenticate(): Promise<void> | null;
   /** Why the token is not accepted, or null if it is. */
-  problem(): string | null;
+  problem(): TokenProblem | null;
   /**
    * Sends an operation through the node's request path, which applies admission control, access rules, rate limits and the audit
    * log. The host gives a write its ID. `receiver` is never called before this returns; it gets one response, or for a watch, pages

@@ -78,7 +78,7 @@ export class Handler {
     // A node that is starting does not know the tokens yet, and a client that gets 403 would not retry.
     const unavailable = this.#host.unavailable();
     if (unavailable !== null) throw errorOf({ code: 'NO_LEADER', detail: unavailable });
-    throw errorOf({ code: token === null ? 'FORBIDDEN' : 'UNAUTHENTICATED', detail: problem });
+    throw errorOf(token === null ? { ...problem, code: 'FORBIDDEN' } : problem);
   }
 
   #errorReply(error: unknown): Reply {

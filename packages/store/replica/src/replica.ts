@@ -611,6 +611,11 @@ export class Replica {
     return this.#partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
   }
 
+  /** True until a region that started empty or was restored has caught up with another. A key that it lacks may then exist. */
+  get awaitsOtherRegions(): boolean {
+    return this.#regions.synchronization.awaitsOtherRegions;
+  }
+
   /** This node's replicas that are halted, have diverged or have a conflicting history. */
   outOfService(): OutOfServiceReplica[] {
     return this.#partitions.flatMap(({ id, outOfService }) =>

@@ -15,7 +15,7 @@ import { decideLeases, leaseQueries, mayUseLeases, withViewer } from './leases.t
 import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
 import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
 import type { Rights } from '../callers/rights.ts';
-import { leaseOwner, type Caller } from '../callers/table.ts';
+import { invalidToken, leaseOwner, type Caller } from '../callers/table.ts';
 import { ruleWriteOf, storesFixedStages } from '../delivery/checks/record-access/rule-changes.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
@@ -181,7 +181,7 @@ function withAuthor(request: ClientRequest, { author = null, login = null }: Cal
 
 /** The response to a caller whose token is not valid. */
 export function unauthenticated(caller: Caller): Extract<Answer, { kind: 'error' }> {
-  return { kind: 'error', code: 'UNAUTHENTICATED', detail: caller.problem() ?? 'the access token is no longer valid' };
+  return { kind: 'error', ...(caller.problem() ?? invalidToken('the access token is no longer valid')) };
 }
 
 function refuseToken({ request, caller, audit }: AuditedRequest): AccessResult {

@@ -1,4 +1,4 @@
-import type { OverLimit } from '@skerry/protocol';
+import type { OverLimit, TokenProblem } from '@skerry/protocol';
 import type { Login } from './jwt/issuers.ts';
 import type { RateLimiter } from './rate-limit.ts';
 import { allRights, type Rights } from './rights.ts';
@@ -34,7 +34,7 @@ export class CallerView implements Caller {
     return this.target.rights();
   }
 
-  problem(): string | null {
+  problem(): TokenProblem | null {
     return this.target.problem();
   }
 

@@ -44,10 +44,10 @@ describe('with access rules', () => {
   test('a token has the rights of its roles, and a missing or unknown token has none', () => {
     expect(table.callerOf(token.text).rights()?.may('read', 'app/x')).toBe(true);
     expect(table.callerOf(token.text).rights()?.may('write', 'app/x')).toBe(false);
-    expect(table.callerOf(null).problem()).toContain('an access token is required');
+    expect(table.callerOf(null).problem()?.detail).toContain('an access token is required');
     const other = `${token.text.slice(0, -1)}${token.text.endsWith('A') ? 'B' : 'A'}`;
     for (const text of [other, token.text.slice(1), newToken().text, token.hash, '']) {
-      expect(table.callerOf(text).problem()).toContain('unknown access token');
+      expect(table.callerOf(text).problem()?.detail).toContain('unknown access token');
       expect(table.callerOf(text).rights()).toBeNull();
     }
   });
@@ -67,12 +67,12 @@ describe('with access rules', () => {
     storeToken({ endMs: 2_000 });
     expect(caller.problem()).toBeNull();
     nowMs = 2_000;
-    expect(caller.problem()).toContain('has expired');
+    expect(caller.problem()?.detail).toContain('has expired');
     expect(caller.rights()).toBeNull();
     storeToken();
     expect(caller.problem()).toBeNull();
     store(tokenKey(token.id), null);
-    expect(caller.problem()).toContain('unknown access token');
+    expect(caller.problem()?.detail).toContain('unknown access token');
   });
 
   test('a malformed role record grants nothing', () => {
@@ -89,4 +89,13 @@ test('a bootstrap token has all rights, and turns access control on', () => {
   expect(table.callerOf('a-token-to-begin-witH').rights()).toBeNull();
   expect(table.callerOf(null).rights()).toBeNull();
   expect(make({ always: true }).callerOf(null).rights()).toBeNull();
+});
+
+test('a token that has arrived before its role must retry while the rules are incomplete', () => {
+  table = make({ always: true, whyIncomplete: () => 'its region has not synchronized' });
+  store(tokenKey(token.id), { name: 'shop', hash: token.hash, roles: ['late'], endMs: null, madeMs: 0 });
+  const caller = table.callerOf(token.text);
+  expect([caller.problem()?.code, caller.rights()]).toEqual(['NO_LEADER', null]);
+  store(roleKey('late'), { rules: [{ prefix: '', allow: ['read'] }] });
+  expect([caller.problem(), caller.rights()?.may('read', 'k')]).toEqual([null, true]);
 });

@@ -1,5 +1,5 @@
 import { tokenReadings } from '@skerry/base';
-import type { OverLimit } from '@skerry/protocol';
+import type { OverLimit, TokenProblem } from '@skerry/protocol';
 import type { Issuers, Login } from './jwt/issuers.ts';
 import { RateLimiters, type LimiterOwner } from './rate-limiters.ts';
 import { largestLimit, type RateLimiter, type RateLimit } from './rate-limit.ts';
@@ -29,7 +29,7 @@ export interface Caller {
   /** Null if the token is not valid; see {@link problem}. */
   rights(): Rights | null;
   /** Why the token is not valid; null if it is. */
-  problem(): string | null;
+  problem(): TokenProblem | null;
   /** Null if the caller has no rate limit. */
   limiter(): RateLimiter | null;
   /** How its requests above the rate limit are treated. By default, this depends on the kind of the operation. */
@@ -57,6 +57,8 @@ export interface AccessOptions {
   /** The combined rate limit of all callers while access control is off. Default: none. */
   readonly openLimit?: RateLimit;
   readonly issuers: Issuers;
+  /** Why the node may still lack rules that the cluster has, or null if it has caught up. Default: null. */
+  readonly whyIncomplete?: () => string | null;
   readonly nowMs: () => number;
 }
 
@@ -64,13 +66,16 @@ export interface AccessOptions {
 export interface Grant {
   readonly rights: Rights;
   readonly limiter: RateLimiter | null;
+  /** True if one of the roles is unknown. */
+  readonly lacksRole?: boolean;
 }
 
 /** The name, rights and validity of a static token under one version of the rules. */
 interface TokenState extends Grant {
   readonly name: string;
   readonly author?: string;
-  readonly problem: string | null;
+  /** Set if the table has no such token, or the caller has sent none. */
+  readonly isUnknown?: boolean;
   /** The expiry time, or null if the token never expires. */
   readonly endMs: number | null;
 }
@@ -78,6 +83,10 @@ interface TokenState extends Grant {
 const tokenRequiredMessage =
   'an access token is required: set accessToken, --access-token or SKERRY_ACCESS_TOKEN, or run skerry login';
 const unknownTokenMessage = 'unknown access token: it was revoked, or belongs to another cluster';
+
+export function invalidToken(detail: string): TokenProblem {
+  return { code: 'UNAUTHENTICATED', detail };
+}
 
 /** The current tokens and roles, from which the rights of each caller are derived. */
 export class AccessTable {
@@ -159,10 +168,16 @@ export class AccessTable {
     const currentState = (): TokenState => {
       if (tokenState !== null && version === this.#version) return tokenState;
       version = this.#version;
-      tokenState = this.isBootstrap(text) ? bootstrapState : this.#tokenStateOf(parsed, text !== null);
+      tokenState = this.isBootstrap(text) ? bootstrapState : this.#tokenStateOf(parsed);
       return tokenState;
     };
-    const hasExpired = ({ endMs }: TokenState): boolean => endMs !== null && endMs <= this.#options.nowMs();
+    const problem = (): TokenProblem | null => {
+      const { name, endMs, isUnknown, lacksRole } = currentState();
+      if (isUnknown === true && text === null) return invalidToken(tokenRequiredMessage);
+      if (isUnknown === true) return this.undecidedProblem() ?? invalidToken(unknownTokenMessage);
+      if (endMs !== null && endMs <= this.#options.nowMs()) return invalidToken(`the access token ${name} has expired`);
+      return lacksRole === true ? this.undecidedProblem() : null;
+    };
     return {
       get name() {
         return currentState().name;
@@ -170,16 +185,21 @@ export class AccessTable {
       get author() {
         return currentState().author ?? null;
       },
-      rights: () => {
-        const found = currentState();
-        return found.problem !== null || hasExpired(found) ? null : found.rights;
-      },
-      problem: () => {
-        const found = currentState();
-        return hasExpired(found) ? `the access token ${found.name} has expired` : found.problem;
-      },
+      rights: () => (problem() === null ? currentState().rights : null),
+      problem,
       limiter: () => currentState().limiter,
     };
+  }
+
+  /**
+   * The refusal for a caller whose token, issuer, binding or role the table lacks, while that record may still arrive.
+   * Null once its absence is certain. The code is one that every released client knows and retries.
+   */
+  undecidedProblem(): TokenProblem | null {
+    const why = this.#options.whyIncomplete?.() ?? null;
+    if (why === null) return null;
+    const detail = `this node cannot check the credentials yet, because ${why}. Retry later, use another region, or use the bootstrap token`;
+    return { code: 'NO_LEADER', detail };
   }
 
   /** The rights and the rate limit of a login's roles. */
@@ -192,23 +212,17 @@ export class AccessTable {
     return text !== null && hash !== null && tokenReadings(text).some((token) => isSameHash(hashOf(token), hash));
   }
 
-  #tokenStateOf(parsed: ReturnType<typeof parseToken>, hasToken: boolean): TokenState {
+  #tokenStateOf(parsed: ReturnType<typeof parseToken>): TokenState {
     if (!this.isOn) {
       const limiter = this.#limiters.of({ id: '', label: anyone.name }, this.#openLimit, this.#options.nowMs());
-      return { name: anyone.name, rights: allRights, problem: null, endMs: null, limiter };
+      return { name: anyone.name, rights: allRights, endMs: null, limiter };
     }
     const record = parsed === null ? undefined : this.#tokens.get(parsed.id);
     if (parsed === null || record === undefined || !isSameHash(parsed.hash, record.hash))
-      return {
-        name: 'a stranger',
-        rights: noRights,
-        problem: hasToken ? unknownTokenMessage : tokenRequiredMessage,
-        endMs: null,
-        limiter: null,
-      };
+      return { name: 'a stranger', rights: noRights, isUnknown: true, endMs: null, limiter: null };
     const name = `${record.name} (${parsed.id})`;
     const grant = this.#grantOf(record.roles, { id: parsed.id, label: name });
-    return { name, author: record.name, problem: null, endMs: record.endMs, ...grant };
+    return { name, author: record.name, endMs: record.endMs, ...grant };
   }
 
   #grantOf(names: readonly string[], owner: LimiterOwner): Grant {
@@ -217,7 +231,8 @@ export class AccessTable {
     const rights = this.#rightsCache.get(key) ?? new Rights(roles.flatMap(({ rules }) => rules));
     this.#rightsCache.set(key, rights);
     const limit = largestLimit(roles.map((role) => role.limit));
-    return { rights, limiter: this.#limiters.of(owner, limit, this.#options.nowMs()) };
+    const limiter = this.#limiters.of(owner, limit, this.#options.nowMs());
+    return { rights, limiter, lacksRole: roles.length < names.length };
   }
 }
 
@@ -225,7 +240,6 @@ const bootstrapState: TokenState = {
   name: 'the bootstrap token',
   author: 'bootstrap',
   rights: allRights,
-  problem: null,
   endMs: null,
   limiter: null,
 };

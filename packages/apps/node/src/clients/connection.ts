@@ -260,7 +260,7 @@ export class ClientConnection implements RequestOwner {
     this.#bytesAtLastCheck = bytes;
     const silentMs = nowMs - this.#lastActivityAtMs;
     const problem = this.#caller.problem();
-    if (problem !== null) this.goodbye('UNAUTHENTICATED', problem);
+    if (problem !== null) this.goodbye(problem.code, problem.detail);
     else if (!this.#isHandshakeDone && silentMs > handshakeMs)
       this.goodbye('IDLE', `the client sent no hello within ${handshakeMs} ms`);
     else if (silentMs > 2 * pingMs) this.goodbye('IDLE', `the client sent nothing for ${2 * pingMs} ms`);

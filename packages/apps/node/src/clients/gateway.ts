@@ -161,7 +161,9 @@ export class ClientGateway implements ConnectionHost {
     if (this.#regionRemoval !== null && !knowsRemoval) return { kind: 'upgrade', ...this.#regionRemoval };
     if (this.#refusing)
       return this.#notReadyGoodbye === null ? { kind: 'upgrade', code: 'STOPPING' } : counted(this.#notReadyGoodbye);
-    if (problem !== null) return counted({ kind: 'goodbye', code: 'UNAUTHENTICATED', detail: problem });
+    // Clients take a goodbye for a sign that the region is alive, and fail over only if it refuses the upgrade itself.
+    if (problem !== null)
+      return counted({ kind: problem.code === 'UNAUTHENTICATED' ? 'goodbye' : 'upgrade', ...problem });
     return this.#connections.size < this.limits.connectionsMax
       ? null
       : counted({ kind: 'upgrade', code: 'OVERLOADED' });

@@ -27,6 +27,8 @@ export interface FeedParts {
 export class RulesFeed implements RequestOwner {
   /** True if an earlier start cached the rules on disk. */
   readonly hasCachedRules: boolean;
+  /** True once the watch has delivered all its changes without being `behind`. */
+  hasBeenCurrent = false;
   readonly #requests: OpenRequests;
   readonly #runtime: NodeRuntime;
   readonly #apply: (changes: readonly RuleChange[]) => void;
@@ -89,6 +91,7 @@ export class RulesFeed implements RequestOwner {
       this.#unsaved.clear();
     }
     const isPage = answer.reset === 'more' || answer.more === true;
+    if (!isPage && answer.behind !== true) this.hasBeenCurrent = true;
     if (isPage && this.#handle !== null) this.#requests.watchReady(this.#handle);
   }
 

@@ -61,14 +61,18 @@ export class NodeAccess implements RequestAccess {
   #keyCache: SigningKeyCache | null = null;
   #feeds: readonly RulesFeed[] | null = null;
   #hasLoadedRules = false;
+  readonly #awaitsOtherRegions: () => boolean;
+  /** True if the rules were loaded before the region had caught up with another. */
+  #hasLoadedEarly = false;
 
   constructor(
     config: AccessSettings,
     { runtime, log, validator, fetchKeys }: AccessParts,
-    replica: () => Pick<Replica, 'clusterVersion' | 'mayReachVersion'> | null,
+    replica: () => Pick<Replica, 'clusterVersion' | 'mayReachVersion' | 'awaitsOtherRegions'> | null,
   ) {
     this.clusterVersion = () => replica()?.clusterVersion ?? unversionedRelease;
     this.mayReachVersion = (release) => replica()?.mayReachVersion(release) ?? true;
+    this.#awaitsOtherRegions = () => replica()?.awaitsOtherRegions ?? false;
     this.#cluster = config.cluster;
     this.#runtime = runtime;
     const nowMs = (this.nowMs = runtime.wallMs);
@@ -83,7 +87,8 @@ export class NodeAccess implements RequestAccess {
         else this.#log.warn({ issuer }, `cannot fetch the signing keys of issuer ${issuer}: ${failure}`);
       },
     });
-    this.table = new AccessTable({ ...tableOptionsOf(config), always: config.secure, issuers, nowMs });
+    const whyIncomplete = (): string | null => this.#whyIncomplete();
+    this.table = new AccessTable({ ...tableOptionsOf(config), always: config.secure, issuers, nowMs, whyIncomplete });
     this.jwts = new JwtCallers({ table: this.table, nowMs, warn: (fields, text) => this.#log.warn(fields, text) });
     this.schemas = new Schemas(new SchemaTable(), validator);
     this.audit = new Audit(log, config.auditPrefixes, runtime.nowMs);
@@ -108,6 +113,7 @@ export class NodeAccess implements RequestAccess {
    * no replica of the rules is reachable, the rules cached on this node apply.
    */
   async load(requests: OpenRequests, storage: CacheStorage, onChange?: FeedParts['onChange']): Promise<void> {
+    this.#hasLoadedEarly ||= this.#awaitsOtherRegions();
     this.#keyCache ??= new SigningKeyCache(storage);
     const parts = { requests, runtime: this.#runtime, onChange };
     this.#feeds ??= [
@@ -117,6 +123,13 @@ export class NodeAccess implements RequestAccess {
     const cacheFallback = this.hasCachedRules ? [pause(cachedRulesAfterMs, this.#runtime)] : [];
     await Promise.race([Promise.all(this.#feeds.map((feed) => feed.load())), ...cacheFallback]);
     this.#hasLoadedRules = true;
+  }
+
+  #whyIncomplete(): string | null {
+    if (!this.#hasLoadedRules) return 'it has not loaded the access rules';
+    // The last rules can still be on their way to the table when the region has caught up, in pages or from another node.
+    const isFeedBehind = this.#hasLoadedEarly && this.#feeds?.[0]?.hasBeenCurrent !== true;
+    return this.#awaitsOtherRegions() || isFeedBehind ? 'its region has not synchronized with another region' : null;
   }
 
   #apply(changes: readonly RuleChange[]): void {

@@ -144,6 +144,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   readonly isRegionRemoved = false;
+  readonly awaitsOtherRegions = false;
 
   introduce(): Uint8Array {
     return Uint8Array.of(0);

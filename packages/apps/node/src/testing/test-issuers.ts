@@ -34,6 +34,7 @@ export class TestIssuers {
   /** The keys that the provider serves, or null while it is down. */
   published: readonly TestKey[] | null = [];
   fetches = 0;
+  whyIncomplete: string | null = null;
   readonly warnings: string[] = [];
   readonly issuers: Issuers;
   readonly table: AccessTable;
@@ -52,7 +53,8 @@ export class TestIssuers {
       cache: { read: (name) => disk.get(name) ?? null, save: (name, keys) => void disk.set(name, keys) },
       onFailure: () => {},
     });
-    this.table = new AccessTable({ bootstrapToken: null, always: true, issuers: this.issuers, nowMs });
+    const whyIncomplete = (): string | null => this.whyIncomplete;
+    this.table = new AccessTable({ bootstrapToken: null, always: true, issuers: this.issuers, nowMs, whyIncomplete });
     this.callers = new JwtCallers({ table: this.table, nowMs, warn: (_, text) => void this.warnings.push(text) });
   }
 

@@ -104,7 +104,7 @@ function requireSmallHeaders({ url = '', rawHeaders }: IncomingMessage, token: s
 function requireAuthenticated({ raw, routeOptions }: FastifyRequest, caller: Caller): void {
   const problem = routeOptions.config.isPublic === true ? null : caller.problem();
   setCaller(raw, caller);
-  if (problem !== null) throw new HttpError('UNAUTHENTICATED', problem);
+  if (problem !== null) throw new HttpError(problem.code, problem.detail);
 }
 
 /**

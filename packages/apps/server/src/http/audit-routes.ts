@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Audit, AuditAction } from '@skerry/node';
 import { HttpError } from './problem.ts';
-import { senderOf } from './callers.ts';
+import { callerOf, senderOf } from './callers.ts';
 
 /** The `what` of audit lines, by route. Other routes that change something are named by method and path. */
 const actions: Readonly<Record<string, AuditAction>> = {
@@ -65,7 +65,8 @@ export function auditRoutes(app: FastifyInstance, audit: Audit, path: string): v
 /** A key request without a valid token is rejected before it becomes an operation, so it is recorded here. */
 export function auditUnauthenticated(app: FastifyInstance, audit: Audit): void {
   app.addHook('onError', async ({ method, raw, params, query, routeOptions: { url = '' } }, _reply, error) => {
-    if (!(error instanceof HttpError) || error.problem.code !== 'UNAUTHENTICATED' || keyless.test(url)) return;
+    if (!(error instanceof HttpError) || error.problem.code !== callerOf(raw)?.problem()?.code || keyless.test(url))
+      return;
     const { key, prefix = '' } = query as Readonly<Record<string, unknown>>;
     const single = (params as Readonly<Record<string, unknown>>)['*'] ?? key;
     const named = String(single ?? prefix).slice(0, detailLengthMax);

@@ -46,8 +46,9 @@ export function retryAfter(request: IncomingMessage, code: ErrorCode): { readonl
 export function rightsOf(request: IncomingMessage): Rights {
   const caller = callerOf(request);
   const rights = caller === null ? allRights : caller.rights();
-  if (rights === null) throw new HttpError('UNAUTHENTICATED', caller?.problem() ?? '');
-  return rights;
+  if (rights !== null) return rights;
+  const problem = caller?.problem();
+  throw new HttpError(problem?.code ?? 'UNAUTHENTICATED', problem?.detail ?? '');
 }
 
 /** Returns the caller's name. Throws {@link HttpError} unless the caller has the `operate` right. */

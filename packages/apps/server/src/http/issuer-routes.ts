@@ -26,7 +26,10 @@ const explainSchema = z.strictObject({ token: z.string() });
 export function addLoginRoute(app: FastifyInstance, access: NodeAccess): void {
   app.get(loginPath, { config: { isPublic: true } }, async () => {
     if (!access.hasLoadedRules) throw new HttpError('NO_LEADER', 'the node is not ready yet');
-    return access.loginOptions();
+    const options = access.loginOptions();
+    const problem = options.issuers.length === 0 && access.isOn ? access.table.undecidedProblem() : null;
+    if (problem !== null) throw new HttpError(problem.code, problem.detail);
+    return options;
   });
 }
 

@@ -138,7 +138,7 @@ class WatchStream implements RequestOwner {
     this.#keepAlive = setInterval(() => this.#write(':\n\n'), keepAliveMs);
     this.#tokenCheckTimer = setInterval(() => {
       const problem = callerOf(options.request.raw)?.problem() ?? null;
-      if (problem !== null) this.#fail(new HttpError('UNAUTHENTICATED', problem));
+      if (problem !== null) this.#fail(new HttpError(problem.code, problem.detail));
     }, tokenCheckMs);
   }
 

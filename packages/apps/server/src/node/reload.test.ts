@@ -22,6 +22,7 @@ beforeEach(() => {
     access: new NodeAccess(config, accessPartsOf(config, log), () => ({
       clusterVersion: 5,
       mayReachVersion: () => true,
+      awaitsOtherRegions: false,
     })),
     origins: new Origins([]),
   };
@@ -55,10 +56,7 @@ describe('a reload', () => {
       logLevel: 'warn',
     };
     await reload(parts, async () => load({ ...change, partitions: 2 }));
-    expect([old.problem(), parts.origins.classify(page9)]).toEqual([
-      expect.stringContaining('unknown access token'),
-      'listed',
-    ]);
+    expect([old.rights(), parts.origins.classify(page9)]).toEqual([null, 'listed']);
     expect(parts.access.table.callerOf('the-next-of-the-tokens').problem()).toBeNull();
     expect(parts.log.level).toBe('warn');
     expect(lines.map((line) => (JSON.parse(line) as { msg: string }).msg)).toEqual([

@@ -128,8 +128,7 @@ class Contender {
     // No event marks the expiry of a token.
     this.#call.everyTick(() => {
       const problem = this.#call.caller.problem();
-      if (problem !== null)
-        this.#endWait(errorOf({ kind: 'error', code: 'UNAUTHENTICATED', detail: problem }, this.#call.hasToken));
+      if (problem !== null) this.#endWait(errorOf({ kind: 'error', ...problem }, this.#call.hasToken));
     });
     for (;;) {
       const { header, revision, own, ahead } = await this.#unlessEnded(() => this.#position(createRevision));

@@ -76,10 +76,10 @@ export class WatchStream implements StreamHandler<WatchRequest> {
 
   /** A token can expire while no event arrives. */
   onTick(): void {
-    const detail = this.#call.caller.problem();
-    if (detail === null) return;
+    const problem = this.#call.caller.problem();
+    if (problem === null) return;
     for (const watch of this.#watches.values())
-      if (watch.isCreated) this.#onAnswer(watch, { kind: 'error', code: 'UNAUTHENTICATED', detail });
+      if (watch.isCreated) this.#onAnswer(watch, { kind: 'error', ...problem });
   }
 
   onEnd(): void {

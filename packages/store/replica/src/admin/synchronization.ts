@@ -28,6 +28,8 @@ export class Synchronization {
    * synchronized.
    */
   #reads: Map<Partition, boolean> | null = null;
+  /** True from a start with `--restored` until the region has caught up with another. Its backup was synchronized, but is old. */
+  #isRestoredBehind: boolean;
 
   constructor(turn: Turn, parts: SynchronizationParts) {
     this.#turn = turn;
@@ -37,6 +39,11 @@ export class Synchronization {
     const isUpgraded = stored === undefined && parts.partitions.some(({ state }) => state.header.origin !== 0);
     turn.isSynchronized = isUpgraded || stored?.[0] === 1 || this.#isOnlyRegion();
     if (stored?.[0] !== Number(turn.isSynchronized)) this.#store();
+    this.#isRestoredBehind = turn.options.restoredAs !== undefined && !this.#isOnlyRegion();
+  }
+
+  get awaitsOtherRegions(): boolean {
+    return !this.#turn.isSynchronized || this.#isRestoredBehind;
   }
 
   peerUp(node: NodeId): void {
@@ -49,6 +56,7 @@ export class Synchronization {
   }
 
   tick(): void {
+    this.#isRestoredBehind &&= !this.#isOnlyRegion() && !this.#parts.progress.isCaughtUp();
     if (this.#turn.isSynchronized) return;
     if (this.#isOnlyRegion() || this.#parts.progress.isCaughtUp() || this.#hasCaughtUpWithPeers())
       this.setSynchronized();

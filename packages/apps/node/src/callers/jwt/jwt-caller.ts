@@ -1,9 +1,10 @@
+import type { TokenProblem } from '@skerry/protocol';
 import type { RateLimiter } from '../rate-limit.ts';
 import type { Rights } from '../rights.ts';
-import type { AccessTable, Caller, Grant } from '../table.ts';
+import { invalidToken, type AccessTable, type Caller, type Grant } from '../table.ts';
 import { quote, unusableClaims } from './claims.ts';
 import type { Login, Signature } from './issuers.ts';
-import { problemOf, type Jwt, type Refusal } from './jwt.ts';
+import { dependsOnRules, problemOf, type Jwt, type Refusal } from './jwt.ts';
 
 export interface JwtCallerHost {
   readonly table: AccessTable;
@@ -72,18 +73,23 @@ export class JwtCaller implements Caller {
   rights(): Rights | null {
     if (!this.#host.table.isOn) return this.#anonymous.rights();
     const grant = this.#currentGrant();
-    return 'reason' in grant ? null : grant.rights;
+    return 'reason' in grant || this.#problemOf(grant) !== null ? null : grant.rights;
   }
 
-  problem(): string | null {
-    const refusal = this.#host.table.isOn ? this.refusal : null;
-    return refusal && problemOf(refusal);
+  problem(): TokenProblem | null {
+    return this.#host.table.isOn ? this.#problemOf(this.#currentGrant()) : null;
   }
 
   limiter(): RateLimiter | null {
     if (!this.#host.table.isOn) return this.#anonymous.limiter();
     const grant = this.#currentGrant();
     return 'reason' in grant ? null : grant.limiter;
+  }
+
+  #problemOf(grant: LoginGrant | Refusal): TokenProblem | null {
+    const { table } = this.#host;
+    if (!('reason' in grant)) return grant.lacksRole === true ? table.undecidedProblem() : null;
+    return (dependsOnRules(grant) ? table.undecidedProblem() : null) ?? invalidToken(problemOf(grant));
   }
 
   async #verify(): Promise<void> {

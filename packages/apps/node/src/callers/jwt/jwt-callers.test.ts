@@ -87,7 +87,7 @@ test("a connected caller keeps its rights if the issuer's client ID changes whil
 
 test('a JWT that was not valid yet is accepted once its nbf time is reached', async () => {
   const caller = await callerOf(sign({ nbf: Date.now() / 1_000 + 120 }));
-  expect(caller.problem()).toContain('not valid yet');
+  expect(caller.problem()?.detail).toContain('not valid yet');
   await vi.advanceTimersByTimeAsync(61_000);
   await caller.authenticate?.();
   expect(caller.problem()).toBeNull();
@@ -166,7 +166,7 @@ describe('signing keys', () => {
     expect(caller.problem()).toBeNull();
     await vi.advanceTimersByTimeAsync(60_000);
     expect(caller.rights()).toBeNull();
-    expect((await callerOf(sign())).problem()).toContain('no current signing keys');
+    expect((await callerOf(sign())).problem()?.detail).toContain('no current signing keys');
     node.published = [first];
     expect((await callerOf(sign())).problem()).toBeNull();
   });
@@ -190,5 +190,26 @@ test.each([
   const caller = await callerOf(token);
   expect(node.warnings).toEqual([`refused a JWT: ${detail}`]);
   expect((await explain(token, node.table, Date.now)).refusal?.detail).toBe(detail);
-  expect(caller.problem()).not.toMatch(/corp|skerry/);
+  expect(caller.problem()?.detail).not.toMatch(/corp|skerry/);
+});
+
+describe('while the rules are incomplete', () => {
+  beforeEach(() => void (node.whyIncomplete = 'its region has not synchronized'));
+
+  test.for([
+    ['issuer', issuerKey('corp'), 'UNAUTHENTICATED'],
+    ['binding', bindingKey('shop'), 'UNAUTHENTICATED'],
+    ['role', roleKey('shop'), undefined],
+  ] as const)('a JWT whose %s has not arrived must retry, and has no rights', async ([, key, laterCode]) => {
+    node.store(key, null);
+    const caller = await callerOf(sign());
+    expect([caller.problem()?.code, caller.rights()]).toEqual(['NO_LEADER', null]);
+    node.whyIncomplete = null;
+    expect(caller.problem()?.code).toBe(laterCode);
+  });
+
+  test('a valid JWT works, and an expired one is refused for good', async () => {
+    expect((await callerOf(sign())).problem()).toBeNull();
+    expect((await callerOf(sign({ exp: 1 }))).problem()?.code).toBe('UNAUTHENTICATED');
+  });
 });

@@ -37,6 +37,11 @@ export interface Refusal {
   readonly hints?: readonly string[];
 }
 
+/** True if an issuer or a binding that has not arrived yet could make the node accept the token. */
+export function dependsOnRules({ reason }: Refusal): boolean {
+  return ['issuer', 'audience', 'keys', 'signature', 'binding'].includes(reason);
+}
+
 export function problemOf({ reason, hints = [] }: Refusal): string {
   return [`the JWT was refused: ${summaries[reason]}`, ...hints].join('; ');
 }

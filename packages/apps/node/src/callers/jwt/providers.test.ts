@@ -62,7 +62,7 @@ describe('an email address', () => {
   test('that is not verified is given as the reason both in the refusal and by access explain', async () => {
     const claims = { email_verified: false, groups: [] };
     const why = 'the claim email is ignored, because email_verified is false';
-    expect((await callerOf(claims)).problem()).toContain(why);
+    expect((await callerOf(claims)).problem()?.detail).toContain(why);
     const { bindings } = await explain(await sign(claims), node.table, Date.now);
     expect(bindings[0]).toMatchObject({ name: 'admin', mismatch: expect.stringContaining(why) });
   });
@@ -90,7 +90,7 @@ describe('the type of a token', () => {
     'oauth-authz-req+jwt',
   ])('is refused if the header says %s', async (typ) => {
     const caller = await callerOf({}, { typ });
-    expect([caller.rights(), caller.problem()]).toEqual([null, expect.stringContaining(`its typ is "${typ}"`)]);
+    expect([caller.rights(), caller.problem()?.detail]).toEqual([null, expect.stringContaining(`its typ is "${typ}"`)]);
   });
 
   test.each([
@@ -99,7 +99,7 @@ describe('the type of a token', () => {
     { typ: 'Logout' },
     { events: { 'http://schemas.openid.net/event/backchannel-logout': {} } },
   ])('is refused if the claims say %j', async (claims) => {
-    expect((await callerOf(claims, { typ: 'JWT' })).problem()).toContain('send an ID token or an access token');
+    expect((await callerOf(claims, { typ: 'JWT' })).problem()?.detail).toContain('send an ID token or an access token');
   });
 
   test.each([undefined, 'JWT', 'jwt', 'JOSE', 'at+jwt', 'application/at+JWT', 'vendor+jwt', 'constructor', 7])(
@@ -123,7 +123,7 @@ describe.each([
 
   test('is refused with the cause and the remedy, which are also logged', async () => {
     const caller = await callerOf({ ...claims, email: 'bob@example.com' });
-    expect([caller.problem(), ...node.warnings]).toEqual([causeAndRemedy, causeAndRemedy]);
+    expect([caller.problem()?.detail, ...node.warnings]).toEqual([causeAndRemedy, causeAndRemedy]);
   });
 
   test('gets the roles of bindings that need no group, and access explain says why the group binding does not match', async () => {
