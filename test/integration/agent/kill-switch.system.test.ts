@@ -5,7 +5,7 @@ import { cleanedUp, killedAtEnd, temporaryDirectory } from '../../support/harnes
 import { startAgent, startCli } from '../../support/harness/cli.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Program } from '../../support/harness/program.ts';
-import { Region, type RegionOptions } from '../../support/harness/region.ts';
+import { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 
 /** Collects the text of a stream of server-sent events. */
@@ -23,16 +23,12 @@ async function streamOf(url: string): Promise<() => string> {
 }
 
 test('a kill switch reaches the application of an agent with --local in a region without a quorum, and is saved only once it is committed', async () => {
-  // Clients learn only the survivor's address. Otherwise they could move to the other node when it returns, and would follow its
-  // older value until it has the write.
-  let survivorUrl: string | undefined;
-  const advertise: RegionOptions['advertise'] = (_, own) => ({ ...own, clientUrl: (survivorUrl ??= own.clientUrl) });
-  const region = cleanedUp(await Region.start({ nodes: 2, launcher: inThisProcess, advertise }));
+  const region = cleanedUp(await Region.start({ nodes: 2, launcher: inThisProcess }));
   const [survivor, lost] = region.nodes;
   if (survivor === undefined || lost === undefined) throw new Error('the region lacks a node');
   const db = await region.pinned(survivor);
   const cwd = temporaryDirectory();
-  const options = { cwd, env: { SKERRY_ENDPOINTS: survivor.clientUrl } };
+  const options = { cwd, env: { SKERRY_ENDPOINTS: `${survivor.clientUrl},${lost.clientUrl}` } };
   const read = (name: string): string => (existsSync(join(cwd, name)) ? readFileSync(join(cwd, name), 'utf8') : '');
   /** The application appends the value that it loads to a file. */
   const agentOf = (name: string): Program => {

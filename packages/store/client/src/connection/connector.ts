@@ -23,8 +23,10 @@ export interface ConnectorListener {
   readonly onMessages: (link: Link, messages: readonly ServerMessage[]) => void;
   /** Called when the current link falls silent, and when it responds again. It takes no requests in between. */
   readonly onSilence: (link: Link, isSilent: boolean) => void;
-  /** Called when the current or the silent link has closed. `end` is null if another link replaced it. */
-  readonly onDown: (link: Link, end: LinkEnd | null) => void;
+  /** Called when the current or the silent link has closed. */
+  readonly onDown: (link: Link, end: LinkEnd) => void;
+  /** Called before `onUp` if that replaces an open link. The listener closes that link, or takes it over. */
+  readonly onReplaced: (link: Link, next: WelcomeMessage) => void;
   /** Called when a connection attempt fails while there is no current link. */
   readonly onFailure: (end: LinkEnd, url: string) => void;
   /** No node accepted a connection, and at least one rejected the access token. Called after each such round. */
@@ -133,6 +135,8 @@ export class Connector {
   #rejection: string | null = null;
   /** When the first of the consecutive failed rounds ended. */
   #failingSinceMs = 0;
+  /** True if the present search replaces the current node only with one that knows a leader. */
+  #needsLeader = false;
   #awake = false;
 
   constructor(
@@ -212,8 +216,12 @@ export class Connector {
     this.attached?.close(detail);
   }
 
-  /** Looks for another node to replace the connected one. It does nothing while disconnected or already dialing. */
-  moveOn(): void {
+  /**
+   * Looks for another node to replace the connected one. It does nothing while disconnected or already dialing. With
+   * `needsLeader`, a node that knows no leader does not qualify.
+   */
+  moveOn(needsLeader = false): void {
+    this.#needsLeader = needsLeader && (this.#needsLeader || !this.#dials.isAnyAwaited);
     if (this.#current === null || this.#dials.isAnyAwaited) return;
     this.#replacingSinceMs = null;
     this.#round = this.#others(this.#current.url);
@@ -232,6 +240,7 @@ export class Connector {
    * (`elsewhere`). The current link serves calls until the new one is up.
    */
   greetAgain(whom: 'again' | 'elsewhere'): void {
+    this.#needsLeader = false;
     if (this.#current === null || this.#dials.isAnyAwaited || this.#round.length > 0) return;
     const others = whom === 'again' ? [] : this.#others(this.#current.url);
     this.#replacingSinceMs = null;
@@ -421,6 +430,8 @@ export class Connector {
       link.close(`the node belongs to region ${welcome.region}`);
       return;
     }
+    if (this.#needsLeader && this.#current !== null && welcome.leaders.every((leader) => leader === null))
+      return link.close('the node knows no leader');
     const nowMs = this.#host.nowMs();
     // If part of a message has arrived on the silent link, it resumes now and closes this dial.
     this.#silent?.tick(nowMs);
@@ -436,10 +447,7 @@ export class Connector {
     this.#rejection = null;
     this.#last = link.url;
     this.#stopDialling('another node connected first', link);
-    if (before !== null) {
-      before.close('switched to another node');
-      this.#listener.onDown(before, null);
-    }
+    if (before !== null) this.#listener.onReplaced(before, welcome);
     this.setLeaders(welcome);
     this.#listener.onUp(link, welcome);
   }

@@ -113,7 +113,7 @@ export class Link {
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
-  readonly #listener: LinkListener;
+  #listener: LinkListener;
   readonly #socket: TokenSocket;
   #renewal: TokenRenewal | null = null;
   /** Null until the node has announced pacing. */
@@ -122,7 +122,6 @@ export class Link {
   #welcomedMs = 0;
   #goodbye: GoodbyeMessage | null = null;
   #down = false;
-  /** When the node was found to be silent, or null while it responds. */
   #silentSinceMs: number | null = null;
   #hasSentFeatures = false;
   /** True once the node has announced the features of 0.7, the oldest release that this client supports. */
@@ -216,6 +215,16 @@ export class Link {
   /** When the last byte arrived, or 0 if none has. */
   get heardMs(): number {
     return this.#keepalive.heardMs(this.#host.nowMs());
+  }
+
+  /** When the node was found to be silent, or null while it responds. */
+  get silentSinceMs(): number | null {
+    return this.#silentSinceMs;
+  }
+
+  /** Reports all further events to `listener`. */
+  handOver(listener: LinkListener): void {
+    this.#listener = listener;
   }
 
   /** Whether a ping is overdue. The node may only be slow, so its later messages still count. */

@@ -44,6 +44,8 @@ export interface Stream {
   readonly partition: number | null;
   /** True if the stream never fails over. */
   readonly staysHome: boolean;
+  /** True for a watch with `consistent: false`, which stays with its node; see `LocalWatchNode`. */
+  readonly isLocal: boolean;
   /** Changes each request before it is sent. */
   readonly adjust?: ((request: StreamRequest) => StreamRequest) | undefined;
   /**

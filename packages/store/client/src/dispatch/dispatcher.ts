@@ -7,14 +7,16 @@ import { Connector } from '../connection/connector.ts';
 import type { Host } from '../host.ts';
 import type { DispatcherListener, DispatcherOptions, DispatcherParts } from './options.ts';
 import type { Link, LinkEnd } from '../connection/link.ts';
+import { LocalWatchNode } from './local-watch-node.ts';
 import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
-import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
+import type { CallEntry, CallRequest, Stream, StreamEntry } from './call-entry.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
 import { countAwaited, type Route } from './route.ts';
 import { Routes } from './routes.ts';
+import { isLocal } from './traits.ts';
 import { WriteIds } from './write-ids.ts';
 
 /** How long a write waits for a failover from a removed region, before it fails with the reason. */
@@ -30,6 +32,7 @@ export class Dispatcher {
   readonly #calls = new LinkedList<CallEntry>();
   readonly #open: OpenCalls;
   readonly #streams: Streams;
+  readonly #localNode: LocalWatchNode;
   #region: RegionId | null;
   readonly #health: RouteHealth;
   readonly #alarm: Alarm;
@@ -69,7 +72,20 @@ export class Dispatcher {
       },
     });
     this.#open = new OpenCalls(this.#routes);
-    this.#streams = new Streams(host, { open: this.#open, main: this.#routes.main, catchUpMs: options.catchUpMs });
+    const { main } = this.#routes;
+    this.#streams = new Streams(host, {
+      open: this.#open,
+      routeOf: (stream) => (stream.isLocal ? this.#localNode.route : null) ?? main,
+      catchUpMs: options.catchUpMs,
+    });
+    this.#localNode = new LocalWatchNode({
+      host,
+      options,
+      main,
+      watches: () => this.#streams.local,
+      onMessages: (route, messages) => this.#receive(route, messages),
+      onChange: (lost) => this.#localNodeChanged(lost),
+    });
     this.#alarm = new Alarm(host, () => this.#sweep());
     const addresses = {
       region: () => this.#region,
@@ -83,7 +99,8 @@ export class Dispatcher {
         onUp: (link, welcome) => this.#up(link, welcome),
         onMessages: (_, messages) => this.#receive(this.#routes.main, messages),
         onSilence: (link, isSilent) => (isSilent ? this.#silenced() : this.#resumed(link)),
-        onDown: (_, end) => this.#down(end),
+        onDown: (link, end) => this.#lost(link, end),
+        onReplaced: (link, next) => this.#replaced(link, next),
         onFailure: (end, url) => {
           listener.onFailure(this, end, url);
           this.#alarm.at(0);
@@ -96,7 +113,12 @@ export class Dispatcher {
       },
     });
     const onDial = (): void => this.#alarm.at(0);
-    this.#health = new RouteHealth(options.stallMs, { routes: this.#routes, connector: this.#connector, onDial });
+    this.#health = new RouteHealth(options.stallMs, {
+      routes: this.#routes,
+      connector: this.#connector,
+      hasLocalWatches: () => this.#localNode.sharesMain,
+      onDial,
+    });
   }
 
   /** Null before the first connection. */
@@ -123,7 +145,7 @@ export class Dispatcher {
 
   /** When any node of the region last sent a byte, or 0 if none has. */
   get heardMs(): number {
-    return Math.max(this.#connector.heardMs, this.#routes.leaders.heardMs);
+    return Math.max(this.#connector.heardMs, this.#routes.leaders.heardMs, this.#localNode.route?.link?.heardMs ?? 0);
   }
 
   /** True if the connected node knows a leader for every partition. */
@@ -131,10 +153,15 @@ export class Dispatcher {
     return this.isUp && this.welcome?.leaders.every((leader) => leader !== null) === true;
   }
 
-  /** True if any call could fail over to another region. */
+  /** True if any call or watch could fail over to another region. */
   get hasMovableCalls(): boolean {
     for (const { request } of this.#calls.all()) if (request.region === null) return true;
-    return false;
+    return this.#streams.movable(false).some((entry) => !this.holds(entry.stream));
+  }
+
+  /** True for a local watch whose node responds, although the main connection has left it. */
+  holds(stream: Stream): boolean {
+    return stream.isLocal && this.#localNode.isResponding;
   }
 
   get isInTrouble(): boolean {
@@ -204,12 +231,12 @@ export class Dispatcher {
     this.#streams.add(entry);
     this.#connector.wake();
     if (!this.isUp || this.isRemoved) this.#alarm.at(0);
-    this.#streams.send(entry, this.#connector.current);
+    this.#streams.send(entry);
   }
 
   /** Restarts a stream after a temporary error. Returns false if another region has the stream. */
   reopen(entry: StreamEntry): boolean {
-    return this.#streams.resend(entry, this.#connector.current);
+    return this.#streams.resend(entry);
   }
 
   /** Returns false if another region has the stream. */
@@ -241,8 +268,13 @@ export class Dispatcher {
       this.#calls.remove(entry);
       calls.push(entry);
     }
-    const streams = this.#streams.movable(follows !== undefined);
+    // A node that accepts no new connections may still serve the local watches.
+    const keepsLocal = lost && follows === undefined && this.#localNode.isResponding;
+    const streams = this.#streams
+      .movable(follows !== undefined)
+      .filter(({ stream }) => !(keepsLocal && stream.isLocal));
     for (const entry of streams) this.endStream(entry);
+    if (this.#streams.local.length === 0) this.#localNode.release('the local watches have left the region');
     if (lost) this.#unusedMs = Number.NEGATIVE_INFINITY;
     this.#alarm.at(0);
     return { calls, streams };
@@ -388,7 +420,8 @@ export class Dispatcher {
     this.#sendAgain(this.#routes.learn(welcome, this.#open, this.#host.nowMs()) ?? []);
     for (const entry of this.#calls.all()) entry.heldUntilMs = 0;
     this.#advanceAll();
-    this.#streams.sendAll(link);
+    this.#localNode.tick(this.#host.nowMs(), welcome);
+    this.#streams.sendAll();
     this.#listener.onUp(this, welcome);
     this.#reportTrouble();
     this.#alarm.at(0);
@@ -413,7 +446,7 @@ export class Dispatcher {
         this.#advanceAll();
       });
     }
-    this.#streams.sendAll(link);
+    this.#streams.sendAll();
     this.#reportTrouble();
     this.#alarm.at(0);
   }
@@ -427,13 +460,35 @@ export class Dispatcher {
     return this.#calls.all().filter(({ requestId, route }) => requestId !== null && route === this.#routes.main);
   }
 
-  #down(end: LinkEnd | null): void {
-    this.#setConfirming(false);
+  #lost(link: Link, end: LinkEnd): void {
     // No node could read the refused request, so only the others are sent again.
-    if (end?.goodbye != null && end.refusedRequest !== null)
+    if (end.goodbye !== null && end.refusedRequest !== null)
       this.#answered(end.refusedRequest, { ...end.goodbye, kind: 'error' }, this.#host.nowMs());
+    if (this.#localNode.sharesMain) this.#localNode.redial(link.url, this.welcome as WelcomeMessage, end);
+    this.#down();
+  }
+
+  #replaced(link: Link, next: WelcomeMessage): void {
+    const last = this.welcome as WelcomeMessage;
+    if (this.#localNode.sharesMain && next.node !== last.node) {
+      this.#localNode.keep(link, last);
+      // The connection stays open, so its node would otherwise go on with the other requests.
+      for (const requestId of this.#open.idsOn(this.#routes.main)) link.send({ kind: 'cancel', requestId }, 8);
+    } else link.close('switched to another node');
+    this.#down();
+  }
+
+  #down(): void {
+    this.#setConfirming(false);
     this.#sendAgain(this.#open.takeAll(this.#routes.main));
     this.#reportTrouble();
+    this.#alarm.at(0);
+  }
+
+  #localNodeChanged(lost: Route | null): void {
+    if (lost !== null) this.#open.takeAll(lost);
+    for (const entry of this.#streams.local) this.#streams.send(entry);
+    this.#listener.onTrouble();
     this.#alarm.at(0);
   }
 
@@ -501,13 +556,19 @@ export class Dispatcher {
     if (answer.kind === 'error' && answer.code === 'UNAUTHENTICATED' && this.#options.rotatesToken) {
       // It is sent again on the next connection, which has a fresh token.
       this.#open.remove(entry);
+      if (entry.route === this.#localNode.route) return entry.route?.link?.close('the access token was refused');
       if ('call' in entry) entry.call.turnedAway(nowMs);
       return this.#greetAgain('call' in entry ? entry : null, 'again');
     }
     if ('stream' in entry) {
-      if (answer.kind === 'error' && answer.code === 'STOPPING') this.moveOn();
+      const isOnMain = entry.route === this.#routes.main;
       if (answer.kind === 'watch' && answer.behind === true) this.#alarm.at(0);
       this.#streams.answered(entry, answer);
+      if (answer.kind !== 'error') return;
+      if (answer.code === 'STOPPING' && isOnMain) this.moveOn();
+      // A node that refuses a new watch for want of a leader may never serve it.
+      const isUnserved = answer.code === 'STOPPING' || (answer.code === 'NO_LEADER' && !entry.hasBatch);
+      if (isUnserved && !isOnMain) this.#localNode.release('the node does not serve the watch');
       return;
     }
     const route = entry.route as Route;
@@ -537,20 +598,24 @@ export class Dispatcher {
 
   #sweep(): void {
     const nowMs = this.#host.nowMs();
-    const stalled = new Set<Route>();
+    /** The routes with stalled calls, each with whether all of those need a leader. */
+    const stalled = new Map<Route, boolean>();
     let nextMs = Math.min(this.#connector.tick(nowMs), this.#routes.leaders.tick(nowMs));
+    nextMs = Math.min(nextMs, this.#localNode.tick(nowMs, this.isUp ? this.welcome : null));
     this.#reportTrouble();
     for (const entry of this.#calls.all()) {
       if (entry.wakeMs <= nowMs) {
+        const route = entry.route as Route;
         if (this.#health.awaitIfDue(entry, nowMs)) nextMs = nowMs;
-        else if (this.#health.isStalled(entry, nowMs)) stalled.add(entry.route as Route);
+        else if (this.#health.isStalled(entry, nowMs))
+          stalled.set(route, stalled.get(route) !== false && !isLocal(entry.request.operation));
         this.#advance(entry, nowMs);
       }
       nextMs = Math.min(nextMs, Math.max(entry.wakeMs, nowMs + graceMs));
     }
     this.#drain(nowMs);
     if (this.#open.isAnyWaiting) nextMs = Math.min(nextMs, nowMs + responseMsMax);
-    for (const route of stalled) this.#health.stalled(route, nowMs);
+    for (const [route, needsLeader] of stalled) this.#health.stalled(route, nowMs, needsLeader);
     if (!this.hasLeaders && this.#streams.isAnyBehind) nextMs = Math.min(nextMs, this.#health.watchIsBehind(nowMs));
     this.#alarm.at(Math.min(nextMs, this.#restWhenUnused(nowMs)));
   }
@@ -567,5 +632,6 @@ export class Dispatcher {
   #rest(detail: string): void {
     this.#connector.rest(detail);
     this.#routes.leaders.close(detail);
+    this.#localNode.release(detail);
   }
 }

@@ -52,6 +52,10 @@ export class OpenCalls {
     return this.#byId.get(requestId);
   }
 
+  idsOn(route: Route): number[] {
+    return this.#byId.entries().flatMap(([requestId, entry]) => (entry.route === route ? requestId : []));
+  }
+
   /** True if a new non-blocking call should be rejected immediately, because its queue is overloaded and full. */
   rejectsOnArrival(request: CallRequest): boolean {
     if (this.#waitingCount === 0 || request.timeoutMs === null || request.queue === null) return false;

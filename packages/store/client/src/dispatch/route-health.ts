@@ -5,7 +5,7 @@ import type { CallEntry } from './call-entry.ts';
 import { setAwaited } from './open-calls.ts';
 import type { Route } from './route.ts';
 import type { Routes } from './routes.ts';
-import { isForLeader } from './traits.ts';
+import { isForLeader, isLocal } from './traits.ts';
 
 const stallMsMax = 30_000;
 /** A slow response lengthens the time that the next calls may take, up to this multiple of the configured time. */
@@ -14,6 +14,8 @@ const slowStallTimesMax = 4;
 interface RouteHealthParts {
   readonly routes: Routes;
   readonly connector: Connector;
+  /** True if there are local watches on the main connection. */
+  readonly hasLocalWatches: () => boolean;
   /** Called after a dial has started, which needs a timer. */
   readonly onDial: () => void;
 }
@@ -29,6 +31,8 @@ export class RouteHealth {
   #stallMs: number;
   /** The earliest time at which the main connection may switch again. */
   #switchDueMs = 0;
+  /** True while all reasons for the next switch need a leader. */
+  #needsLeader = true;
 
   constructor(stallMs: number, parts: RouteHealthParts) {
     this.#parts = parts;
@@ -63,9 +67,10 @@ export class RouteHealth {
     return true;
   }
 
-  stalled(route: Route, nowMs: number): void {
+  /** `needsLeader` is true if all of the stalled calls need one. */
+  stalled(route: Route, nowMs: number, needsLeader: boolean): void {
     const { main, leaders } = this.#parts.routes;
-    if (route === main) this.#leave(route, nowMs);
+    if (route === main) this.#leave(route, nowMs, needsLeader);
     else leaders.drop(route, 'calls on this connection are stalled');
   }
 
@@ -74,7 +79,7 @@ export class RouteHealth {
     if (code !== 'STOPPING' && code !== 'STORAGE_FULL') return false;
     const isMain = route === this.#parts.routes.main;
     if (isMain && code === 'STOPPING') this.switchNode();
-    else this.#leave(route, nowMs);
+    else this.#leave(route, nowMs, false);
     return !isMain && code === 'STORAGE_FULL';
   }
 
@@ -85,7 +90,7 @@ export class RouteHealth {
     if (request.patient || !('timeout' in answer)) return;
     if (answer.timeout) {
       // The node may be cut off from the quorum without knowing it yet.
-      if (queue?.isBusy(nowMs) !== true) this.#leave(route, nowMs);
+      if (queue?.isBusy(nowMs) !== true) this.#leave(route, nowMs, !isLocal(request.operation));
       return;
     }
     queue?.served(entry.sentMs, nowMs);
@@ -106,12 +111,16 @@ export class RouteHealth {
    * Returns when to call this method again.
    */
   watchIsBehind(nowMs: number): number {
-    this.#leave(this.#parts.routes.main, nowMs);
+    this.#leave(this.#parts.routes.main, nowMs, true);
     return this.#switchDueMs;
   }
 
-  switchNode(): void {
-    this.#parts.connector.moveOn();
+  /**
+   * A call that `needsLeader` gains nothing at a node that knows none. A client with local watches does not go there, so
+   * that its local reads and quorum-less writes stay with the node of those watches.
+   */
+  switchNode(needsLeader = false): void {
+    this.#parts.connector.moveOn(needsLeader && this.#parts.hasLocalWatches());
     this.#parts.onDial();
   }
 
@@ -123,12 +132,14 @@ export class RouteHealth {
     return this.#stallMs + 2 * this.#parts.connector.patienceMs(nowMs);
   }
 
-  #leave(route: Route, nowMs: number): void {
+  #leave(route: Route, nowMs: number, needsLeader: boolean): void {
     const { main, leaders } = this.#parts.routes;
     if (route !== main) return leaders.leave(route);
+    this.#needsLeader &&= needsLeader;
     if (nowMs < this.#switchDueMs) return;
     this.#switchDueMs = nowMs + this.#stallMs;
     this.#stallMs = Math.min(2 * this.#stallMs, stallMsMax);
-    this.switchNode();
+    this.switchNode(this.#needsLeader);
+    this.#needsLeader = true;
   }
 }

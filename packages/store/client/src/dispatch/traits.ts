@@ -168,6 +168,11 @@ export function isAdminChange({
   return !repeatable || kind === 'splitPartitions' || kind === 'setHistory';
 }
 
+/** True if a node serves the operation without a leader. */
+export function isLocal(operation: Operation | ControlOperation): boolean {
+  return 'consistent' in operation && !operation.consistent;
+}
+
 /** A write that is acknowledged without a quorum, and promoted later. */
 export function isQuorumless(operation: Operation | ControlOperation): boolean {
   const { kind } = operation;

@@ -329,7 +329,8 @@ export class Regions {
       return () => {};
     }
     this.#streams.add(entry);
-    (stream.staysHome && home !== this.#current.region ? this.#laneOf(home) : this.#current).open(entry);
+    if (stream.staysHome && home !== this.#current.region) this.#laneOf(home).open(entry);
+    else ([...this.#all()].find((lane) => !stream.staysHome && lane.holds(stream)) ?? this.#current).open(entry);
     return () => {
       this.#streams.delete(entry);
       for (const lane of this.#all()) if (lane.endStream(entry)) return;

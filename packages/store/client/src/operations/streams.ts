@@ -1,5 +1,5 @@
 import type { Answer } from '@skerry/protocol';
-import type { StreamEntry } from '../dispatch/call-entry.ts';
+import type { Stream, StreamEntry } from '../dispatch/call-entry.ts';
 import type { Host } from '../host.ts';
 import type { Link } from '../connection/link.ts';
 import type { OpenCalls } from '../dispatch/open-calls.ts';
@@ -7,7 +7,8 @@ import type { Route } from '../dispatch/route.ts';
 
 interface StreamsParts {
   readonly open: OpenCalls;
-  readonly main: Route;
+  /** The connection that a watch should use. */
+  readonly routeOf: (stream: Stream) => Route;
   readonly catchUpMs: number;
 }
 
@@ -17,15 +18,18 @@ interface StreamsParts {
  */
 const begunAtOnce = 128;
 
+interface Burst {
+  /** How many more watch requests it allows. */
+  room: number;
+  readonly held: StreamEntry[];
+}
+
 /** The watches of one region. Each watch is requested again on every new connection. */
 export class Streams {
   readonly #host: Host;
   readonly #parts: StreamsParts;
   readonly #all = new Set<StreamEntry>();
-  #link: Link | null = null;
-  /** How many more watch requests the current burst allows. */
-  #room = begunAtOnce;
-  #held: StreamEntry[] = [];
+  readonly #bursts = new WeakMap<Link, Burst>();
 
   constructor(host: Host, parts: StreamsParts) {
     this.#host = host;
@@ -34,6 +38,10 @@ export class Streams {
 
   get size(): number {
     return this.#all.size;
+  }
+
+  get local(): StreamEntry[] {
+    return [...this.#all].filter(({ stream }) => stream.isLocal);
   }
 
   get isAnyBehind(): boolean {
@@ -51,9 +59,9 @@ export class Streams {
   }
 
   /** Sends a watch's request again. Returns false if this region does not have the watch. */
-  resend(entry: StreamEntry, link: Link | null): boolean {
+  resend(entry: StreamEntry): boolean {
     if (!this.#all.has(entry)) return false;
-    this.send(entry, link);
+    this.send(entry);
     return true;
   }
 
@@ -71,31 +79,31 @@ export class Streams {
     this.#all.clear();
   }
 
-  sendAll(link: Link): void {
-    for (const entry of this.#all) this.send(entry, link);
+  sendAll(): void {
+    for (const entry of this.#all) this.send(entry);
   }
 
-  /** Sends a watch's request, unless it has already been sent or there is no connection. */
-  send(entry: StreamEntry, link: Link | null): void {
-    if (link?.welcome == null || entry.requestId !== null) return;
-    if (link !== this.#link) {
-      this.#link = link;
-      this.#room = begunAtOnce;
-      this.#held = [];
-    }
-    if (this.#room === 0) {
-      this.#held.push(entry);
+  /** Sends a watch's request, unless it has already been sent or its node does not respond. */
+  send(entry: StreamEntry): void {
+    const { open, routeOf, catchUpMs } = this.#parts;
+    const route = routeOf(entry.stream);
+    const { link, views } = route;
+    if (link?.welcome == null || link.silentSinceMs !== null || entry.requestId !== null) return;
+    const burst = this.#bursts.get(link) ?? { room: begunAtOnce, held: [] };
+    this.#bursts.set(link, burst);
+    if (burst.room === 0) {
+      burst.held.push(entry);
       return;
     }
-    const { open, main, catchUpMs } = this.#parts;
     const asked = entry.stream.operation(link.welcome.region);
     const cursor = asked.kind === 'watch' ? asked.cursor : null;
-    if (--this.#room === 0) link.measure(() => this.#goOn(link));
+    if (--burst.room === 0) link.measure(() => this.#goOn(burst));
     const requestId = open.add(entry, this.#host.nowMs());
+    entry.route = route;
     entry.hasBatch = entry.isBehind = false;
-    const { node } = main.views;
+    const { node } = views;
     const { partition, adjust } = entry.stream;
-    const missing = main.views.missing(partition);
+    const missing = views.missing(partition);
     const waitMs = node.stuck.has(partition) ? 0 : Number.isFinite(catchUpMs) ? Math.ceil(catchUpMs) : null;
     const request = { operation: asked, after: { partitions: missing, waitMs }, node };
     const { operation, after } = adjust?.(request) ?? request;
@@ -107,34 +115,30 @@ export class Streams {
   }
 
   answered(entry: StreamEntry, answer: Answer): void {
-    const { open, main } = this.#parts;
+    const { views } = entry.route as Route;
     const { partition, onAnswer } = entry.stream;
     if (answer.kind !== 'watch') {
-      open.remove(entry);
-      return onAnswer(answer, main.views.node);
+      this.#parts.open.remove(entry);
+      return onAnswer(answer, views.node);
     }
-    const isUnchecked = answer.reset !== undefined && !main.views.node.hasAll(entry.unchecked);
+    const isUnchecked = answer.reset !== undefined && !views.node.hasAll(entry.unchecked);
     // A node does not report its retired logs, so only the node can tell whether a state is behind. A watch that started
     // from now has not asked it, but a resumed one does.
     if (isUnchecked && entry.hasBatch) return this.#restart(entry);
     entry.hasBatch = true;
     entry.isBehind = answer.behind === true;
-    main.views.token.fold(partition, main.views.node);
-    onAnswer(isUnchecked ? { ...answer, behind: true } : answer, main.views.node);
+    views.token.fold(partition, views.node);
+    onAnswer(isUnchecked ? { ...answer, behind: true } : answer, views.node);
   }
 
   #restart(entry: StreamEntry): void {
-    const { open, main } = this.#parts;
-    if (entry.requestId !== null) main.link?.send({ kind: 'cancel', requestId: entry.requestId }, 8);
-    open.remove(entry);
-    this.resend(entry, main.link);
+    if (entry.requestId !== null) entry.route?.link?.send({ kind: 'cancel', requestId: entry.requestId }, 8);
+    this.#parts.open.remove(entry);
+    this.resend(entry);
   }
 
-  #goOn(link: Link): void {
-    if (link !== this.#link) return;
-    const held = this.#held;
-    this.#held = [];
-    this.#room = begunAtOnce;
-    for (const entry of held) if (this.#all.has(entry)) this.send(entry, link);
+  #goOn(burst: Burst): void {
+    burst.room = begunAtOnce;
+    for (const entry of burst.held.splice(0)) this.resend(entry);
   }
 }

@@ -151,6 +151,7 @@ export class WatchSource {
     this.#stream = {
       partition: prefix ? null : partitionOf(key, regions.welcome?.partitionCount ?? 1),
       staysHome: !(failover ?? regions.failover),
+      isLocal: pendingKeys !== undefined,
       operation: (region): ControlOperation => {
         // If the transfer of the current state was interrupted, the node sends it again from the start.
         this.#resetting = false;

@@ -120,6 +120,46 @@ describe('with several partitions', () => {
   });
 });
 
+test.each([1, 3])(
+  'a kill switch stays on while one node is dead and the others are cut apart, whatever the other calls do (%i partitions)',
+  async (partitions) => {
+    const cluster = await start({ partitions });
+    const db = await connectTo(cluster, 'eu-1', 'eu-2', 'eu-3');
+    await db.set('app/kill', 'off');
+    const [{ news }, whole] = [follow(db), followWhole(db)];
+    await cluster.advance(100);
+    cluster.stop('eu-3');
+    isolate(cluster, 'eu-1');
+    const blocked = db.set('other', 'on');
+    await cluster.advance(3_000);
+    await db.set('app/kill', 'on', local);
+    for (let round = 0; round < 10; round++) await cluster.finish(db.get('other', { blocking: false }));
+    // This read cannot complete either, and needs no leader, so it moves the main connection.
+    const read = { ...local, r: 2, blocking: false };
+    expect(db.connection?.node).toBe('eu-1');
+    for (let round = 0; round < 20 && db.connection?.node === 'eu-1'; round++)
+      await cluster.finish(db.get('other', read));
+    expect(db.connection?.node).toBe('eu-2');
+    await cluster.advance(1_000);
+    expect([news(), whole()]).toEqual([['app/kill=on?'], ['app/kill=off', 'app/kill=on?']]);
+    assertPresent(cluster.regions[0], 'a region').network.healAll();
+    await cluster.finish(blocked);
+    await cluster.advance(3_000);
+    expect([news(), whole().slice(2)]).toEqual([['app/kill=on'], ['app/kill=on']]);
+  },
+);
+
+test('a watch leaves a node that is cut off for one that has a leader', async () => {
+  const cluster = await start();
+  const [db, majority] = [await connectTo(cluster, 'eu-1', 'eu-2', 'eu-3'), await connectTo(cluster, 'eu-2')];
+  const { news } = follow(db);
+  await cluster.advance(100);
+  isolate(cluster, 'eu-1');
+  await cluster.finish(majority.set('app/kill', 'on'));
+  await cluster.advance(5_000);
+  expect(news()).toEqual(['app/kill=on']);
+});
+
 test('a pending write hides older committed changes, and gives way to the newer one that it loses to', async () => {
   const cluster = await start();
   const [db, majority] = [await connectTo(cluster, 'eu-1'), await connectTo(cluster, 'eu-2')];
