@@ -18,7 +18,7 @@ const options = { ...deliveryRegion, launcher: inThisProcess };
 const run = (region: Region, line: string, token = bootstrapToken): Promise<string> =>
   outputIn(region, [...line.split(' '), '--access-token', token]);
 
-describe.each(['0.4', '0.5', '0.6'])('data written by version %s', { timeout: 120_000 }, (release) => {
+describe.each(['0.4', '0.5', '0.6', '0.7'])('data written by version %s', { timeout: 120_000 }, (release) => {
   const fixture = `release-${release}-delivery`;
   const { user, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const pipeline = { bin: skerryBin, accessToken: user.accessToken };

@@ -1,17 +1,18 @@
-// The fixture `format-9-documents`: a node with a compacted document, whose chunk has an index of its changes.
+// The fixtures `*-documents`: a node with a compacted document, whose chunk has an index of its changes.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadDocumentEngine } from '../../../packages/store/crdt/src/index.ts';
-import { outputIn } from '../../support/harness/in-process.ts';
 import { withRegion } from '../../support/harness/region.ts';
-import { fixturePath, pack } from './folders.ts';
+import { fixturePath, pack, runCli } from './folders.ts';
 import { mapsRegion } from './maps.ts';
+import { binOfVersion, librariesOf, type Version } from './service.ts';
 
-export async function recordDocuments(fixture: string): Promise<void> {
+export async function recordDocuments(fixture: string, version: Version): Promise<void> {
   const directory = fixturePath(fixture);
   mkdirSync(directory);
-  await withRegion(mapsRegion, async (region) => {
-    await outputIn(region, ['upgrade', 'finalize']);
+  const [bin, { connect }] = [await binOfVersion(version), await librariesOf(version)];
+  await withRegion({ ...mapsRegion, bin, connect }, async (region) => {
+    await runCli(bin, region, ['upgrade', 'finalize']);
     const db = await region.client();
     const engine = await loadDocumentEngine();
     const changes: Record<string, unknown> = {};

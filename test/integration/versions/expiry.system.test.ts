@@ -7,9 +7,9 @@ import { deadlineMs, expiryRegion, names } from './expiry.ts';
 import { fixturePath, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
-const fixture = 'format-9-expiry';
+const fixtures = ['format-9-expiry', 'release-0.7-expiry'];
 
-test('recorded deadlines are read from a data directory, a backup and an export', async () => {
+test.each(fixtures)('the deadlines of %s are read from a data directory, a backup and an export', async (fixture) => {
   const region = await startRegion({ ...expiryRegion, folder: unpack(fixture), launcher: inThisProcess });
   const db = await region.client();
   const expectLiveValues = async (): Promise<void> => {

@@ -1,26 +1,27 @@
-// The fixture `format-9-expiry`: a node with live and hidden values of every type, its backup and its export.
+// The fixtures `*-expiry`: a node with live and hidden values of every type, its backup and its export.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { outputIn } from '../../support/harness/in-process.ts';
 import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
-import { fixturePath, pack } from './folders.ts';
+import { fixturePath, pack, runCli } from './folders.ts';
+import { binOfVersion, librariesOf, type Version } from './service.ts';
 
 export const expiryRegion: RegionOptions = { nodes: 1, settings: { partitions: 1, journalFileBytes: 65_536 } };
 export const deadlineMs: number = Date.UTC(2_200);
 /** The keys under both `hidden/` and `live/`, in order. */
 export const names = ['counter', 'document', 'flag', 'multi', 'register', 'set'] as const;
 
-export async function recordExpiry(fixture: string): Promise<void> {
+export async function recordExpiry(fixture: string, version: Version): Promise<void> {
   const directory = fixturePath(fixture);
   mkdirSync(directory);
-  await withRegion(expiryRegion, async (region) => {
-    await outputIn(region, ['upgrade', 'finalize']);
+  const [bin, { connect }] = [await binOfVersion(version), await librariesOf(version)];
+  await withRegion({ ...expiryRegion, bin, connect }, async (region) => {
+    await runCli(bin, region, ['upgrade', 'finalize']);
     const db = await region.client();
     for (const prefix of ['hidden/', 'live/']) await addValues(db, prefix);
     for (const name of names) await db.expireAt(`hidden/${name}`, Date.UTC(2_020));
-    await outputIn(region, ['backup', 'save', join(directory, 'backup.jsonl')]);
-    await outputIn(region, ['kv', 'export', join(directory, 'export.jsonl'), '--format', 'jsonl']);
+    await runCli(bin, region, ['backup', 'save', join(directory, 'backup.jsonl')]);
+    await runCli(bin, region, ['kv', 'export', join(directory, 'export.jsonl'), '--format', 'jsonl']);
     await region.stop();
     pack(region, fixture);
   });

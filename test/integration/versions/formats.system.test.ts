@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Release } from '../../support/harness/builds.ts';
+import { thisVersion, type Release } from '../../support/harness/builds.ts';
 import { missing, type Kept } from '../../scenarios/lib/kept.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Region } from '../../support/harness/region.ts';
@@ -39,9 +39,9 @@ if (wanted !== undefined) test(`the fixture ${wanted} is recorded`, () => record
 
 function record(name: string): Promise<void> {
   if (name.startsWith('frames-')) return recordFrames(name.slice('frames-'.length) as Release);
-  if (name.endsWith('-expiry')) return recordExpiry(name);
-  if (name.endsWith('-documents')) return recordDocuments(name);
-  if (name.endsWith('-maps')) return recordMaps(name);
+  if (name.endsWith('-expiry')) return recordExpiry(name, thisVersion);
+  if (name.endsWith('-documents')) return recordDocuments(name, thisVersion);
+  if (name.endsWith('-maps')) return recordMaps(name, thisVersion);
   return name.startsWith('format-') ? recordLinkedRegions(name, null) : recordRelease(name as Release);
 }
 

@@ -14,7 +14,7 @@ import { startRegion } from './regions.ts';
 const run = (region: Region, line: string): Promise<string> =>
   outputIn(region, [...line.split(' '), '--access-token', bootstrapToken]);
 
-describe.each(['0.6'])('the change rules, bypass rights and dotenv schemas of %s', (release) => {
+describe.each(['0.6', '0.7'])('the change rules, bypass rights and dotenv schemas of %s', (release) => {
   const fixture = `release-${release}-guards`;
   const { token, rules } = readJson<Recorded>(fixture, 'recorded.json');
 
@@ -47,15 +47,18 @@ describe.each(['0.6'])('the change rules, bypass rights and dotenv schemas of %s
     const accessToken = (await run(region, 'access token create bob --role more')).trim();
     const bypassOnly = await region.client(region.nodes, { accessToken });
     const write = (): Promise<unknown> => bypassOnly.set('more/key', 'A=1', { bypass: 'incident' });
-    await expect(write()).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
     const finalize = (): Promise<CommandResult> =>
       skerry(region.nodes[0]?.clientUrl ?? '', ['upgrade', 'finalize', '--access-token', bootstrapToken]);
-    expect(await finalize()).toMatchObject({
-      code: 0,
-      err: expect.stringMatching(
-        /^Warning: .* the role more gains rights .* change the keys under "more\/" with a bypass/m,
-      ),
-    });
+    // From cluster version 0.7, a bypass needs no right to write.
+    if (release === '0.6') {
+      await expect(write()).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
+      expect(await finalize()).toMatchObject({
+        code: 0,
+        err: expect.stringMatching(
+          /^Warning: .* the role more gains rights .* change the keys under "more\/" with a bypass/m,
+        ),
+      });
+    }
     expect(await write()).toMatchObject({ valid: true });
     expect(await finalize()).toMatchObject({ code: 0, err: '' });
     await expectEnforced(region);

@@ -23,6 +23,7 @@ const fixtures = [
   { fixture: 'release-0.5-regions', hasRoles: true },
   { fixture: 'format-9-lives', hasRoles: true },
   { fixture: 'release-0.6-regions', hasRoles: true },
+  { fixture: 'release-0.7-regions', hasRoles: true },
 ];
 
 describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {

@@ -6,7 +6,7 @@ import { discarded, survivingRegion, type Sessions } from './lost-region.ts';
 import { startRegion } from './regions.ts';
 import { storedHeader } from './stored-header.ts';
 
-test.each(['release-0.6-discarded'])(
+test.each(['release-0.6-discarded', 'release-0.7-discarded'])(
   'the region of %s marks a session that saw its discarded entry as behind, before and after finalizing',
   async (fixture) => {
     const folder = unpack(fixture);

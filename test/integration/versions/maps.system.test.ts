@@ -7,9 +7,9 @@ import { fixturePath, unpack } from './folders.ts';
 import { mapsRegion } from './maps.ts';
 import { startRegion } from './regions.ts';
 
-const fixture = 'format-9-maps';
+const fixtures = ['format-9-maps', 'release-0.7-maps'];
 
-test('recorded maps are read from a data directory, a backup and an export', async () => {
+test.each(fixtures)('the maps of %s are read from a data directory, a backup and an export', async (fixture) => {
   const region = await startRegion({ ...mapsRegion, folder: unpack(fixture), launcher: inThisProcess });
   const db = await region.client();
   const expectMaps = async (): Promise<void> => {

@@ -7,10 +7,13 @@ import { fill, largeValue } from '../../scenarios/lib/kept.ts';
 import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
 import { recordAgentCache, recordAgentDirectories } from './agent-directories.ts';
 import { recordDelivery } from './delivery.ts';
+import { recordDocuments } from './documents.ts';
+import { recordExpiry } from './expiry.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';
 import { recordGuards } from './guards.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
 import { recordLostRegion } from './lost-region.ts';
+import { recordMaps } from './maps.ts';
 import { recordManifest } from './repository.ts';
 import { librariesOf, schema } from './service.ts';
 
@@ -79,6 +82,11 @@ export async function recordRelease(release: Release): Promise<void> {
     await recordAgentCache(`${fixture}-agent-cache`, bin);
     await recordGuards(`${fixture}-guards`, release);
     await recordLostRegion(`${fixture}-discarded`, release);
+  }
+  if (release >= '0.7') {
+    await recordExpiry(`${fixture}-expiry`, release);
+    await recordMaps(`${fixture}-maps`, release);
+    await recordDocuments(`${fixture}-documents`, release);
   }
 }
 

@@ -7,7 +7,8 @@ import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 import { startRepository, withSchemas } from './repository.ts';
 
-describe.each(['release-0.5-manifest', 'release-0.6-manifest'])('the repository of %s', (fixture) => {
+describe.each(['0.5', '0.6', '0.7'])('the repository of %s', (release) => {
+  const fixture = `release-${release}-manifest`;
   const { token, hash } = readJson<{ token: string; hash: string }>(fixture, 'recorded.json');
 
   test.each(['data directory', 'backup'])(
