@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { binOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, whyNoBuilds } from '../../support/harness/builds.ts';
 import { cleanedUp } from '../../support/harness/cleanup.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Program } from '../../support/harness/program.ts';
@@ -59,11 +59,11 @@ describe.skipIf(!hasPython)('agents with commands (skipped without Python)', { t
     await settle('fixed');
   });
 
-  // The test is skipped if the previous release cannot be built.
-  test.skipIf(whyNoBuilds(previousRelease) !== null)(
-    'of the previous release pause for the harm that a newer agent reports, and take its fix',
+  // The test is skipped if the release cannot be built.
+  test.skipIf(whyNoBuilds('0.6') !== null)(
+    'of 0.6 pause for the harm that a newer agent reports, and take its fix',
     async () => {
-      const old = await binOf(previousRelease);
+      const old = await binOf('0.6');
       const { db, agents, write, running, settle } = await startFleet([undefined, old, old, old]);
       const olds = agents.slice(1);
 

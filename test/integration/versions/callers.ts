@@ -6,6 +6,12 @@ import { pause, until } from '../../support/harness/until.ts';
 
 /** Without this rest, the callers take the CPU that a restarting node needs. A node is down for many times as long. */
 const restMs = 25;
+const hour = { expiresInMs: 3_600_000 };
+
+interface CallersOptions {
+  /** If true, each round also uses the deadlines, maps and typed steps of cluster version 0.7. */
+  readonly hasValueFeatures: boolean;
+}
 
 /**
  * One client for each node of a region, with all endpoints, which tolerates no failed call. The first is of the previous release.
@@ -13,6 +19,7 @@ const restMs = 25;
  */
 export class Callers {
   readonly #region: Region;
+  readonly #options: CallersOptions;
   /** The completed rounds of each client. */
   readonly #rounds: number[] = [];
   readonly #written: Record<string, string> = {};
@@ -20,12 +27,13 @@ export class Callers {
   readonly #loops: Promise<unknown>[] = [];
   #isStopped = false;
 
-  private constructor(region: Region) {
+  private constructor(region: Region, options: CallersOptions) {
     this.#region = region;
+    this.#options = options;
   }
 
-  static async start(region: Region): Promise<Callers> {
-    const callers = new Callers(region);
+  static async start(region: Region, options: CallersOptions): Promise<Callers> {
+    const callers = new Callers(region, options);
     const urls = region.nodes.map(({ clientUrl }) => clientUrl);
     for (const index of urls.keys()) {
       const open = index === 0 ? await loadConnect(previousRelease) : connect;
@@ -60,7 +68,18 @@ export class Callers {
       for await (const { key, value } of db.entries('load/', { consistent: false })) found[key] = value;
       expect(found, node.name).toEqual(this.#written);
       expect((await db.counter('rounds').get({ consistent: false })).value, node.name).toBe(total);
+      if (this.#options.hasValueFeatures) await this.#expectValues(db, total);
     }
+  }
+
+  async #expectValues(db: Client, total: bigint): Promise<void> {
+    const local = { consistent: false };
+    expect(await db.map('progress').get(local)).toMatchObject({
+      value: Object.fromEntries(this.#rounds.entries()),
+      expiresAtMs: expect.any(Number) as number,
+    });
+    expect((await db.counter('sales').get(local)).value).toBe(total);
+    await expect.poll(async () => (await db.list('brief/', local)).entries, { timeout: 30_000 }).toEqual([]);
   }
 
   async #loop(db: Client, index: number): Promise<void> {
@@ -72,8 +91,28 @@ export class Callers {
       // A quorum-less write may still be on a node that is down, and the response then says so (I13).
       if (read.behind !== true) expect(read).toMatchObject({ valid: true, value });
       expect(await db.counter('rounds').add(1, options)).toMatchObject({ valid: true });
+      if (this.#options.hasValueFeatures) await useValueFeatures(db, index, round);
       this.#rounds[index] = round;
       await pause(restMs);
     }
   }
+}
+
+/** The keys under `brief/` expire while nodes of both releases run, and some updates find their map expired. */
+async function useValueFeatures(db: Client, index: number, round: number): Promise<void> {
+  const consistent = round % 2 === 0;
+  const brief = { expiresInMs: round % 4 < 2 ? 1 : 500 };
+  const responses = await Promise.all([
+    db.map('progress').update({ [index]: round }, hour),
+    db.set(`brief/session/${index}/${round}`, 'open', { ...brief, consistent }),
+    db.map(`brief/cart/${index}`).update({ [round % 8]: round }, { ...brief, consistent }),
+    db.map('brief/shared').update({ [index]: round }, { ...brief, regions: 'majority' }),
+    db.txn({
+      then: [
+        { counter: 'sales', add: 1 },
+        { set: `brief/order/${index}`, value: 'paid', ...brief },
+      ],
+    }),
+  ]);
+  for (const response of responses) expect(response).toMatchObject({ valid: true });
 }

@@ -1,9 +1,9 @@
-// Programs of the previous release, which knows no deadlines, against a finalized cluster that has some.
+// Programs of an earlier release against a cluster that has deadlines. Those of 0.6 know none.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { expect, onTestFinished } from 'vitest';
-import { binOf, loadConnect, previousRelease } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, type Release } from '../../support/harness/builds.ts';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { skerryBin, startAgent } from '../../support/harness/cli.ts';
 import type { Cluster } from '../../support/harness/cluster.ts';
@@ -14,8 +14,8 @@ import { runCli } from './folders.ts';
 const eventually = { timeout: 30_000 };
 const hourMs = 3_600_000;
 
-export async function releasedClient({ nodes }: Region): Promise<Client> {
-  const open = await loadConnect(previousRelease);
+export async function releasedClient({ nodes }: Region, release: Release): Promise<Client> {
+  const open = await loadConnect(release);
   const db = await open({ endpoints: nodes.map(({ clientUrl }) => clientUrl), failover: false });
   onTestFinished(() => db.close());
   return db;
@@ -31,13 +31,13 @@ function startReloading(bin: string, { nodes }: Region): () => string[] {
 }
 
 /** The released client and agent, and the current agent, see an expiry as a delete and follow a late extension. */
-export async function expectExpiryFollowed(cluster: Cluster): Promise<void> {
+export async function expectExpiryFollowed(cluster: Cluster, release: Release): Promise<void> {
   const [home, ...others] = cluster.regions as readonly [Region, Region, ...Region[]];
-  const [near, far, old] = [await home.client(), await others[0].client(), await releasedClient(home)];
+  const [near, far, old] = [await home.client(), await others[0].client(), await releasedClient(home, release)];
   await near.counter('shop/visits').add(1, { expiresInMs: hourMs });
   await near.set('shop/banner', 'sale', { expiresInMs: hourMs });
   await expect.poll(async () => (await far.get('shop/banner')).value, eventually).toBe('sale');
-  const agents = [await binOf(previousRelease), skerryBin].map((bin) => startReloading(bin, home));
+  const agents = [await binOf(release), skerryBin].map((bin) => startReloading(bin, home));
   const watch = old.watch('shop/', { prefix: true, cursor: '' });
   const expectSeen = async (value: string | null, loads: readonly string[]): Promise<void> => {
     for (let isSeen = false; !isSeen;) {
@@ -65,9 +65,9 @@ export async function expectExpiryFollowed(cluster: Cluster): Promise<void> {
   await watch.return();
 }
 
-/** Neither a backup, a restore nor a prefix rollback by the release makes a session permanent. */
+/** Neither a backup, a restore nor a prefix rollback by 0.6 makes a session permanent. */
 export async function expectDeadlinesPreserved(region: Region): Promise<void> {
-  const [bin, db] = [await binOf(previousRelease), await region.client()];
+  const [bin, db] = [await binOf('0.6'), await region.client()];
   const file = join(temporaryDirectory(), 'backup.jsonl');
   const stored = async (): Promise<unknown[]> =>
     (await db.list('app/', { withExpired: true })).entries.map(({ key, expiresAtMs }) => [key, expiresAtMs]);
@@ -80,7 +80,7 @@ export async function expectDeadlinesPreserved(region: Region): Promise<void> {
 
   const restore = ['backup', 'restore', file, '--prefix', 'app/', '--mode', 'merge'];
   expect(await runCli(bin, region, restore)).toBe('restored 1 key; 2 skipped (attached to a lease)\n');
-  const { skipped } = await (await releasedClient(region)).rollback('app/', { prefix: true, time });
+  const { skipped } = await (await releasedClient(region, '0.6')).rollback('app/', { prefix: true, time });
   expect(skipped).toContainEqual({ key: 'app/session', reason: 'leased' });
   expect(await stored()).toEqual([['app/mode', undefined]]);
 
@@ -91,7 +91,7 @@ export async function expectDeadlinesPreserved(region: Region): Promise<void> {
   ]);
 }
 
-/** Every node refuses a deadline, whichever release it runs, and writes nothing. */
+/** Below cluster version 0.7, every node refuses a deadline, whichever release it runs, and writes nothing. */
 export async function expectDeadlinesRefused(region: Region): Promise<void> {
   for (const node of region.nodes) {
     const db = await region.pinned(node);

@@ -1,8 +1,8 @@
-// Programs of the previous release, which knows no maps, against a finalized cluster that has some.
+// Programs of 0.6, which knows no maps, against a finalized cluster that has some.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { binOf, previousRelease } from '../../support/harness/builds.ts';
+import { binOf } from '../../support/harness/builds.ts';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { startAgent } from '../../support/harness/cli.ts';
 import type { Cluster } from '../../support/harness/cluster.ts';
@@ -15,7 +15,7 @@ const eventually = { timeout: 30_000 };
 
 /** The released client, CLI and agent see a map as a register that holds its JSON, and their backup keeps it a map. */
 export async function expectMapsShownAsRegisters(region: Region): Promise<void> {
-  const [bin, db, old] = [await binOf(previousRelease), await region.client(), await releasedClient(region)];
+  const [bin, db, old] = [await binOf('0.6'), await region.client(), await releasedClient(region, '0.6')];
   const cwd = temporaryDirectory();
   await db.map('crm/cart').update({ tea: 1 }, { expiresInMs: 3_600_000 });
   await db.map('crm/user').update({ name: 'Ana' });
@@ -64,7 +64,7 @@ export async function expectMapsShownAsRegisters(region: Region): Promise<void> 
 /** The released client reads the conflict of a field as one between two registers. */
 export async function expectFieldConflictRead(cluster: Cluster): Promise<void> {
   const [home, ...others] = cluster.regions as readonly [Region, Region, ...Region[]];
-  const [near, far, old] = [await home.client(), await others[0].client(), await releasedClient(home)];
+  const [near, far, old] = [await home.client(), await others[0].client(), await releasedClient(home, '0.6')];
   for (const other of others) await cluster.cut(home, other);
   await near.map('crm/user').update({ plan: 'free', name: 'Ana' });
   await far.map('crm/user').update({ plan: 'pro' });
@@ -80,7 +80,7 @@ export async function expectFieldConflictRead(cluster: Cluster): Promise<void> {
     ]);
 }
 
-/** Every node refuses a map, whichever release it runs, and writes nothing. */
+/** Below cluster version 0.7, every node refuses a map, whichever release it runs, and writes nothing. */
 export async function expectMapsRefused(region: Region): Promise<void> {
   for (const node of region.nodes) {
     const db = await region.pinned(node);

@@ -44,15 +44,15 @@ test.skipIf(whyNoBuilds(...earlierVersions) !== null)(
 
     // As many regions are up as vote, so a number would count only the voters.
     await stop(2);
-    expect(await jsonOf(service.apply('0.7', '3', '1,100%'))).toMatchObject(promoted);
+    expect(await jsonOf(service.apply('0.8', '3', '1,100%'))).toMatchObject(promoted);
     await expectLoads(fleet, ['1', '2', '3']);
 
     const inNonVoter = ['--endpoint', home.nodes[0]?.clientUrl ?? ''];
-    for (const version of ['0.4', '0.7'] as const)
+    for (const version of ['0.4', '0.8'] as const)
       expect(await outputOf(service.run(version, 'lock --global job', [...inNonVoter, '--', 'echo', 'held']))).toBe(
         'held\n',
       );
-    expect(await outputOf(service.run('0.7', 'region set-voting region-4 true --timeout 1m'))).toBe('done\n');
+    expect(await outputOf(service.run('0.8', 'region set-voting region-4 true --timeout 1m'))).toBe('done\n');
     expect(await db.set('k', 'v', { regions: 'majority' })).toMatchObject({
       replicatedTo: ['region-1', 'region-2', 'region-4'],
     });

@@ -12,11 +12,11 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
   'under protections and freezes (skipped without the git history)',
   () => {
     test('a rollout of 0.5 passes if it lasts long enough and otherwise stays open, and 0.5 reads an abort for a freeze', async () => {
-      const region = await startNode('0.7');
+      const region = await startNode('0.8');
       const service = await Service.in(region);
       const instances = [await service.binding('0.5')];
       const protect = (time: string): Promise<string> =>
-        outputOf(service.run('0.7', `protect set shop --keys shop/** --min-rollout ${time}`));
+        outputOf(service.run('0.8', `protect set shop --keys shop/** --min-rollout ${time}`));
       await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
 
       // The bake time is a second.
@@ -37,9 +37,9 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
       expect(await jsonOf(service.rollout('0.5', 'promote'))).toMatchObject({ state: 'promoted' });
       await service.settled();
 
-      const controller = service.apply('0.7', '4', '100% --gate');
+      const controller = service.apply('0.8', '4', '100% --gate');
       await service.atGate(controller);
-      await outputOf(service.run('0.7', 'freeze set launch --keys shop/** --until 1h'));
+      await outputOf(service.run('0.8', 'freeze set launch --keys shop/** --until 1h'));
       expect(await controller.ended).toMatchObject({ code: 2, stdout: expect.stringContaining('"reason":"frozen"') });
       expect((await service.status('0.5')).summaries[0]).toMatchObject({ state: 'aborted', reason: 'frozen' });
       expect(await outputOf(service.run('0.5', 'rollout status shop/'))).toContain('launch');
@@ -50,9 +50,9 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
 
 // Skipped where the release cannot be built, as in a shallow clone.
 test.skipIf(whyNoBuilds('0.6') !== null)(
-  'a node of 0.6 gets no fixed stages, and a command of 0.6 must obey them and cannot drop them (skipped without the git history)',
+  'a command of 0.6 must obey fixed stages, and cannot drop them (skipped without the git history)',
   async () => {
-    const binOf = await binsOf(['0.6', '0.7']);
+    const binOf = await binsOf(['0.6', '0.8']);
     const run = (version: Version, region: Region, line: string) =>
       startCli(line.split(' '), {
         bin: binOf(version),
@@ -61,11 +61,9 @@ test.skipIf(whyNoBuilds('0.6') !== null)(
       }).ended;
     const protect = 'protect set shop --keys shop/**';
     const fixed = `${protect} --stages 1 --min-bake 1s`;
-    expect((await run('0.7', await startNode('0.6'), fixed)).stderr).toContain('runs Skerry 0.6');
-
-    const region = await startNode('0.7');
+    const region = await startNode('0.8');
     await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
-    expect(await run('0.7', region, fixed)).toMatchObject({ code: 0 });
+    expect(await run('0.8', region, fixed)).toMatchObject({ code: 0 });
     expect((await run('0.6', region, protect)).stderr).toContain('would drop');
     mkdirSync(join(region.folder, 'config'));
     writeFileSync(join(region.folder, 'config', 'app'), '1');

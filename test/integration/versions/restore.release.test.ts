@@ -77,13 +77,16 @@ const lines = (...patterns: RegExp[]): unknown =>
 describe.skipIf(whyNoBuilds(previousRelease) !== null)(
   'a restore into the previous release (skipped without the git history)',
   () => {
-    test.each(['0.5', '0.6'])('leaves nothing out at cluster version %s, and its tokens work', async (version) => {
-      const { code, out } = await restoreInto(version);
-      expect([code, out]).toEqual([
-        0,
-        'restored 1 key\nrestored 4 roles, 3 tokens, 1 issuer, 2 bindings\nrestored 2 schemas\nrestored 1 apply record\n',
-      ]);
-    });
+    test.each(['0.5', '0.6', '0.7'])(
+      'leaves nothing out at cluster version %s, and its tokens work',
+      async (version) => {
+        const { code, out } = await restoreInto(version);
+        expect([code, out]).toEqual([
+          0,
+          'restored 1 key\nrestored 4 roles, 3 tokens, 1 issuer, 2 bindings\nrestored 2 schemas\nrestored 1 apply record\n',
+        ]);
+      },
+    );
 
     test('names what cluster version 0.4 lacks, and its tokens work', async () => {
       const { code, out, warnings, access, target } = await restoreInto('0.4');

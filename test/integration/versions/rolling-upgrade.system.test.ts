@@ -7,9 +7,9 @@ import { filesOf, startRegion } from './regions.ts';
 import { upgrade, upgradeLastRegion, upgradeUnderLoad } from './rolling-upgrade.ts';
 
 // Skipped where the release cannot be built, as in a shallow clone.
-describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.6 (skipped without the git history)', () => {
-  test('is upgraded and finalized under load, one node goes back and forward, no call fails, and deadlines work only afterwards', () =>
-    upgradeUnderLoad('0.6'));
+describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.7 (skipped without the git history)', () => {
+  test('is upgraded and finalized under a load with deadlines and maps, one node goes back and forward, and no call fails', () =>
+    upgradeUnderLoad('0.7'));
 
   test('cannot take over the data directories of a finalized cluster or join it, and the logs say why', async () => {
     const previous = await binOf(previousRelease);
@@ -21,14 +21,14 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.6 (skippe
     await old.kill();
     const files = filesOf(old);
     expect([await old.downgrade(), filesOf(old)]).toEqual([1, files]);
-    expect(old.log).toMatch(/cannot be downgraded: the cluster version of .+ is 0\.7/);
+    expect(old.log).toMatch(/cannot be downgraded: the cluster version of .+ is 0\.8/);
     old.start({ bin: previous });
     expect(await old.ended).toBe(70);
-    expect(old.log).toContain('the data has the cluster version 0.7: start that release');
+    expect(old.log).toContain('the data has the cluster version 0.8: start that release');
 
     removeTestDirectory(old.dataFolder);
     old.start({ bin: previous });
-    const reason = 'the cluster version is 0.7, and the node runs 0.6: upgrade the node';
+    const reason = 'the cluster version is 0.8, and the node runs 0.7: upgrade the node';
     await until('the rejection', () => old.log.includes(reason) && others.some(({ log }) => log.includes(reason)));
     expect((await (await region.client(others)).set('k', 'v')).valid).toBe(true);
     region.requireNoCrash();

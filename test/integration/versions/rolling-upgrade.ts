@@ -9,8 +9,8 @@ import type { RegionNode } from '../../support/harness/node.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { Callers } from './callers.ts';
-import { expectDeadlinesPreserved, expectDeadlinesRefused, expectExpiryFollowed } from './expiry-beside-release.ts';
-import { expectFieldConflictRead, expectMapsRefused, expectMapsShownAsRegisters } from './maps-beside-release.ts';
+import { expectDeadlinesRefused, expectExpiryFollowed } from './expiry-beside-release.ts';
+import { expectMapsRefused } from './maps-beside-release.ts';
 import { readJson, runCli, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
@@ -24,6 +24,11 @@ function versionsIn({ nodes }: Region): Promise<string[]> {
   return Promise.all(nodes.map(async (node) => `0.${await node.metric('skerry_cluster_version')}`));
 }
 
+/** Replicas compare the hashes of what they write (I36), so this fails if the two releases apply an entry differently. */
+async function expectOneState({ nodes }: Region): Promise<void> {
+  for (const node of nodes) expect(await node.metric('skerry_hash_mismatches_total'), node.name).toBe(0);
+}
+
 /**
  * Upgrades and finalizes three nodes of the previous release under load, and takes one back and forward on the way. They have
  * the data that the release of their cluster version wrote, and were never finalized since.
@@ -31,8 +36,10 @@ function versionsIn({ nodes }: Region): Promise<string[]> {
 export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   const [previous, fixture] = [await binOf(previousRelease), `release-${clusterVersion}`];
   const region = await startRegion({ bin: previous, folder: unpack(fixture), settings });
-  const callers = await Callers.start(region);
+  const hasValueFeatures = clusterVersion >= '0.7';
+  const callers = await Callers.start(region, { hasValueFeatures });
   const restart = async (bin: string, node: RegionNode): Promise<void> => {
+    await expectOneState(region);
     await restartOn(bin, node);
     await callers.progress();
   };
@@ -42,23 +49,23 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   const returning = await region.leader();
   await restart(previous, returning);
   await expect(upgrade(region, 'finalize')).rejects.toThrow(
-    new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.6`),
+    new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.7`),
   );
-  await expectDeadlinesRefused(region);
-  await expectMapsRefused(region);
-  await expectTypedStepsRefused(region);
+  if (!hasValueFeatures) {
+    await expectDeadlinesRefused(region);
+    await expectMapsRefused(region);
+    await expectTypedStepsRefused(region);
+  }
   await restart(skerryBin, returning);
-  await expectDeadlinesRefused(region);
   expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
 
-  expect(await upgrade(region, 'finalize')).toBe('The cluster version is 0.7: the upgrade is finalized.\n');
-  await expect.poll(() => versionsIn(region), eventually).toEqual(['0.7', '0.7', '0.7']);
+  expect(await upgrade(region, 'finalize')).toBe('The cluster version is 0.8: the upgrade is finalized.\n');
+  await expect.poll(() => versionsIn(region), eventually).toEqual(['0.8', '0.8', '0.8']);
   await callers.progress();
 
   await callers.finish();
   expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
-  await expectDeadlinesPreserved(region);
-  await expectMapsShownAsRegisters(region);
+  await expectOneState(region);
   region.requireNoCrash();
 }
 
@@ -91,13 +98,13 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   for (const db of [near, far]) await db.evictRegion(old.name);
   await upgrade(first, 'finalize');
   await near.set('new', 'v', { message: 'finalized' });
-  await expect.poll(() => versionsIn(third), eventually).toEqual(['0.7']);
+  await expect.poll(() => versionsIn(third), eventually).toEqual(['0.8']);
   late.start();
   await old.ready();
   const inOld = await clientIn(old);
   await inOld.set('old', 'v');
   const told = link === 'direct' ? [node, late] : [node];
-  await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.7')));
+  await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.8')));
   expect((await near.get('old')).value).toBeNull();
   // Over NATS, the old region reads the other's stream from the broker by itself.
   if (link === 'direct') expect((await inOld.get('new')).value).toBeNull();
@@ -107,12 +114,11 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   await expect
     .poll(async () => (await inOld.history('new')).entries, eventually)
     .toMatchObject([{ message: 'finalized' }]);
-  await expectExpiryFollowed(cluster);
-  await expectFieldConflictRead(cluster);
+  await expectExpiryFollowed(cluster, previousRelease);
   for (const region of cluster.regions) region.requireNoCrash();
 }
 
-/** Neither a node of 0.6 nor a newer one may apply the steps that it knows, and drop the others. */
+/** Below cluster version 0.7, no node may apply the steps that it knows, and drop the others. */
 async function expectTypedStepsRefused(region: Region): Promise<void> {
   for (const node of region.nodes) {
     const db = await region.pinned(node);

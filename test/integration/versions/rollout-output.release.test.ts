@@ -69,7 +69,7 @@ test.skipIf(whyNoBuilds(...earlierVersions) !== null)(
   async () => {
     const previous: string[] = [];
     for (const version of earlierVersions) previous.push(...(await outputFields(version)));
-    const current = await outputFields('0.7');
+    const current = await outputFields('0.8');
     expect(previous).toEqual(
       expect.arrayContaining([
         'apply that is promoted.rollout.untested[]: string',

@@ -11,7 +11,7 @@ async function expectShown(service: Service, state: string): Promise<void> {
   const [latest] = summaries;
   expect(latest?.state).toBe(state);
   // The releases agree on every field that 0.4 knows.
-  expect((await service.status('0.7')).summaries).toMatchObject(summaries);
+  expect((await service.status('0.8')).summaries).toMatchObject(summaries);
   expect(await jsonOf(service.run('0.4', 'rollout ls -o json'))).toEqual({
     rollouts: [{ prefix: 'shop/', summary: latest }],
   });
@@ -26,11 +26,11 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)('the CLI of 0.4 (skipp
     const service = await Service.in(cluster.region(0));
     await cluster.level();
     const [stopping, staying] = await Promise.all([
-      service.binding('0.7', { name: 'stopping' }),
+      service.binding('0.8', { name: 'stopping' }),
       service.binding('0.4', { name: 'staying' }),
-      service.binding('0.7', { name: 'moving', home: cluster.region(1) }),
+      service.binding('0.8', { name: 'moving', home: cluster.region(1) }),
     ]);
-    await outputOf(service.apply('0.7', '2', '100%'));
+    await outputOf(service.apply('0.8', '2', '100%'));
     await service.settled();
     await expectShown(service, 'promoted');
 
@@ -40,9 +40,9 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)('the CLI of 0.4 (skipp
       return Object.entries({ ...rollout, ...report }).join('\n');
     };
     await expect.poll(allRecords, patience).toContain('"via":"region-1"');
-    const controller = service.apply('0.7', '3', '3,100% --gate --hold');
+    const controller = service.apply('0.8', '3', '3,100% --gate --hold');
     await service.atGate(controller);
-    const successor = await service.binding('0.7', { name: 'successor' });
+    const successor = await service.binding('0.8', { name: 'successor' });
     await stopping.stop();
     await expectLoads([successor], ['2', '3']);
     service.openGate(1);
@@ -87,11 +87,11 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)('the CLI of 0.4 (skipp
   });
 
   test('reads a rollout whose stage selected no instance, and promotes that rollout only with --force', async () => {
-    const service = await Service.in(await startNode('0.7'));
+    const service = await Service.in(await startNode('0.8'));
     service.write('override/app', 'overridden');
-    await outputOf(service.apply('0.7', '1'));
+    await outputOf(service.apply('0.8', '1'));
     const instance = await service.binding('0.4', { layers: ['default', 'override'] });
-    expect(await jsonOf(service.apply('0.7', '2', '1 --hold'))).toMatchObject({ rollout: { selected: 0 } });
+    expect(await jsonOf(service.apply('0.8', '2', '1 --hold'))).toMatchObject({ rollout: { selected: 0 } });
     await expectShown(service, 'held');
     expect((await service.status('0.4')).open).toMatchObject({ stages: [{ state: 'passed', selected: 0 }] });
     expect(await service.rollout('0.4', 'promote').ended).toMatchObject({

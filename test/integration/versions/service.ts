@@ -18,7 +18,7 @@ import { packagePath } from '../../support/package-path.mjs';
 export type Version = Release | typeof thisVersion;
 
 /** The releases that have agents, bindings and rollouts. */
-export const earlierVersions = ['0.4', '0.5', '0.6'] as const;
+export const earlierVersions = ['0.4', '0.5', '0.6', '0.7'] as const;
 export const versions: readonly Version[] = [...earlierVersions, thisVersion];
 export const patience = { timeout: 60_000, interval: 200 };
 export const schema = {

@@ -17,10 +17,10 @@ describe('an upgrade', () => {
     await runShort(context, finalizedUpgrade, { trials: 1, link: 'nats' });
   });
   test('keeps tickets, receipts and leases valid', (context) => runCheck(context, upgradeHandles, 1));
-  test('is required of nodes and regions of 0.1 to 0.5, which are rejected with that reason', (context) =>
+  test('is required of nodes and regions of 0.1 to 0.6, which are rejected with that reason', (context) =>
     runCheck(context, unsupportedVersion, 1));
-  test('is required of a region of 0.5 over NATS too', async (context) => {
-    await runShort(context, unsupportedVersion, { trials: 1, link: 'nats', only: '0.5' });
+  test.for(['0.5', '0.6'])('is required of a region of %s over NATS too', async (only, context) => {
+    await runShort(context, unsupportedVersion, { trials: 1, link: 'nats', only });
   });
   test('of the data format loses nothing when it is interrupted', (context) => runCheck(context, migration, 10));
   test('can be benchmarked against the previous release', (context) => runCheck(context, besideReleased, 1));

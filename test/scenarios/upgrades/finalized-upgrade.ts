@@ -93,10 +93,10 @@ async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Prom
     for (const region of cluster.regions) {
       await restart(region.nodes[index] as RegionNode, skerryBin);
       if (index < 2 || region !== first) continue;
-      // The command names the old nodes in a mixed region, and in one whose nodes all consider 0.6 finalized.
-      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.6/]);
+      // The command names the old nodes in a mixed region, and in one whose nodes all consider 0.7 finalized.
+      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.7/]);
     }
-  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.6, and all nodes run 0\.7\./]);
+  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.7, and all nodes run 0\.8\./]);
   await expectCli(first, 'status', [0, /waits to be finalized.*skerry upgrade finalize/]);
 
   const returning = await second.leader();
@@ -104,7 +104,7 @@ async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Prom
   await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.6`)]);
   await restart(returning, skerryBin);
 
-  await expectCli(last, 'upgrade finalize', [0, /^The cluster version is 0\.7: the upgrade is finalized\.\n$/]);
+  await expectCli(last, 'upgrade finalize', [0, /^The cluster version is 0\.8: the upgrade is finalized\.\n$/]);
   await load.progress();
   for (const region of cluster.regions) await expectCli(region, 'upgrade status', [0, /the upgrade is finalized/]);
   problems.push(...(await rollout.complete()));

@@ -11,11 +11,12 @@ import { fill, missing } from '../lib/kept.ts';
 import { report, type Report, type Scenario } from '../lib/scenario.ts';
 
 const remedies = {
-  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.7',
-  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.7',
-  '0.3': 'runs version 0.3: upgrade one release at a time, or stop all nodes and start them on 0.7',
-  '0.4': 'runs version 0.4: upgrade one release at a time, or stop all nodes and start them on 0.7',
-  '0.5': 'runs version 0.5: do a rolling upgrade to 0.6 first, or stop all nodes and start them on 0.7',
+  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.8',
+  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.8',
+  '0.3': 'runs version 0.3: upgrade one release at a time, or stop all nodes and start them on 0.8',
+  '0.4': 'runs version 0.4: upgrade one release at a time, or stop all nodes and start them on 0.8',
+  '0.5': 'runs version 0.5: upgrade one release at a time, or stop all nodes and start them on 0.8',
+  '0.6': 'runs version 0.6: do a rolling upgrade to 0.7 first, or stop all nodes and start them on 0.8',
 } as const;
 
 type Old = keyof typeof remedies;
@@ -32,11 +33,11 @@ const observeMs = 3_000;
 /** A node reports a rejection at most once for each direction and each of the three nodes that it can meet. */
 const linesMax = 6;
 
-/** Fault F13: the nodes and regions of 0.1 to 0.5 are rejected, and their clients and data keep working. */
+/** Fault F13: the nodes and regions of 0.1 to 0.6 are rejected, and their clients and data keep working. */
 export const unsupportedVersion: Scenario = {
   name: 'unsupported-version',
   summary:
-    'for 0.1 to 0.5: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
+    'for 0.1 to 0.6: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
   trials: 1,
   run: async ({ link = 'direct', only = '', say }) => {
     const chosen = releases.filter((release) => release.includes(only));
@@ -84,7 +85,7 @@ async function ownClientRefuses({ nodes }: Region): Promise<string[]> {
     (db) => db.close().then(() => 'a connection'),
     String,
   );
-  return outcome.includes('the node runs Skerry 0.5 or earlier') ? [] : [`this version's client got ${outcome}`];
+  return outcome.includes('the node runs Skerry 0.6 or earlier') ? [] : [`this version's client got ${outcome}`];
 }
 
 /** Starts the stopped region with its last node still on the old release, and upgrades that node afterwards. */
@@ -106,13 +107,14 @@ async function nodeIsRejected(region: Region, release: Old): Promise<string[]> {
 
 async function regionIsRejected(
   { upgraded, old }: Record<'upgraded' | 'old', Region>,
-  { link }: Trial,
+  { release, link }: Trial,
 ): Promise<string[]> {
   const callCount = (): number => old.nodes.flatMap(({ log }) => log.match(/connected to a region/g) ?? []).length;
   const callsBefore = callCount();
   for (const node of old.nodes) node.start();
   await old.ready();
-  const text = 'the region has a node of 0.5 or earlier, which 0.7 does not support: upgrade all of its nodes';
+  const named = release === '0.6' ? release : '0.5 or earlier';
+  const text = `the region has a node of ${named}, which 0.8 does not support: upgrade all of its nodes`;
   const logs = ({ nodes }: Region): boolean => nodes.some(({ log }) => log.includes(text));
   // Over NATS, the old releases do not read the reason of a refusal.
   await until('the rejection to be logged', () => logs(upgraded) && (link === 'nats' || logs(old)), 60_000);
