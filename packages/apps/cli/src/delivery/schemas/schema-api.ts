@@ -8,7 +8,7 @@ import type {
 } from '@skerry/protocol';
 import { CliError } from '@skerry/processes';
 import type { Terminal } from '../../base/terminal.ts';
-import { callApi, type Api, type ApiRequest } from '../../session/http-api.ts';
+import { ApiError, callApi, type Api, type ApiRequest } from '../../session/http-api.ts';
 
 /** The node responds only after it has validated stored values, each of which can take up to its time limit. */
 const checkTimeoutMs = 600_000;
@@ -30,6 +30,14 @@ export class SchemaApi {
 
   get(name: string): Promise<HttpSchemaResponse> {
     return this.#call({ path: pathOf(name) });
+  }
+
+  /** Like {@link get}, but resolves to null if the schema does not exist. */
+  find(name: string): Promise<HttpSchemaResponse | null> {
+    return this.get(name).catch((error: unknown) => {
+      if (error instanceof ApiError && error.problem.code === 'NOT_FOUND') return null;
+      throw error;
+    });
   }
 
   async set(
