@@ -33,6 +33,7 @@ export { skippingSchemas } from './skip-schemas.ts';
 export * from './bypass.ts';
 export * from './map-json.ts';
 export { bytesIn, contentBytes } from './contents.ts';
+export { isSameEntry } from './same-entry.ts';
 export {
   changeFields,
   earlierView,

@@ -130,7 +130,11 @@ export function json(name: string): JsonObject {
 export const keyAnswer: JsonObject = {
   description: 'The result.',
   headers: {
-    ETag: { schema: text, description: 'The version of the key, in quotes.' },
+    ETag: {
+      schema: text,
+      description:
+        'The version of the key, in quotes. A read may append a dash and letters, which identify the representation and a merged value.',
+    },
     'Skerry-Behind': {
       schema: { const: 'true' },
       description: 'Present if the value may be older than what the session has seen. A JSON body also sets behind.',
@@ -173,7 +177,7 @@ const idempotency: JsonObject = {
   description: 'Only a node of version 0.3 ignores the Idempotency-Key, while its region has a node of 0.2.',
 };
 
-export const notModified: JsonObject = { description: 'The key still has the version in If-None-Match.' };
+export const notModified: JsonObject = { description: 'The key still has the ETag in If-None-Match.' };
 
 export const writeAnswers: Readonly<Record<string, JsonObject>> = {
   200: keyAnswer,

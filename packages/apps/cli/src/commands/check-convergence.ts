@@ -1,7 +1,7 @@
+import { isSameEntry } from '@skerry/protocol';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
-import { sameEntry } from '../convergence/entries.ts';
 import { countOf, formatJson, formatTable, shorten, visible } from '../output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError } from '../output/shown.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -111,7 +111,7 @@ type NodeView = DifferingKey['views'][number];
 function groupsOf(views: readonly NodeView[]): NodeView[][] {
   const groups: NodeView[][] = [];
   for (const view of views) {
-    const group = groups.find(([first]) => first !== undefined && sameEntry(first.entry, view.entry));
+    const group = groups.find(([first]) => first !== undefined && isSameEntry(first.entry, view.entry));
     if (group === undefined) groups.push([view]);
     else group.push(view);
   }

@@ -1,9 +1,10 @@
+import { isSameEntry } from '@skerry/protocol';
 import { forEachLimited } from '@skerry/base';
 import type { Client, Runtime } from '@skerry/client';
 import { pause } from '../base/pause.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
 import type { CliContext } from '../session/command.ts';
-import { callTimeoutMs, compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
+import { callTimeoutMs, compareReaders, EntryReader, readEntry, type Entry } from './entries.ts';
 import { findNodes, missingNode, NodeConnections, type MissingNode } from './nodes.ts';
 
 /** Up to this many differing keys are rechecked one by one. With more, all keys are read again. */
@@ -206,5 +207,5 @@ class ComparisonRound {
 }
 
 function areSame(views: DifferingKey['views']): boolean {
-  return views.every(({ entry }) => sameEntry(entry, views[0]?.entry ?? null));
+  return views.every(({ entry }) => isSameEntry(entry, views[0]?.entry ?? null));
 }

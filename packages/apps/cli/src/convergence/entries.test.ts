@@ -1,10 +1,11 @@
+import { isSameEntry } from '@skerry/protocol';
 import { compareText } from '@skerry/base';
 import fc from 'fast-check';
 import type { Client } from '@skerry/client';
 import { proxyOf } from '@skerry/testing/internal';
 import { describe, expect, test } from 'vitest';
 import { startCli } from '../testing/test-cli.ts';
-import { compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
+import { compareReaders, EntryReader, readEntry, type Entry } from './entries.ts';
 
 const { signal } = new AbortController();
 const text = (value: string): Uint8Array => Buffer.from(value);
@@ -95,7 +96,7 @@ test('readEntry returns the exact key, and not a longer key with that prefix', a
   expect(await readEntry(cli.db, 'a', signal)).toMatchObject({ key: 'a', value: new Uint8Array(text('y')) });
 });
 
-describe('sameEntry', () => {
+describe('isSameEntry', () => {
   const read = (): Promise<unknown> => Promise.resolve({});
   const views: readonly NonNullable<Entry['view']>[] = [
     { type: 'counter', total: 1n },
@@ -114,12 +115,13 @@ describe('sameEntry', () => {
     { key: 'k', value: text('a'), version: '1' },
     { key: 'k', value: text('b'), version: '1' },
     { key: 'k', value: text('a'), version: '2' },
+    { key: 'k', value: null, view: { type: 'flag', enabled: true }, version: '1', expiresAtMs: 4e12 },
     ...views.map((view) => ({ key: 'k', value: null, view, version: '1' })),
   ];
 
   test('is true exactly if the versions and the values are equal, for values of several types', () => {
     for (const a of entries)
-      for (const b of entries) expect([a, b, sameEntry(a, structuredCopy(b))]).toEqual([a, b, a === b]);
+      for (const b of entries) expect([a, b, isSameEntry(a, structuredCopy(b))]).toEqual([a, b, a === b]);
   });
 });
 

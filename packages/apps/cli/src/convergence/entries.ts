@@ -1,6 +1,7 @@
 import { compareText } from '@skerry/base';
-import type { View, Client } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
+import { isSameEntry } from '@skerry/protocol';
 import type { ListPage } from '../cluster/results.ts';
 
 export type Entry = ListPage['entries'][number];
@@ -101,7 +102,7 @@ export async function compareReaders(
         const { head } = reader;
         if (head?.key !== key) isSame = false;
         else {
-          isSame &&= first !== undefined && sameEntry(first, head);
+          isSame &&= first !== undefined && isSameEntry(first, head);
           reader.advance();
         }
       }
@@ -127,36 +128,4 @@ export async function readEntry(db: Client, key: string, signal: AbortSignal): P
   if (timeout) throw new CliError('timeout while reading a key', exitCode.timeout);
   const [entry] = entries;
   return entry === undefined || entry.key !== key ? null : entry;
-}
-
-/** True if the versions and the values are equal, as they are on converged replicas. */
-export function sameEntry(a: Entry | null, b: Entry | null): boolean {
-  if (a === null || b === null) return a === b;
-  return a.version === b.version && sameBytes(a.value, b.value) && sameView(a.view, b.view);
-}
-
-function sameView(a: View<Uint8Array> | undefined, b: View<Uint8Array> | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  switch (a.type) {
-    case 'register':
-      return b.type === 'register' && sameBytes(a.value, b.value);
-    case 'multiRegister':
-      return b.type === 'multiRegister' && a.context === b.context && sameLists(a.values, b.values);
-    case 'counter':
-      return b.type === 'counter' && a.total === b.total;
-    case 'set':
-      return b.type === 'set' && sameLists(a.elements, b.elements);
-    case 'flag':
-      return b.type === 'flag' && a.enabled === b.enabled;
-    case 'document':
-      return b.type === 'document' && sameLists(a.chunks, b.chunks);
-  }
-}
-
-function sameLists(a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean {
-  return a.length === b.length && a.every((bytes, i) => sameBytes(bytes, b[i] ?? null));
-}
-
-function sameBytes(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 }

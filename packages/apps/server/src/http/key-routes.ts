@@ -6,6 +6,7 @@ import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from './bodies.ts';
 import { negotiateRepresentation } from './content-negotiation.ts';
+import { mergedTypeOf, readTags, tagOf, versionOf } from './entity-tags.ts';
 import { expiryNames, expiryOf } from './expiry.ts';
 import { readAtRevision } from './history-routes.ts';
 import { bytesOf, isUtf8, readContentType, readWriteJson, requireNoBody } from './json.ts';
@@ -123,6 +124,7 @@ async function writeKey(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
+  if (write.kind === 'delete') await requireSameContent(dispatcher, reply, { key, parameters });
   // `If-Match: *` fails for an expired value. A delete still removes it, or a late extension would bring it back.
   const otherwise = write.kind === 'delete' && compare.relation === '>' ? [write] : [];
   const given = await writeWithLease(dispatcher, reply, {
@@ -139,6 +141,26 @@ async function writeKey(
   requireInTime(answer);
   if (!answer.succeeded) throw preconditionFailed(key, { region: dispatcher.region, isBehind: answer.behind === true });
   return sendWritten(reply, keyAnswerOfTxn(answer), dispatcher.region);
+}
+
+/**
+ * Fails a conditional delete if a merge has changed the value that `If-Match` names, which its version does not show. Every other
+ * difference is left to the transaction, so that a retry with an idempotency key gets its first result.
+ */
+async function requireSameContent(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  { key, parameters }: { readonly key: string; readonly parameters: Parameters },
+): Promise<void> {
+  const [tag = ''] = readTags(reply.request.headers['if-match']);
+  const type = mergedTypeOf(tag);
+  if (type === undefined) return;
+  const current = await dispatcher.readKey(reply, { kind: 'read', key, type }, parameters).catch((error: unknown) => {
+    if (error instanceof HttpError && error.problem.code === 'WRONG_TYPE') return null;
+    throw error;
+  });
+  if (current?.version === versionOf(tag) && !tag.startsWith(tagOf(current, 'json') ?? ''))
+    throw preconditionFailed(key, { region: dispatcher.region, isBehind: current.behind === true });
 }
 
 async function expireKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: string): Promise<unknown> {

@@ -1,7 +1,7 @@
 import type { Compare } from '@skerry/replica';
 import type { FastifyRequest } from 'fastify';
+import { readTags, versionOf } from './entity-tags.ts';
 import { HttpError } from './problem.ts';
-import { readTags, versionOf } from './replies.ts';
 
 export type VersionCompare = Extract<Compare, { kind: 'version' }>;
 

@@ -3,6 +3,7 @@ import type { KeyAnswer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keyBody, requireInTime } from './bodies.ts';
 import type { Representation } from './content-negotiation.ts';
+import { readTags, tagOf } from './entity-tags.ts';
 import type { Parameters } from './parameters.ts';
 import { HttpError, receiptAddress } from './problem.ts';
 
@@ -12,7 +13,8 @@ import { HttpError, receiptAddress } from './problem.ts';
  */
 export function sendWritten(reply: FastifyReply, answer: KeyAnswer, region: string): HttpKeyResponse {
   requireInTime(answer);
-  tagVersion(reply, answer, 'json');
+  // The response to a write may lack the value, so its ETag has only the version.
+  setKeyHeaders(reply, answer, answer.version);
   // A refusal is a normal response rather than a problem, because the caller needs the current value.
   if (answer.outcome === 'refused') reply.code(409);
   if (answer.receipt !== undefined) reply.code(202).header('location', receiptAddress(answer.receipt));
@@ -30,41 +32,24 @@ export function requireFresh(
   if (why !== null) throw new HttpError('TOO_STALE', why);
 }
 
-function tagVersion(reply: FastifyReply, { version, behind, expiresAtMs }: KeyAnswer, form: Representation): void {
-  if (version !== null) reply.header('etag', `"${tagOf(version, form)}"`);
+function setKeyHeaders(reply: FastifyReply, { behind, expiresAtMs }: KeyAnswer, tag: string | null): void {
+  if (tag !== null) reply.header('etag', `"${tag}"`);
   // A raw response has no JSON body in which to report these fields.
   if (expiresAtMs !== undefined) reply.header('skerry-expires-at-ms', expiresAtMs);
   if (behind !== undefined) reply.header('skerry-behind', 'true');
 }
 
 /**
- * Sets the caching headers. Sends 304 and returns true if the client already has this version and the read is not
+ * Sets the caching headers. Sends 304 and returns true if the client already has this content and the read is not
  * `behind`.
  */
 export function sendIfNotModified(reply: FastifyReply, answer: KeyAnswer, form: Representation): boolean {
-  const { version, behind } = answer;
-  tagVersion(reply, answer, form);
+  const tag = tagOf(answer, form);
+  setKeyHeaders(reply, answer, tag);
   // Caches may store the value, but must revalidate it on every use.
   reply.header('cache-control', 'no-cache').header('vary', 'Accept, Origin');
-  if (version === null || behind !== undefined) return false;
-  if (!readTags(reply.request.headers['if-none-match']).includes(tagOf(version, form))) return false;
+  if (tag === null || answer.behind !== undefined) return false;
+  if (!readTags(reply.request.headers['if-none-match']).includes(tag)) return false;
   reply.code(304).send();
   return true;
-}
-
-/** Each representation has its own ETag, so that a cache does not serve one for another. */
-function tagOf(version: string, form: Representation): string {
-  return form === 'json' ? version : `${version}-${form}`;
-}
-
-/**
- * Extracts the version from the ETag of any representation, ignoring suffixes that compressing proxies add (`-gzip`).
- */
-export function versionOf(tag: string): string {
-  return tag.split('-', 1)[0] ?? '';
-}
-
-/** Parses an ETag list such as `"a", W/"b"`. Returns an empty list if the header is absent or has no quoted tags. */
-export function readTags(header: string | undefined): string[] {
-  return [...(header ?? '').matchAll(/"([^"]*)"/g)].map(([, tag]) => tag ?? '');
 }

@@ -73,7 +73,7 @@ describe('reading a value', () => {
   test.each(views)('/v1/%s reads a %s and returns its value in the field "view"', async (path, type, view, shown) => {
     harness.reply = () => answered({ view });
     const { status, body, headers } = await harness.call('GET', `/v1/${path}/a/b%20c`);
-    expect([status, headers['etag']]).toEqual([200, '"5.1"']);
+    expect([status, headers['etag']]).toEqual([200, expect.stringMatching(/^"5\.1-[a-z]+"$/)]);
     const { contentError, history, ...rest } = body as { readonly contentError?: object; readonly history?: object };
     expect(history).toEqual(type === 'document' ? expect.objectContaining({ operations: 3 }) : undefined);
     // These chunks are not Automerge's.
@@ -105,7 +105,7 @@ describe('reading a value', () => {
   });
 
   test('returns 304 for the current version, unless the node may be behind', async () => {
-    const headers = { 'if-none-match': '"5.1"' };
+    const headers = { 'if-none-match': String((await harness.call('GET', '/v1/flag/k')).headers['etag']) };
     expect((await harness.call('GET', '/v1/flag/k', { headers })).status).toBe(304);
     harness.reply = () => answered({ behind: true });
     const { status, body } = await harness.call('GET', '/v1/flag/k', { headers });

@@ -78,6 +78,29 @@ describe('the local copy of the watched keys (StoreState)', () => {
     ).toEqual(['m=1 n=3 | ', 'm=1 n=3 | m n', 'm=1 n=7 | m', 'n=7 | ']);
   });
 
+  it('follows a merge without a new version in a lagging region, but only for a key that has caught up there', async () => {
+    const store = new StoreState();
+    const take = async (isState: boolean, totals: Readonly<Record<string, bigint>>): Promise<void> => {
+      const counters = Object.entries(totals).map(
+        ([key, total]) => ({ key, value: null, version: '5', view: { type: 'counter', total } }) as const,
+      );
+      await store.take({
+        events: counters,
+        isState,
+        coverage: 'lost',
+        isBehind: false,
+        region: 'r2',
+        cursor: 'c',
+      } as never);
+    };
+    await take(true, { same: 3n, older: 3n });
+    await take(true, { same: 3n, older: 1n });
+    const { held } = store.state;
+    await take(false, { same: 4n, older: 2n });
+    expect(store.state.olderKeys).toEqual(['older']);
+    expect(store.state.held.get('same')).not.toEqual(held.get('same'));
+  });
+
   it('keeps a key that a lagging region lacks, until a full snapshot arrives without the `behind` flag', async () => {
     expect(await shown(state('r1', { n: ['3', '5'] }), state('r2', {}, true), state('r2', {}))).toEqual([
       'n=3 | ',

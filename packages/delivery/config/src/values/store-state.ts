@@ -65,14 +65,17 @@ export class StoreState {
   /** `events` are those of the batch that belong to this key or prefix. */
   async take(batch: FeedBatch, events: readonly WatchedChange<Uint8Array>[] = batch.events): Promise<void> {
     const shown = batch.isState ? new Map<string, Shown>() : this.#shown;
+    const advanced = new Set<string>();
     for (const event of events) {
       const raw = rawOfEvent(event);
+      const before = shown.get(event.key);
+      if (before !== undefined && before.raw === this.state.held.get(event.key)?.raw) advanced.add(event.key);
       shown.set(event.key, { raw: raw instanceof Promise ? await raw : raw, version: event.version });
     }
     this.#shown = shown;
     if (batch.isState) this.#stateCount++;
     // A doubtful state is normally not merged with held values. An instance that holds none can accept it as partial.
-    this.#merge(batch.coverage === 'doubtful' && !this.isKnown ? { ...batch, coverage: 'partial' } : batch);
+    this.#merge(batch.coverage === 'doubtful' && !this.isKnown ? { ...batch, coverage: 'partial' } : batch, advanced);
   }
 
   /** Replaces the held state with the node's state, and so discards every value and delete that the node lacks. */
@@ -82,7 +85,11 @@ export class StoreState {
     this.revision++;
   }
 
-  #merge({ coverage, isBehind }: Pick<FeedBatch, 'coverage' | 'isBehind'>): void {
+  /**
+   * For the keys in `advanced`, the node showed the held value and has changed it since. Its value is then the newer one even if the
+   * version is the same, as it is after a merge.
+   */
+  #merge({ coverage, isBehind }: Pick<FeedBatch, 'coverage' | 'isBehind'>, advanced?: ReadonlySet<string>): void {
     this.isKnown ||= coverage !== 'unrelated' && coverage !== 'replaced';
     const before = this.state;
     const held = new Map(before.held);
@@ -100,7 +107,8 @@ export class StoreState {
         if (mine.raw !== theirs.raw) this.#shown.set(key, mine);
         continue;
       }
-      if (!wins(theirs, mine ?? { raw: null, version: lacksData ? before.forgotten : '' }, coverage)) {
+      const ours = mine ?? { raw: null, version: lacksData ? before.forgotten : '' };
+      if (!wins(theirs, ours, { coverage, isAdvanced: advanced?.has(key) === true })) {
         if (!isSameRaw(mine?.raw ?? null, theirs.raw)) olderKeys.push(key);
         continue;
       }
@@ -141,7 +149,11 @@ function isReturn(theirs: Shown, mine: Shown): boolean {
   return areVersions && BigInt(`0x${mine.version}`) - BigInt(`0x${theirs.version}`) === 1n;
 }
 
-function wins(theirs: Shown, mine: Shown, coverage: FeedBatch['coverage']): boolean {
+function wins(
+  theirs: Shown,
+  mine: Shown,
+  { coverage, isAdvanced }: Pick<FeedBatch, 'coverage'> & { readonly isAdvanced: boolean },
+): boolean {
   const order = isReturn(theirs, mine) ? 1 : compareText(theirs.version, mine.version);
   switch (coverage) {
     case 'complete':
@@ -151,7 +163,7 @@ function wins(theirs: Shown, mine: Shown, coverage: FeedBatch['coverage']): bool
     case 'partial':
     case 'lost':
       // A merge can change a counter or a set without changing its version, so an equal version may still be older.
-      return order > 0 || (order === 0 && mine.raw === lostValue);
+      return order > 0 || (order === 0 && (isAdvanced || mine.raw === lostValue));
     case 'doubtful':
       // The held values may turn out to be lost and be discarded, so the node's later changes are not mixed into them.
       return false;

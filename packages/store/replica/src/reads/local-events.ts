@@ -1,5 +1,4 @@
-import { isSystemKey, noVersion, type WatchEvent } from '@skerry/api';
-import { equalBytes } from '@skerry/base';
+import { isSameEntry, isSystemKey, noVersion, type WatchEvent } from '@skerry/api';
 import { deadlineOf, stampToText, valueVersion, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import { publishedValue } from '../state/values/key-record.ts';
@@ -24,7 +23,7 @@ export class LocalEvents {
     if (event === undefined) {
       const value = partition.views.durableView(key);
       const local = eventShowing(key, partition.views.shown(value), value);
-      event = isSameContent(local, committedEvent(partition, key)) ? null : { ...local, pending: true };
+      event = isSameEntry(local, committedEvent(partition, key)) ? null : { ...local, pending: true };
       this.#pending.set(key, event);
     }
     return event;
@@ -49,16 +48,4 @@ function eventShowing(key: string, shown: Value | null, stored: Value | null): W
   const isExpired = shown !== stored && deadlineOf(stored) !== undefined;
   const version = stampToText(valueVersion(shown));
   return eventOf(key, shown) ?? { key, value: null, version, ...(isExpired && { expired: true }) };
-}
-
-/** A merge can change a value without changing its version, so this compares the views too. */
-export function isSameContent(a: WatchEvent, b: WatchEvent): boolean {
-  return a.version === b.version && a.expiresAtMs === b.expiresAtMs && isSameData([a.value, a.view], [b.value, b.view]);
-}
-
-function isSameData(a: unknown, b: unknown): boolean {
-  if (a === b || typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
-  if (a instanceof Uint8Array && b instanceof Uint8Array) return equalBytes(a, b);
-  const names = Object.keys(a) as (keyof object)[];
-  return names.length === Object.keys(b).length && names.every((name) => isSameData(a[name], b[name]));
 }

@@ -1,8 +1,8 @@
-import { noProgress, noVersion, resumedAfter, type WatchEvent } from '@skerry/api';
+import { isSameEntry, noProgress, noVersion, resumedAfter, type WatchEvent } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { RequestHandle, WatchPage } from '../replica-api.ts';
 import { FeedWatcher, type FeedHost, type FeedStart, type WatchOperation } from './feed-watcher.ts';
-import { committedEvent, isSameContent, mayBeHidden, type LocalEvents } from './local-events.ts';
+import { committedEvent, mayBeHidden, type LocalEvents } from './local-events.ts';
 import { eventBytes, eventOverheadBytes, isWatched } from './watch-events.ts';
 import { hasRoom, type PageRoom, type WatchState } from './watch-state.ts';
 
@@ -190,7 +190,7 @@ export class LocalWatcher extends FeedWatcher {
     { events, room, dueMs }: { events: WatchEvent[]; room: PageRoom; dueMs: number | undefined },
   ): void {
     const last = this.#shown.get(event.key)?.event ?? null;
-    if (last === null || !isSameContent(last, event)) add(event, events, room);
+    if (last === null || !isSameEntry(last, event)) add(event, events, room);
     this.#show(event, dueMs);
   }
 

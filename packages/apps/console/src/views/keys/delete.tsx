@@ -1,12 +1,16 @@
+import { isSameEntry } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { withBypass } from '../../io/bypass.ts';
+import { readKey } from '../../io/keys.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { ManagedWarning } from './editor/managed.tsx';
 import type { OpenKey } from './open-key.ts';
 import { outcomeTexts } from './outcome.ts';
 
-/** Deletes the key only if it still has the version that the user saw. */
+const changedText = 'The key was not deleted because it changed in the meantime.';
+
+/** Deletes the key only if it still has the version and the content that the user saw. */
 export function Delete({
   name,
   region,
@@ -15,22 +19,23 @@ export function Delete({
   refresh,
   onGone,
 }: OpenKey & { readonly onGone: () => void }): JSX.Element {
-  const [asked, setAsked] = useState<string | null>(null);
+  const [asked, setAsked] = useState<OpenKey['entry']>(null);
   const [problem, setProblem] = useState('');
-  const version = entry?.version ?? null;
   const remove = async (): Promise<void> => {
     try {
       const db = await databases.ofRegion(region);
+      // The condition below does not notice a merge, which can leave the version alone.
+      if (asked?.view !== undefined && !isSameEntry(asked, await readKey(db, name, true))) throw new Error(changedText);
       const result = await withBypass((bypass) =>
         db
           .txn()
-          .if({ key: name, version: asked })
+          .if({ key: name, version: asked?.version ?? null })
           .then({ delete: name })
           .commit({ ...bypass, blocking: false, timeoutMs: 5_000 }),
       );
       const { outcome, succeeded } = result;
       if (outcome === 'notApplied' || outcome === 'undecided') setProblem(outcomeTexts[outcome]);
-      else setProblem(succeeded ? '' : 'The key was not deleted because it changed in the meantime.');
+      else setProblem(succeeded ? '' : changedText);
       if (succeeded) onGone();
     } catch (error) {
       setProblem(whyOf(error));
@@ -41,7 +46,7 @@ export function Delete({
   return (
     <div class="buttons delete">
       {asked === null ? (
-        <button type="button" onClick={() => setAsked(version)}>
+        <button type="button" onClick={() => setAsked(entry)}>
           Delete…
         </button>
       ) : (

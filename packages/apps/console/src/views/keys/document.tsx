@@ -12,7 +12,7 @@ const local = { consistent: false, blocking: false, timeoutMs: 5_000 } as const;
 
 /** Shows a document's content, how full its history is, and the values that lost concurrent assignments. */
 export function DocumentValue({ read, ...open }: OpenKey & { readonly read: () => Promise<unknown> }): JSX.Element {
-  const asked = useAsked(read, [open.entry?.version]);
+  const asked = useAsked(read, contentKeyOf(open));
   if (asked.state === 'waiting') return <p class="hint">Loading the document…</p>;
   if (asked.state === 'failed') return <p role="alert">The document cannot be read: {asked.why}.</p>;
   return (
@@ -24,11 +24,17 @@ export function DocumentValue({ read, ...open }: OpenKey & { readonly read: () =
   );
 }
 
-function History({ name, region, databases, entry }: OpenKey): JSX.Element | null {
+/** A merge can add operations without changing the version. */
+function contentKeyOf({ entry }: OpenKey): readonly unknown[] {
+  return [entry?.version, entry?.view?.type === 'document' && entry.view.operations];
+}
+
+function History(open: OpenKey): JSX.Element | null {
+  const { name, region, databases } = open;
   const asked = useAsked(async () => {
     const document = (await databases.ofRegion(region)).document(name);
     return { history: (await document.get(local)).history, conflicts: (await document.conflicts(local)).value ?? [] };
-  }, [name, region, entry?.version]);
+  }, [name, region, ...contentKeyOf(open)]);
   if (asked.state === 'waiting') return null;
   if (asked.state === 'failed') return <p role="alert">The history cannot be read: {asked.why}.</p>;
   const { history, conflicts } = asked.value;

@@ -1,4 +1,5 @@
-import type { Client, View } from '@skerry/client';
+import type { Client, Entry, View } from '@skerry/client';
+import { isSameEntry } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
@@ -28,7 +29,7 @@ interface Sight {
   readonly where: string;
   readonly what: 'committed' | 'local view';
   readonly view: View<Uint8Array> | null;
-  readonly version: string | null;
+  readonly entry: Entry<Uint8Array> | null;
   readonly isSecret: boolean;
   /** Null if the key was read. */
   readonly problem: string | null;
@@ -96,11 +97,11 @@ function columnsOf(name: string, sights: readonly Sight[], lineOf: (view: Sight[
     { heading: 'View', cell: ({ what }) => what },
     {
       heading: 'Value',
-      cell: ({ view, version, problem }) =>
+      cell: ({ view, entry, problem }) =>
         problem !== null ? (
           <State tone="soon">{problem}</State>
         ) : (
-          <InlineSecret name={name} isSecret={isSecret && version !== null && !isEncryptedFile(name, view)}>
+          <InlineSecret name={name} isSecret={isSecret && entry !== null && !isEncryptedFile(name, view)}>
             <Preview text={lineOf(view)} />
           </InlineSecret>
         ),
@@ -117,15 +118,19 @@ async function look(
   try {
     const db = await database();
     const [entry, isSecret] = await Promise.all([readKey(db, key, what === 'committed'), isSecretKey(db, key)]);
-    return { where, what, view: viewOf(entry), version: entry?.version ?? null, isSecret, problem: null };
+    return { where, what, view: viewOf(entry), entry, isSecret, problem: null };
   } catch (error) {
-    return { where, what, view: null, version: null, isSecret: false, problem: whyOf(error) };
+    return { where, what, view: null, entry: null, isSecret: false, problem: whyOf(error) };
   }
 }
 
 function sameness(sight: Sight, reference: Sight): JSX.Element | null {
   if (sight.problem !== null) return null;
   if (sight === reference || reference.problem !== null)
-    return <code class="version">{sight.version?.slice(0, 16) ?? 'none'}</code>;
-  return sight.version === reference.version ? <State tone="well">matches</State> : <State tone="soon">differs</State>;
+    return <code class="version">{sight.entry?.version.slice(0, 16) ?? 'none'}</code>;
+  return isSameEntry(sight.entry, reference.entry) ? (
+    <State tone="well">matches</State>
+  ) : (
+    <State tone="soon">differs</State>
+  );
 }
