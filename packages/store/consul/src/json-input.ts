@@ -1,4 +1,4 @@
-import { utf8Decode } from '@skerry/base';
+import { shortened, utf8Decode } from '@skerry/base';
 import { parse } from 'lossless-json';
 import { ConsulError } from './errors.ts';
 import { parseBase64, parseUint64 } from './go-text.ts';
@@ -31,7 +31,7 @@ export class JsonInput {
 
   static parse(body: Uint8Array, context: string): JsonInput {
     const text = utf8Decode(body);
-    const failure = (reason: string): ConsulError => new ConsulError(400, `${context}: ${reason}`);
+    const failure = (reason: string): ConsulError => new ConsulError(400, `${context}: ${shortened(reason)}`);
     if (text === null) throw failure('the body is not valid UTF-8');
     if (text.trim() === '') throw failure('EOF');
     try {
@@ -106,7 +106,7 @@ export class JsonInput {
   }
 
   error(reason: string): ConsulError {
-    return new ConsulError(400, `${this.#context}: ${reason}`);
+    return new ConsulError(400, `${this.#context}: ${shortened(reason)}`);
   }
 
   #byte(): number {

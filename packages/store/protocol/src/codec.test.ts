@@ -1,3 +1,4 @@
+import { programLimits } from '@skerry/api';
 import fc from 'fast-check';
 import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
@@ -265,6 +266,30 @@ describe('an invalid frame', () => {
       }),
       { numRuns: 500 },
     );
+  });
+});
+
+describe('the cost of a frame', () => {
+  it('is bounded by refusing a request with too many arrays, and the next request is still served', () => {
+    const partitions = Array.from({ length: 200_000 }, () => ({ partition: 0, positions: [], dots: [] }));
+    const [first, second] = decodeClientFrame(encodeFrame([{ ...get, after: { waitMs: 1, partitions } }, get]));
+    expect([first?.kind, first?.kind === 'refused' && first.code, second]).toEqual(['refused', 'LIMIT_EXCEEDED', get]);
+  });
+
+  it('is bounded by closing a connection that sends a flood of invalid requests', () => {
+    const frame = packWire(Array.from({ length: 20_000 }, () => [1, 1]));
+    expect(outcome(() => decodeClientFrame(frame).length)).toBe('MALFORMED_FRAME');
+  });
+
+  it('does not include an error message that repeats an invalid tag', () => {
+    const frame = packWire([[1, 7, null, null, [Array(10_000).fill(false)], null]]);
+    expect(JSON.stringify(decodeClientFrame(frame)).length).toBeLessThan(200);
+  });
+
+  it('is bounded by counting the steps of a program before anything else examines them', () => {
+    const steps = Array(programLimits.stepsMax + 1).fill({ kind: 'branch', conditions: [], then: [], otherwise: [] });
+    const frame = encodeFrame([{ ...get, operation: { kind: 'program', steps, consistent: true } }]);
+    expect(decodeClientFrame(frame)[0]?.kind).toBe('refused');
   });
 });
 

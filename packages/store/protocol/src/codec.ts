@@ -46,21 +46,37 @@ function encodeMessages(messages: readonly (ClientMessage | ServerMessage)[], by
   return writer.finish();
 }
 
+/** A refusal costs far more than its three bytes, and a client has only 1,024 requests open by default. */
+const refusedPerFrameMax = 8_192;
+
 /**
  * Decodes a frame from a client. An invalid request becomes a {@link RefusedRequest}, and the server responds with its
  * error. An invalid frame throws {@link ProtocolError}, and the server closes the connection.
  *
  * Byte arrays in the result are views of the frame. The node checks the limits on keys, values and counts later. Here,
- * only the frame's size bounds the result.
+ * only the cost of decoding is bounded.
  */
 export function decodeClientFrame(
   bytes: Uint8Array,
   frameBytesMax: number = frameBytesMaxDefault,
 ): (ClientMessage | RefusedRequest)[] {
-  return decodeFrame<ClientMessage | RefusedRequest>(bytes, frameBytesMax, {
-    hot: hotRequest,
-    other: (wire) => (wire[0] === requestTag ? readRequest(wire) : clientControlLayout.read(wire)),
-  });
+  // The densest valid request is the restore of a set, with two objects for each element, for which a client reserves over 16 bytes.
+  const objectsMax = Math.floor(Math.max(frameBytesMax, frameBytesMaxDefault) / 8);
+  let refusedCount = 0;
+  const other = (wire: readonly Wire[], isCut: boolean): ClientMessage | RefusedRequest => {
+    const excess = isCut
+      ? new Refusal('LIMIT_EXCEEDED', `a message can have at most ${objectsMax} lists and values`)
+      : null;
+    if (wire[0] !== requestTag) {
+      if (excess !== null) throw excess;
+      return clientControlLayout.read(wire);
+    }
+    const request = excess === null ? readRequest(wire) : refused(requestIdLayout.read(wire[1]), excess);
+    if (request.kind === 'refused' && ++refusedCount > refusedPerFrameMax)
+      throw new Refusal('LIMIT_EXCEEDED', `the frame has more than ${refusedPerFrameMax} invalid requests`);
+    return request;
+  };
+  return decodeFrame(bytes, frameBytesMax, { hot: hotRequest, other, objectsMax });
 }
 
 /** Decodes a frame from a server. Throws {@link ProtocolError} if it is invalid. Byte arrays are views of the frame. */
@@ -122,10 +138,17 @@ export function isRead(operation: Operation | ControlOperation): boolean {
 
 interface MessageReaders<T> {
   readonly hot: (reader: WireReader) => T | null;
-  readonly other: (wire: readonly Wire[]) => T;
+  /** `isCut` means that the message exceeds `objectsMax`, so `wire` has only its first elements. */
+  readonly other: (wire: readonly Wire[], isCut: boolean) => T;
+  /** The limit on the arrays and byte strings of one message. */
+  readonly objectsMax?: number;
 }
 
-function decodeFrame<T>(bytes: Uint8Array, frameBytesMax: number, { hot, other }: MessageReaders<T>): T[] {
+function decodeFrame<T>(
+  bytes: Uint8Array,
+  frameBytesMax: number,
+  { hot, other, objectsMax = Infinity }: MessageReaders<T>,
+): T[] {
   if (bytes.length > frameBytesMax)
     throw new ProtocolError(
       'FRAME_TOO_LARGE',
@@ -135,15 +158,19 @@ function decodeFrame<T>(bytes: Uint8Array, frameBytesMax: number, { hot, other }
   const count = reader.arrayHead();
   if (count < 0) throw new ProtocolError('MALFORMED_FRAME', 'a frame must be an array of messages');
   const messages: T[] = [];
-  while (messages.length < count) messages.push(readHot(reader, hot) ?? readOther(reader.value(1), other));
+  while (messages.length < count) {
+    reader.objectsLeft = objectsMax;
+    messages.push(readHot(reader, hot) ?? readOther(reader, other));
+  }
   reader.end();
   return messages;
 }
 
-function readOther<T>(wire: Wire, read: MessageReaders<T>['other']): T {
+function readOther<T>(reader: WireReader, read: MessageReaders<T>['other']): T {
+  const wire = reader.value(1);
   if (!Array.isArray(wire)) throw new ProtocolError('MALFORMED_FRAME', 'a message must be an array');
   try {
-    return read(wire);
+    return read(wire, reader.objectsLeft < 0);
   } catch (error) {
     if (error instanceof Refusal) throw new ProtocolError('MALFORMED_FRAME', `${error.code}: ${error.message}`);
     throw error;
@@ -181,8 +208,12 @@ function readRequest(wire: readonly Wire[]): RequestMessage | RefusedRequest {
     return { kind: 'request', requestId, operation, id: writeIdLayout.read(wire[3]), timeoutMs };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    return { kind: 'refused', requestId, code: error.code, detail: error.message };
+    return refused(requestId, error);
   }
+}
+
+function refused(requestId: number, { code, message }: Refusal): RefusedRequest {
+  return { kind: 'refused', requestId, code, detail: message };
 }
 
 function writeMessage(message: ClientMessage | ServerMessage): Wire {

@@ -49,7 +49,7 @@ export function writeHot(writer: ByteWriter, message: RequestMessage | AnswerMes
 
 /** The next message, if `read` accepts it. Otherwise null, and the message is left unread. */
 export function readHot<T>(reader: WireReader, read: (reader: WireReader) => T | null): T | null {
-  const start = reader.at;
+  const { at: start, objectsLeft } = reader;
   try {
     const message = areCodecsCurrent ? read(reader) : null;
     if (message !== null) return message;
@@ -57,6 +57,7 @@ export function readHot<T>(reader: WireReader, read: (reader: WireReader) => T |
     if (!(error instanceof Refusal)) throw error;
   }
   reader.at = start;
+  reader.objectsLeft = objectsLeft;
   return null;
 }
 

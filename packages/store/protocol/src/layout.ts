@@ -273,7 +273,8 @@ function unionOf<T extends object>({ name, unknown, alternatives, nameOf, begin 
       if (!Array.isArray(wire)) throw bad(`an array for ${name}`);
       const tag: unknown = wire[0];
       const alternative = typeof tag === 'number' ? byTag[tag] : undefined;
-      if (alternative === undefined) throw new Refusal(unknown, `unknown ${name} ${String(tag)}`);
+      if (alternative === undefined)
+        throw new Refusal(unknown, `unknown ${name} ${typeof tag === 'number' ? tag : 'without a numeric tag'}`);
       return readFields(alternative.plan, wire, 1, begin(alternative.kind)) as T;
     },
   };

@@ -92,6 +92,8 @@ function flatten(steps: readonly ProgramStep[]): FlatStep[] {
 }
 
 function nest(flat: readonly FlatStep[]): ProgramStep[] {
+  if (flat.length > programLimits.stepsMax)
+    throw new Refusal('TXN_TOO_LARGE', `the transaction has more than ${programLimits.stepsMax} steps and conditions`);
   let next = 0;
   const take = (depth: number): ProgramStep => {
     const step = flat[next++];

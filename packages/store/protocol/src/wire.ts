@@ -103,6 +103,11 @@ export class WireReader {
    */
   #lastId = '';
   at = 0;
+  /**
+   * The number of arrays and byte strings that may still be built. One takes a byte or two in a frame, and about a hundred in memory.
+   * Below zero, the reader only skips values, and its results are incomplete.
+   */
+  objectsLeft: number = Number.POSITIVE_INFINITY;
 
   constructor(bytes: Uint8Array) {
     // Convert a Buffer, so that callers always get plain Uint8Array views.
@@ -182,11 +187,14 @@ export class WireReader {
     }
   }
 
-  #array(count: number, depth: number): Wire[] {
+  #array(count: number, depth: number): Wire[] | null {
     if (depth >= wireDepthMax) throw malformed(`arrays are nested more than ${wireDepthMax} deep`);
     // Do not preallocate the declared count. Each element takes at least one byte, so the input's size bounds the list.
-    const list: Wire[] = [];
-    for (let i = 0; i < count; i++) list.push(this.value(depth + 1));
+    const list: Wire[] | null = --this.objectsLeft < 0 ? null : [];
+    for (let i = 0; i < count; i++) {
+      const element = this.value(depth + 1);
+      if (this.objectsLeft >= 0) list?.push(element);
+    }
     return list;
   }
 
@@ -208,12 +216,12 @@ export class WireReader {
     return true;
   }
 
-  #take(length: number): Uint8Array {
+  #take(length: number): Uint8Array | null {
     const start = this.at;
     if (length > this.#bytes.length - start)
       throw malformed(`expected ${length} bytes, but only ${this.#bytes.length - start} remain`);
     this.at = start + length;
-    return this.#bytes.subarray(start, this.at);
+    return --this.objectsLeft < 0 ? null : this.#bytes.subarray(start, this.at);
   }
 
   #uint(size: 1 | 2 | 4): number {

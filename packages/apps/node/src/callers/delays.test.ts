@@ -29,7 +29,7 @@ function limitedTo(openLimit: RateLimit, requestsOpenMax = 100) {
   };
   const requests = new OpenRequests(
     { request, cancel: () => {}, watchReady: () => {} },
-    { limits: { requestsOpenMax } },
+    { limits: { requestsOpenMax, txnOperationsMax: 512 } },
   );
   const onAnswer = (_: number, answer: Answer): void => void (answer.kind === 'error' && errors.push(answer.code));
   const send = (operation: ClientRequest['operation']): number =>

@@ -1,6 +1,6 @@
 import { Latency } from '@skerry/base';
 import { isWrite, partitionOf, partitionOfQueue, queueOf } from '@skerry/protocol';
-import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
+import { refusalOfTxnSize, type Answer, type ClientRequest, type NodeAnswer } from '@skerry/replica';
 import { keysNamedBy } from '../callers/named-keys.ts';
 import { RateLimitDelays } from '../callers/delays.ts';
 import type { RequestAccess } from '../access/guard.ts';
@@ -14,7 +14,7 @@ export interface AdmissionOptions extends Pick<AdmissionHost<OpenRequest>, 'nowM
   readonly access: RequestAccess;
   readonly partitionCount: number;
   /** `requestsOpenMax` also bounds each admission queue. It can change while the node runs. */
-  readonly limits: { readonly requestsOpenMax: number };
+  readonly limits: { readonly requestsOpenMax: number; readonly txnOperationsMax: number };
 }
 
 /** The ways in which a request leaves the stage. */
@@ -105,7 +105,13 @@ export class AdmissionStage {
 
   admit(open: OpenRequest): void {
     const { source, request } = open;
-    const mayWait = (source.caller?.overLimit ?? overLimitOf(request.operation)) === 'delay';
+    const { operation } = request;
+    // The later stages examine each step, and would validate all of its values before the replica counts them.
+    const count =
+      operation.kind === 'txn' ? operation.compares.length + operation.then.length + operation.otherwise.length : 0;
+    const tooLarge = refusalOfTxnSize(count, this.#options.limits);
+    if (tooLarge !== null) return this.#outcomes.refuse(open, { kind: 'error', ...tooLarge });
+    const mayWait = (source.caller?.overLimit ?? overLimitOf(operation)) === 'delay';
     const meter = mayWait ? (source.caller?.limiter() ?? null) : null;
     if (meter === null) return this.#enqueue(open);
     if (this.#delays.count >= this.#options.limits.requestsOpenMax) return this.#outcomes.refuse(open, queueFull);

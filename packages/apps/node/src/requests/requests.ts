@@ -32,7 +32,7 @@ const defaults: OpenRequestsOptions = {
   schemas: null,
   rules: null,
   partitionCount: 1,
-  limits: { requestsOpenMax: 20_000 },
+  limits: { requestsOpenMax: 20_000, txnOperationsMax: Number.POSITIVE_INFINITY },
   ...timersOf(systemRuntime),
 };
 
