@@ -214,7 +214,10 @@ export interface ConflictEntry {
   readonly reason: ConflictReason;
   /** The discarded value, or null if a delete was discarded. */
   readonly loser: ValueView | null;
-  /** The deadline of the discarded value, in milliseconds since the Unix epoch. Absent if it had none. */
+  /**
+   * The deadline of the discarded value, in milliseconds since the Unix epoch. Absent if it had none, and for a field or a
+   * sibling that was discarded before cluster version 0.8.
+   */
   readonly loserExpiresAtMs?: number;
   /** The version of the discarded write. */
   readonly loserVersion: string;

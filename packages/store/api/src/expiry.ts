@@ -1,3 +1,5 @@
+import type { ConflictEntry } from './answers.ts';
+
 /**
  * The deadline that a write gives its value. It needs cluster version 0.7.
  * - `in`: a duration, which the node that receives the write adds to its corrected wall clock.
@@ -36,14 +38,34 @@ export interface ExpireOperation {
   readonly bypass?: string;
 }
 
+/** The key to which a record of the conflict ledger is restored. */
+export interface RestoreTarget {
+  /** False if the record is restored under another key than its own. */
+  readonly isOwnKey: boolean;
+  /** The key's entry in a listing with `withExpired`, or null if it has none. */
+  readonly current: { readonly expiresAtMs?: number; readonly expired?: boolean } | null;
+  /** True if the record's `loserExpiresAtMs` has passed. */
+  readonly hasPassed: boolean;
+}
+
 /**
- * The deadline with which a discarded change is restored into a value that merges. `current` is null if the key is missing.
- * The key's own content is not the discarded write's, so the restore never makes it expire earlier.
+ * The deadline with which a discarded change is restored into a value that merges, or the reason to refuse it:
+ * - `expired`: the deadline of the discarded write has passed.
+ * - `gone`: the change belongs to a value that has expired or was deleted, and must not bring it back.
  */
 export function restoredDeadline(
-  loserExpiresAtMs: number | undefined,
-  current: { readonly expiresAtMs?: number } | null,
-): number | undefined {
-  if (current === null) return loserExpiresAtMs;
-  return current.expiresAtMs === undefined ? undefined : Math.max(current.expiresAtMs, loserExpiresAtMs ?? 0);
+  { field, reason, loserExpiresAtMs }: Pick<ConflictEntry, 'field' | 'reason' | 'loserExpiresAtMs'>,
+  { isOwnKey, current, hasPassed }: RestoreTarget,
+): number | undefined | 'expired' | 'gone' {
+  const isHidden = current?.expired === true;
+  const visible = isHidden ? null : current;
+  // A field or a sibling shares the deadline of its value. That may have changed since, and records before 0.8 lack it.
+  if (isOwnKey && (field !== undefined || reason === 'siblingLimit'))
+    return visible === null ? 'gone' : visible.expiresAtMs;
+  if (hasPassed) return 'expired';
+  // The value got its deadline after the discarded update was made, so the update does not have it.
+  if (isOwnKey && isHidden && loserExpiresAtMs === undefined && reason !== 'otherType') return 'gone';
+  if (visible === null) return loserExpiresAtMs;
+  // The key's own content is not the discarded write's, so the restore never makes it expire earlier.
+  return visible.expiresAtMs === undefined ? undefined : Math.max(visible.expiresAtMs, loserExpiresAtMs ?? 0);
 }

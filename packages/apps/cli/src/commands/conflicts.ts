@@ -154,7 +154,8 @@ function restoreCommand(context: CliContext): Command {
 The effect depends on the discarded write: a value is set, a delete is repeated, a multi-value register gains the value,
 set elements and counter amounts are added, a flag is enabled or disabled, fields of a map are set, and a document
 change is merged.
-A value returns with its deadline, unless that has passed. A change to an existing value never makes it expire earlier.`,
+A value returns with its deadline, unless that has passed. A change to an existing value never makes it expire earlier.
+A field of a map, or a value that a full multi-value register has dropped, returns only while its key exists.`,
     );
   return onLongSession<WriteFlags & { as?: string }>(
     context,
@@ -168,7 +169,7 @@ A value returns with its deadline, unless that has passed. A change to an existi
         const where = `the conflict ledger of ${db.connection?.region ?? 'the region'}`;
         throw new CliError(`${where} has no ${what}`, exitCode.refused);
       }
-      const { id, loserExpiresAtMs: expiresAtMs } = record;
+      const { id } = record;
       if (safeguardLabel(record.key) !== null)
         throw new CliError(`${id} cannot be restored: ${safeguardRestoreAdvice}`, exitCode.refused);
       const key = flags.as ?? record.key;
@@ -179,11 +180,16 @@ A value returns with its deadline, unless that has passed. A change to an existi
         throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
       const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
       if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
-      const result = await restore(session, { key, restoration, expiresAtMs }, writeOptions(flags, session)).catch(
+      const result = await restore(session, { key, record, restoration }, writeOptions(flags, session)).catch(
         (error: unknown) => {
           throw explainRestoreError(error, { id, key, record });
         },
       );
+      if (result === 'gone')
+        throw new CliError(
+          `${id} cannot be restored: ${visible(key)} has expired or was deleted. Use --as OTHERKEY to restore it to another key`,
+          exitCode.refused,
+        );
       if (result === 'expired')
         throw new CliError(
           `${id} cannot be restored: its deadline has passed. To see the value, run: skerry conflicts show ${id}`,

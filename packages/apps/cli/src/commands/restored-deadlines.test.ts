@@ -100,6 +100,47 @@ describe('a restore from the conflict ledger', () => {
     expect([code, err, await cli.text('k')]).toEqual([2, expect.stringContaining('its deadline has passed'), 'won']);
   });
 
+  describe.each([7, 8] as const)('of a part of a value, at cluster version 0.%i', (release) => {
+    async function startWithLostField(): Promise<TestCli> {
+      const cli = await startCli({ wallMs, nodes: [1, 1], release });
+      await cli.db.map('k').update({ name: 'Ana' }, { expiresAtMs: soon });
+      await writeConcurrently(cli, [
+        (db) => db.map('k').update({ plan: 'free' }),
+        (db) => db.map('k').update({ plan: 'pro' }),
+      ]);
+      return cli;
+    }
+    const gone = { code: 2, err: expect.stringContaining('k has expired or was deleted') };
+
+    test('brings back no map that has expired, whether it is hidden or deleted', async () => {
+      const cli = await startWithLostField();
+      await cli.line('conflicts restore k --as copy');
+      expect(await deadlinesIn(cli)).toEqual({ k: soon, copy: release === 7 ? null : soon });
+      await cli.db.delete('copy');
+      cli.cluster.moveClock(soon - wallMs);
+      for (const flag of ['', ' --local', ' --as k'])
+        expect(await cli.line(`conflicts restore k${flag}`)).toMatchObject(gone);
+      expect(await deadlinesIn(cli)).toEqual({ k: 'hidden' });
+      await cli.db.delete('k');
+      expect(await cli.line('conflicts restore k')).toMatchObject(gone);
+    });
+
+    test('keeps the deadline that the map has been given since', async () => {
+      const cli = await startWithLostField();
+      await cli.db.expireAt('k', later);
+      cli.cluster.moveClock(soon - wallMs);
+      expect(await cli.line('conflicts restore k')).toMatchObject({ code: 0 });
+      expect(await cli.db.map('k').get()).toMatchObject({ value: { name: 'Ana', plan: 'free' }, expiresAtMs: later });
+    });
+
+    test('brings back no multi-value register that has expired', async () => {
+      const cli = await startCli({ wallMs, release });
+      for (let count = 0; count < 17; count++) await cli.db.multi('k').set(`${count}`, { expiresAtMs: soon });
+      cli.cluster.moveClock(soon - wallMs);
+      expect(await cli.line('conflicts restore k')).toMatchObject(gone);
+    });
+  });
+
   test('never makes an existing set expire earlier', async () => {
     const cli = await startCli({ wallMs, nodes: [1, 1] });
     await writeConcurrently(cli, [

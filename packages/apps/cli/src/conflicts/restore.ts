@@ -27,23 +27,23 @@ export async function restorationOf({ loser }: ConflictRecord): Promise<Restorat
 
 interface Target {
   readonly key: string;
-  /** The deadline of the discarded value. */
-  readonly expiresAtMs: number | undefined;
+  readonly record: ConflictRecord;
 }
 
-/**
- * Applies the restoration to `key`. Returns the result of the last write, or of the first one that fails, or `expired`
- * if the deadline has passed.
- */
+/** `restoredDeadline` describes the two refusals. */
+type RestoreEnd = ViewResult | 'expired' | 'gone';
+
+/** Applies the restoration to `key`. Returns the result of the last write, or of the first one that fails. */
 export async function restore(
   session: ClientSession,
   { restoration, ...target }: Target & { readonly restoration: Exclude<Restoration, { kind: 'impossible' }> },
   options: WriteOptions,
-): Promise<ViewResult | 'expired'> {
-  const { key, expiresAtMs } = target;
-  if (expiresAtMs !== undefined && (await readClusterClock(session.db, options)).hasPassed(expiresAtMs))
-    return 'expired';
-  if (restoration.kind === 'changes') return restoreChanges(session, { ...target, ...restoration }, options);
+): Promise<RestoreEnd> {
+  const { key, record } = target;
+  const expiresAtMs = record.loserExpiresAtMs;
+  const hasPassed = expiresAtMs !== undefined && (await readClusterClock(session.db, options)).hasPassed(expiresAtMs);
+  if (restoration.kind === 'changes') return restoreChanges(session, { ...target, ...restoration, hasPassed }, options);
+  if (hasPassed) return 'expired';
   const { value: _, ...result } =
     restoration.kind === 'set'
       ? session.checkOrigin(await session.db.set(key, restoration.value, withExpiresAt(options, expiresAtMs)))
@@ -53,9 +53,9 @@ export async function restore(
 
 async function restoreChanges(
   session: ClientSession,
-  { key, expiresAtMs, changes }: Target & { readonly changes: readonly Change[] },
+  { key, record, changes, hasPassed }: Target & { readonly changes: readonly Change[]; readonly hasPassed: boolean },
   call: WriteOptions,
-): Promise<ViewResult | 'expired'> {
+): Promise<RestoreEnd> {
   const { db, checkOrigin } = session;
   const [first] = changes;
   if (first === undefined) throw new Error('a restoration without a change');
@@ -63,10 +63,15 @@ async function restoreChanges(
   const writer = new ValueWriter(session, call);
   // A write is refused if the key was created, deleted or has expired since it was read.
   for (;;) {
-    const current = checkOrigin(await (type.readStored ?? type.read)(db, key, call));
-    if (!current.valid) return current;
-    const { view: base } = current;
-    const deadlineMs = restoredDeadline(expiresAtMs, base === null ? null : current);
+    const read = checkOrigin(await (type.readStored ?? type.read)(db, key, call));
+    if (!read.valid) return read;
+    const { view: base } = read;
+    const page =
+      base === null ? checkOrigin(await db.list(key, { ...call, limit: 1, keysOnly: true, withExpired: true })) : null;
+    if (page?.timeout === true) return { ...read, valid: false, timeout: true };
+    const current = page === null ? read : (page.entries.find((entry) => entry.key === key) ?? null);
+    const deadlineMs = restoredDeadline(record, { isOwnKey: key === record.key, current, hasPassed });
+    if (typeof deadlineMs === 'string') return deadlineMs;
     // A multi-value register that is full evicts its oldest value for a single new one, as for any other write.
     if (first.type === 'multiRegister' && changes.length === 1)
       return checkOrigin(await type.update(db, { key, change: first }, withExpiresAt(call, deadlineMs)));

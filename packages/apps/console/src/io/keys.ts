@@ -20,9 +20,18 @@ export function listKeys(db: Client): ListKeys {
 }
 
 /** Reads a key of any type. Returns null if it does not exist, and throws on a timeout. */
-export async function readKey(db: Client, key: string, consistent: boolean): Promise<Entry<Uint8Array> | null> {
-  const page = await db.list(key, { ...bounded, consistent, as: 'bytes', limit: 1 });
-  if (page.timeout) throw new Error(consistent ? 'no response from a quorum' : 'no response');
+export function readKey(db: Client, key: string, consistent: boolean): Promise<Entry<Uint8Array> | null> {
+  return readEntry(db, key, { consistent });
+}
+
+/** Like {@link readKey}. With `withExpired`, it also returns the entry of a hidden value. */
+export async function readEntry(
+  db: Client,
+  key: string,
+  options: { readonly consistent: boolean; readonly withExpired?: true },
+): Promise<Entry<Uint8Array> | null> {
+  const page = await db.list(key, { ...bounded, ...options, as: 'bytes', limit: 1 });
+  if (page.timeout) throw new Error(options.consistent ? 'no response from a quorum' : 'no response');
   const [entry] = page.entries;
   return entry?.key === key ? entry : null;
 }

@@ -9,7 +9,7 @@ import type {
 } from '@skerry/client';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { restoredDeadline } from '@skerry/protocol';
-import { readKey } from './keys.ts';
+import { readEntry, readKey } from './keys.ts';
 
 type Record = Conflict<Uint8Array>;
 const patience = { blocking: false, timeoutMs: 5_000 } as const;
@@ -30,24 +30,27 @@ export function whyNotRestored({ key, loser, reason }: Record): string | null {
     : null;
 }
 
-/** Repeats a discarded write. Resolves to the outcome of the last write or of the first that failed, or to `expired`. */
-export async function restore(
-  db: Client,
-  { key, loser, loserExpiresAtMs }: Record,
-  bypass: BypassOptions,
-): Promise<string> {
+/**
+ * Repeats a discarded write. Resolves to the outcome of the last write or of the first that failed, or to a
+ * refusal of `restoredDeadline`.
+ */
+export async function restore(db: Client, record: Record, bypass: BypassOptions): Promise<string> {
+  const { key, loser, loserExpiresAtMs } = record;
   const bounded = { ...patience, ...bypass };
-  if (loserExpiresAtMs !== undefined && loserExpiresAtMs <= ((await db.status()).timeMs ?? 0)) return 'expired';
-  const current = await readKey(db, key, true);
+  const hasPassed = loserExpiresAtMs !== undefined && loserExpiresAtMs <= ((await db.status()).timeMs ?? 0);
+  const stored = await readEntry(db, key, { consistent: true, withExpired: true });
+  const current = stored?.expired === true ? null : stored;
   const remove = async (version: string | null): Promise<string> =>
     (await db.txn().if({ key, version }).then({ delete: key }).commit(bounded)).outcome;
   if (loser === null) return remove(current?.version ?? null);
   if (loser.type === 'register' && loser.map === undefined) {
+    if (hasPassed) return 'expired';
     const options = { ...bounded, expiresAtMs: loserExpiresAtMs };
     // Compare-and-swap protects a concurrent write from being overwritten.
     return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
   }
-  const expiresAtMs = restoredDeadline(loserExpiresAtMs, current);
+  const expiresAtMs = restoredDeadline(record, { isOwnKey: true, current: stored, hasPassed });
+  if (typeof expiresAtMs === 'string') return expiresAtMs;
   const options = { ...bounded, expiresAtMs };
   const outcome =
     (await restoreWhole(db, { key, loser }, { ...options, mode: current === null ? 'create' : 'update' })) ??
@@ -58,7 +61,10 @@ export async function restore(
   return 'expired';
 }
 
-/** Writes several elements or values in one step. Returns null if the loser needs one write, or the cluster is below 0.7. */
+/**
+ * Writes fields, or several elements or values, in one step that is refused if the key has appeared or vanished since it
+ * was read. Returns null if the loser needs one other write, or the cluster is below 0.7.
+ */
 async function restoreWhole(
   db: Client,
   { key, loser }: Pick<Record, 'key' | 'loser'>,
@@ -68,7 +74,8 @@ async function restoreWhole(
   if (loser?.type === 'set') changes = loser.elements.map((element) => ({ type: 'set', action: 'add', element }));
   if (loser?.type === 'multiRegister')
     changes = loser.values.map((value) => ({ type: 'multiRegister', value, context: null }));
-  if (changes.length < 2) return null;
+  if (loser?.type === 'register') changes = [{ type: 'map', action: 'update', fields: loser.value }];
+  else if (changes.length < 2) return null;
   try {
     return (await db.restore(key, changes, options)).outcome ?? 'applied';
   } catch (error) {
@@ -84,7 +91,7 @@ async function update(
 ): Promise<string> {
   switch (loser.type) {
     case 'register':
-      return (await db.map(key).update(loser.map ?? {}, bounded)).outcome ?? 'applied';
+      throw new Error('a map needs cluster version 0.7');
     case 'multiRegister':
       return all(loser.values, (value) => db.multi(key).set(value, bounded));
     case 'counter':

@@ -85,6 +85,7 @@ function Explained({ record, secrets, region, databases, withKeys = false }: Exp
         ...outcomeTexts,
         applied: 'The write was restored and will replicate to the other regions.',
         expired: 'The write was not restored because its deadline has passed.',
+        gone: 'The write was not restored because its key has expired or was deleted.',
         refused: 'The write was not restored because the key changed concurrently. Try again.',
       };
       setSaid(texts[outcome] ?? outcome);

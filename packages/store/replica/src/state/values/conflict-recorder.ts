@@ -1,5 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import {
+  deadlineOf,
   equalDots,
   operationDelta,
   visiblePart,
@@ -14,6 +15,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import type { ConflictReason } from '@skerry/api';
+import { isAtLeast } from '../cluster-version.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { encodeConflict, type ConflictRecord } from './ledger.ts';
 
@@ -53,13 +55,16 @@ export class ConflictRecorder {
     discarded: readonly Discarded[],
     { key, value, region, own, op }: { key: string; value: Value; region: RegionId; own: boolean; op?: Operation },
   ): void {
+    const recordsDeadlines = isAtLeast(this.#parts.header.clusterVersion, 8);
     for (const { reason, loser, stamp, winnerStamp, field } of discarded) {
       const visible = field?.winner ?? visiblePart(value);
       const isIncoming = own && op !== undefined && isWrittenBy(loser, op);
       const winner = reason === 'otherType' || field ? visible : value.parts.find(({ type }) => type === 'register');
       const regions = this.#regionsOf(loser, winner, { region, isIncoming });
+      const sharesDeadline = (field !== undefined || reason === 'siblingLimit') && recordsDeadlines;
       this.add({
         key,
+        ...(sharesDeadline && { expiresAtMs: deadlineOf(value) }),
         ...(field && { field: field.name }),
         loser: { parts: [loser] },
         loserStamp: stamp,

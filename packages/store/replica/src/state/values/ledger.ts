@@ -11,6 +11,8 @@ export interface ConflictRecord {
   readonly key: string;
   /** The field of a map that was written concurrently. Both values then hold only this field. */
   readonly field?: string;
+  /** The deadline of the value from which a field or a sibling was discarded. It needs cluster version 0.8. */
+  readonly expiresAtMs?: number | undefined;
   readonly reason: ConflictEntry['reason'];
   /** The discarded value, which has exactly one part. */
   readonly loser: Value;
@@ -47,6 +49,7 @@ const layout = record<ConflictRecord>({
   loserStamp: stamp,
   winnerStamp: stamp,
   field: marked(0x40, text),
+  expiresAtMs: marked(0x41, uint48),
   loserRegion: optional(region),
   winnerRegion: optional(region),
   loser: keyValue,
@@ -73,7 +76,7 @@ export function conflictEntry(conflict: ConflictRecord, partition: number, numbe
     const part = value?.parts[0];
     return part === undefined ? null : partView(part);
   };
-  const loserExpiresAtMs = deadlineOf(conflict.loser);
+  const loserExpiresAtMs = conflict.expiresAtMs ?? deadlineOf(conflict.loser);
   return {
     id: `${partition}:${number}`,
     key: conflict.key,

@@ -1,0 +1,29 @@
+/* The console's restore of a conflict, on real nodes in virtual time. */
+import { startVirtualCluster } from '@skerry/testing/internal';
+import { expect, onTestFinished, test } from 'vitest';
+import { restore } from '../../../packages/apps/console/src/io/restore.ts';
+
+test("a map's field is restored under the map's current deadline, and never after that has passed", async () => {
+  const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
+  onTestFinished(() => cluster.close());
+  const [eu, us] = [await cluster.connect('eu'), await cluster.connect('us')];
+  await eu.map('k').update({ name: 'Ana' }, { expiresInMs: 60_000 });
+  await cluster.converged();
+  cluster.cut('eu');
+  await eu.map('k').update({ plan: 'free' });
+  cluster.moveClock(1);
+  await us.map('k').update({ plan: 'pro' });
+  cluster.heal();
+  await cluster.converged();
+  const record = (await eu.conflicts('k', { as: 'bytes' })).entries[0]!;
+  const { expiresAtMs } = await eu.expire('k', 120_000);
+
+  cluster.moveClock(60_000);
+  expect(await cluster.finish(restore(eu, record, {}))).toBe('applied');
+  expect(await eu.map('k').get()).toMatchObject({ value: { name: 'Ana', plan: 'free' }, expiresAtMs });
+
+  cluster.moveClock(60_000);
+  const { loserExpiresAtMs: _, ...olderRecord } = record;
+  for (const one of [record, olderRecord]) expect(await cluster.finish(restore(eu, one, {}))).toBe('gone');
+  expect((await eu.map('k').get()).value).toBeNull();
+});
