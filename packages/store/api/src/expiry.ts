@@ -1,3 +1,4 @@
+import { durationMsOf } from '@skerry/base';
 import type { ConflictEntry } from './answers.ts';
 
 /**
@@ -13,15 +14,65 @@ export type Expiry =
 
 /** The longest duration: 100 years. The shortest is 1 ms. */
 export const expiresInMsMax: number = 36_525 * 86_400_000;
-/** The latest deadline: the end of the year 9999. The earliest is 1. */
+/** A time in 1973. A smaller number is a time in seconds or a duration, and would hide the value immediately. */
+const expiresAtMsMin = 100_000_000_000;
+/** The latest deadline: the end of the year 9999. */
 export const expiresAtMsMax: number = 253_402_300_799_999;
+/** A date and a time without separators, such as 202712240900. As milliseconds, that is in 1976, or after 2600 with seconds. */
+const compactTimePattern = /^20\d\d(0[1-9]|1[0-2])[0-3]\d[0-2]\d[0-5]\d([0-5]\d)?$/;
+
+/**
+ * Why a caller cannot give this deadline, or null if it can. The node that receives a write checks this for every API.
+ * The client and the command line call it too, so that they fail before they send anything.
+ */
+export function expiryProblem(expiry: Expiry): string | null {
+  if (expiry.kind === 'never') return null;
+  const { kind, ms } = expiry;
+  const problem = kind === 'in' ? durationProblem(ms) : timeProblem(ms);
+  return problem ?? (Number.isInteger(ms) ? null : `a deadline must be an integer of milliseconds, got ${ms}`);
+}
+
+function durationProblem(ms: number): string | null {
+  if (looksLikeTimestamp(ms))
+    return `expiresInMs is a duration, but ${ms} looks like a timestamp; use expiresAtMs or expireAt()`;
+  if (ms > 0 && ms <= expiresInMsMax) return null;
+  const removal = ms <= 0 ? 'call delete() to remove the key now, or ' : '';
+  return `expiresInMs must be above 0 and at most 100 years, got ${ms}; ${removal}pass null for no deadline`;
+}
 
 /**
  * True if a duration is almost certainly `Date.now() + x`. The client has no wall clock, so this matches any time from 2025 to
  * 2039. A deliberate duration of that length, 55 to 70 years, is a multiple of an hour.
  */
-export function looksLikeTimestamp(durationMs: number): boolean {
+function looksLikeTimestamp(durationMs: number): boolean {
   return durationMs >= 1_735_689_600_000 && durationMs < 2_208_988_800_000 && durationMs % 3_600_000 !== 0;
+}
+
+function timeProblem(ms: number): string | null {
+  // A stored deadline can look like a date with seconds, and a restore must be able to write it again.
+  if (ms < 10 * expiresAtMsMin && compactTimePattern.test(String(ms)))
+    return `expiresAtMs must be in milliseconds since the Unix epoch, but ${ms} looks like a date and a time; convert it`;
+  if (ms >= expiresAtMsMin && ms <= expiresAtMsMax) return null;
+  const remedy =
+    ms > 0 && ms < expiresAtMsMin
+      ? 'multiply a time in seconds by 1000, or use expiresInMs for a duration'
+      : 'pass null for no deadline';
+  return `expiresAtMs must be a time from 1973 to 9999 in milliseconds since the Unix epoch, got ${ms}; ${remedy}`;
+}
+
+/** Parses `never`, or a duration with a unit. Returns null unless that is a valid deadline. */
+export function expiryOfDurationText(text: string): Expiry | null {
+  const expiry: Expiry = text === 'never' ? { kind: text } : { kind: 'in', ms: Math.ceil(durationMsOf(text) ?? 0) };
+  return expiryProblem(expiry) === null ? expiry : null;
+}
+
+/**
+ * Parses milliseconds since the Unix epoch, or a timestamp, for which `timestampMsOf` returns NaN if it is invalid. Returns
+ * null unless that is a valid deadline. Fewer than 13 digits are a time before 2001, and far more likely seconds or a date.
+ */
+export function deadlineOfTimeText(text: string, timestampMsOf: (text: string) => number): number | null {
+  const ms = /^[1-9]\d{12,}$/.test(text) && !compactTimePattern.test(text) ? Number(text) : timestampMsOf(text);
+  return timeProblem(ms) === null ? ms : null;
 }
 
 /**

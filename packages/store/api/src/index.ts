@@ -56,9 +56,11 @@ export { isCursorOfOtherRegion } from './cursor.ts';
 export { tooStale } from './staleness.ts';
 export type { RegionUpgrade, UpgradeStatus } from './upgrade.ts';
 export {
+  deadlineOfTimeText,
   expiresAtMsMax,
   expiresInMsMax,
-  looksLikeTimestamp,
+  expiryOfDurationText,
+  expiryProblem,
   restoredDeadline,
   type ExpireOperation,
   type Expiry,

@@ -1,11 +1,9 @@
 /* Checks the deadlines that callers give, and converts them for a request. */
-import { expiresAtMsMax, expiresInMsMax, looksLikeTimestamp, type Expiry } from '@skerry/protocol';
+import { expiryProblem, type Expiry } from '@skerry/protocol';
 import { wrongKind } from './arguments.ts';
 import { SkerryError } from './errors.ts';
 import type { ExpiryOptions } from './types.ts';
 
-/** A time in 1973. A smaller number is a time in seconds or a duration, and would hide the value immediately. */
-const expiresAtMsMin = 100_000_000_000;
 const never: Expiry = { kind: 'never' };
 
 /** Returns the deadline in the options of an update, or undefined if the value keeps its own. */
@@ -27,11 +25,7 @@ export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: str
 export function expiryIn(ms: number | null): Expiry {
   if (ms === null) return never;
   if (typeof ms !== 'number') throw wrongKind('expiresInMs', 'a number of milliseconds, or null for never', ms);
-  if (looksLikeTimestamp(ms))
-    throw badRequest(`expiresInMs is a duration, but ${ms} looks like a timestamp; use expiresAtMs or expireAt()`);
-  if (ms > 0 && ms <= expiresInMsMax) return { kind: 'in', ms: Math.ceil(ms) };
-  const removal = ms <= 0 ? 'call delete() to remove the key now, or ' : '';
-  throw badRequest(`expiresInMs must be above 0 and at most 100 years, got ${ms}; ${removal}pass null for no deadline`);
+  return checked({ kind: 'in', ms: Math.ceil(ms) });
 }
 
 /** Converts an absolute time, which may have passed. */
@@ -40,14 +34,13 @@ export function expiryAt(time: Date | number | null): Expiry {
   const ms: unknown = typeof time === 'object' ? time.valueOf() : time;
   if (typeof ms !== 'number')
     throw wrongKind('expiresAtMs', 'milliseconds since the Unix epoch, or null for never', time);
-  if (ms >= expiresAtMsMin && ms <= expiresAtMsMax) return { kind: 'at', ms: Math.ceil(ms) };
-  const remedy =
-    ms > 0 && ms < expiresAtMsMin
-      ? 'multiply a time in seconds by 1000, or use expiresInMs for a duration'
-      : 'pass null for no deadline';
-  throw badRequest(
-    `expiresAtMs must be a time from 1973 to 9999 in milliseconds since the Unix epoch, got ${ms}; ${remedy}`,
-  );
+  return checked({ kind: 'at', ms: Math.ceil(ms) });
+}
+
+function checked(expiry: Expiry): Expiry {
+  const problem = expiryProblem(expiry);
+  if (problem !== null) throw badRequest(problem);
+  return expiry;
 }
 
 function badRequest(detail: string): SkerryError {

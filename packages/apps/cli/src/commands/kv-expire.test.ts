@@ -63,19 +63,37 @@ test('kv del removes expired values, and counts them in its confirmation', async
   expect((await cli.db.list('s/', { withExpired: true })).entries).toEqual([]);
 });
 
-test('kv set warns only of a deadline that has passed', async () => {
+test('every write warns of a deadline that has passed, and of no other', async () => {
   const cli = await startCli({ wallMs: Date.UTC(2030, 0) });
-  expect(await cli.line('kv set a v --expires-at 2029-01-01T00:00Z')).toMatchObject({
-    code: 0,
-    err: expect.stringContaining('has already expired'),
-  });
-  expect((await cli.line(`kv set a v --expires-at ${later}`)).err).toBe('');
+  const writesAt = (ms: number): string[] => [
+    ...[
+      `kv set a${ms} v`,
+      `kv swap b${ms} v --absent`,
+      `counter add c${ms}`,
+      `set add d${ms} v`,
+      `flag enable e${ms}`,
+      `multi set f${ms} v`,
+      `map update g${ms} a=1`,
+      `doc set h${ms} {"a":1}`,
+      `doc edit i${ms} a=1`,
+      `doc copy source j${ms}`,
+      'kv expire source',
+    ].map((write) => `${write} --expires-at ${ms}`),
+    `kv txn {"then":[{"counter":"k${ms}","add":1,"expiresAtMs":${ms}}]}`,
+  ];
+  await cli.db.document('source').save({ a: 1 });
+  for (const write of writesAt(laterMs)) expect(await cli.line(write), write).toMatchObject({ code: 0, err: '' });
+  for (const write of writesAt(Date.UTC(2029, 0)))
+    expect(await cli.line(write), write).toMatchObject({ code: 0, err: expect.stringContaining('already expired') });
 });
 
 test.each([
   ['kv set a v --ttl 1h', 'kv set a v --expires-in 1h'],
   ['kv set a v --expires-in 3600', 'with a unit'],
   ['kv set a v --expires-at 4102444800', 'not seconds'],
+  ['kv set a v --expires-at 202712240900', 'such as 2027-12-24T09:00Z'],
+  ['counter add a --expires-at 20271224090000', 'such as 2027-12-24T09:00Z'],
+  ['kv expire a 1798901674s', 'use --expires-at'],
   [`kv set a v --expires-in 1h --expires-at ${later}`, 'cannot be used with'],
   ['kv swap a v --delete --expires-in 1h', 'cannot be used with'],
   ['bounded add a --expires-in 1h', 'unknown option'],

@@ -23,7 +23,7 @@ import {
   withWaitRegions,
   type CliContext,
 } from '../session/command.ts';
-import { directWrite } from '../session/direct-write.ts';
+import { directWrite, warnIfExpired } from '../session/direct-write.ts';
 import { describeFailure } from '../session/print-responses.ts';
 
 export function txnCommand(context: CliContext): Command {
@@ -65,6 +65,13 @@ Examples:
         short.length > 0 ? `this region's share of ${short.join(', ')} is too small` : 'a condition failed';
       if (output !== 'json' && (failure !== null || !succeeded))
         terminal.err(`${failure?.text ?? `else ran, because ${visible(reason)}`}\n`);
+      const written = (failure !== null ? [] : succeeded ? txn.then : txn.else) ?? [];
+      const deadlines = written.flatMap((step, at) =>
+        'expiresAtMs' in step && typeof step.expiresAtMs === 'number'
+          ? { what: visible(results[at]?.key ?? ''), option: 'its expiresAtMs', expiresAtMs: step.expiresAtMs }
+          : [],
+      );
+      await warnIfExpired(session, deadlines);
       return failure?.code ?? (succeeded ? exitCode.valid : exitCode.refused);
     }),
   );

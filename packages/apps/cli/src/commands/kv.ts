@@ -1,6 +1,5 @@
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
-import { readClusterClock } from '../cluster/cluster-clock.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { parseTime } from '../history/point.ts';
 import {
@@ -30,7 +29,6 @@ import {
   withDeadline,
   withWaitRegions,
   type CliContext,
-  type Session,
 } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { expiryOptions, withExpiry, type ExpiryFlags } from '../session/expiry-flags.ts';
@@ -148,18 +146,9 @@ Examples:
       const result = session.checkOrigin(
         await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
       );
-      const code = printWrite(session, result);
-      if (code === exitCode.valid && flags.expiresAt !== undefined) await warnIfExpired(session, flags.expiresAt);
-      return code;
+      return printWrite(session, result);
     }),
   );
-}
-
-/** Never rejects, because the write has succeeded regardless. */
-async function warnIfExpired({ db, terminal }: Session, expiresAtMs: number): Promise<void> {
-  const clock = await readClusterClock(db, { blocking: false, signal: terminal.interrupted }).catch(() => null);
-  if (clock?.hasPassed(expiresAtMs) === true)
-    terminal.err('Warning: the key has already expired, because --expires-at is in the past\n');
 }
 
 function swapCommand(context: CliContext): Command {

@@ -2,8 +2,10 @@ import { isRuleRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
+import { readClusterClock } from '../cluster/cluster-clock.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { DeadlineFlags, Session } from './command.ts';
+import type { ExpiryFlags } from './expiry-flags.ts';
 
 /** A protection or a freeze that a command has found by itself, before its first write. */
 export class RuleRefusal extends CliError {
@@ -25,10 +27,11 @@ const regionsFreshMs = 2_000;
 type Body<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
 
 /**
- * Wraps the body of a command that writes keys without a rollout. It prints a refusal by a rule as JSON, and warns of the regions that get
- * the change only later. The warning goes to standard error and changes no exit code, and its request runs concurrently with the write.
+ * Wraps the body of a command that writes keys without a rollout. It prints a refusal by a rule as JSON, and warns of a deadline that has
+ * passed, and of the regions that get the change only later. Warnings go to standard error and change no exit code. The request for the
+ * regions runs concurrently with the write.
  */
-export function directWrite<Flags extends Partial<DeadlineFlags> & { readonly dryRun?: boolean }>(
+export function directWrite<Flags extends Partial<DeadlineFlags> & ExpiryFlags & { readonly dryRun?: boolean }>(
   body: Body<Flags>,
 ): Body<Flags> {
   return async (session, flags, args) => {
@@ -39,6 +42,8 @@ export function directWrite<Flags extends Partial<DeadlineFlags> & { readonly dr
     try {
       const code = await writing;
       const hasWritten = (code === exitCode.valid || code === exitCode.incomplete) && flags.dryRun !== true;
+      if (hasWritten && flags.expiresAt !== undefined)
+        await warnIfExpired(session, [{ what: 'the key', option: '--expires-at', expiresAtMs: flags.expiresAt }]);
       if (!hasWritten || flags.waitRegions === 'all') return code;
       const cancel = session.db.runtime.setTimer(regionsWaitMsMax, () => over.abort());
       const down = await (performance.now() - startMs < regionsFreshMs ? early : downRegions(session, over.signal));
@@ -53,6 +58,22 @@ export function directWrite<Flags extends Partial<DeadlineFlags> & { readonly dr
       over.abort();
     }
   };
+}
+
+/** A deadline that a command has written. The warning names the key as `what`, and the deadline's source as `option`. */
+interface WrittenDeadline {
+  readonly what: string;
+  readonly option: string;
+  readonly expiresAtMs: number;
+}
+
+/** Never rejects, because the write has succeeded regardless. */
+export async function warnIfExpired({ db, terminal }: Session, deadlines: readonly WrittenDeadline[]): Promise<void> {
+  if (deadlines.length === 0) return;
+  const clock = await readClusterClock(db, { blocking: false, signal: terminal.interrupted }).catch(() => null);
+  for (const { what, option, expiresAtMs } of deadlines)
+    if (clock?.hasPassed(expiresAtMs) === true)
+      terminal.err(`Warning: ${what} has already expired, because ${option} is in the past\n`);
 }
 
 /** Never rejects, because the write has succeeded or failed regardless. */

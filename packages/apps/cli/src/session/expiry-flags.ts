@@ -1,6 +1,5 @@
-import { durationMsOf } from '@skerry/base';
 import { timestampOf } from '@skerry/processes';
-import { expiresAtMsMax, expiresInMsMax } from '@skerry/protocol';
+import { deadlineOfTimeText, expiryOfDurationText } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ExpiryOptions } from '../cluster/call-options.ts';
 import { inGroup } from './help.ts';
@@ -34,19 +33,17 @@ export function expiryOptions({ expiresIn, expiresAt }: ExpiryFlags): ExpiryOpti
 }
 
 export function parseExpiresIn(text: string): number | 'never' {
-  if (text === 'never') return text;
-  const ms = Math.ceil(durationMsOf(text.trim()) ?? 0);
-  if (ms >= 1 && ms <= expiresInMsMax) return ms;
+  const expiry = expiryOfDurationText(text.trim());
+  if (expiry !== null) return expiry.kind === 'never' ? 'never' : expiry.ms;
   throw new InvalidArgumentError(
-    'It must be never, or a duration with a unit from 1ms to 100 years, such as 90s, 1h30m or 7d.',
+    'It must be never, or a duration with a unit from 1ms to 100 years, such as 90s, 1h30m or 7d. For a point in time, use --expires-at.',
   );
 }
 
 function parseExpiresAt(text: string): number {
-  // A number with fewer digits is most likely in seconds, and would hide the value immediately.
-  const ms = /^\d{12,}$/.test(text) ? Number(text) : (timestampOf(text.trim())?.getTime() ?? 0);
-  if (ms >= 1 && ms <= expiresAtMsMax) return ms;
+  const ms = deadlineOfTimeText(text.trim(), (timestamp) => timestampOf(timestamp)?.getTime() ?? Number.NaN);
+  if (ms !== null) return ms;
   throw new InvalidArgumentError(
-    'It must be a timestamp such as 2027-12-24T09:00Z, or milliseconds (not seconds) since the Unix epoch.',
+    'It must be a timestamp from 1973 to 9999, such as 2027-12-24T09:00Z, or milliseconds (not seconds) since the Unix epoch.',
   );
 }

@@ -1,6 +1,6 @@
 import { isWellFormed, utf8Decode } from '@skerry/base';
 import {
-  expiresAtMsMax,
+  expiryProblem,
   fieldsProblem,
   isFlags,
   parseFields,
@@ -159,13 +159,12 @@ export function lineOf(line: unknown): ExportLine {
   return { kind: 'key', key, stored, ...deadline };
 }
 
-/** A smaller number is most likely in seconds, and would make an import leave out a live key. */
-const deadlineMsMin = 1e11;
-
+/** A time in seconds would make an import leave out a live key, and so never reach the node that refuses it. */
 function toDeadline(value: unknown): number {
-  if (typeof value === 'number' && Number.isInteger(value) && value >= deadlineMsMin && value <= expiresAtMsMax)
-    return value;
-  throw new Error(`"expiresAtMs" must be an integer of milliseconds since the Unix epoch, not ${String(value)}`);
+  if (typeof value === 'number' && expiryProblem({ kind: 'at', ms: value }) === null) return value;
+  throw new Error(
+    `"expiresAtMs" must be an integer of milliseconds (not seconds) since the Unix epoch, not ${String(value)}`,
+  );
 }
 
 function markOf(fields: ReadonlyMap<string, unknown>): ExportLine {

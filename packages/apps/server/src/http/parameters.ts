@@ -1,6 +1,12 @@
-import { durationMsOf, isName, parseQuantity } from '@skerry/base';
+import { isName, parseQuantity } from '@skerry/base';
 import { localTimestampOf, timestampOf } from '@skerry/processes';
-import { expiresAtMsMax, expiresInMsMax, leaseTtlMsMax, type Expiry, type RegionCount } from '@skerry/protocol';
+import {
+  deadlineOfTimeText,
+  expiryOfDurationText,
+  leaseTtlMsMax,
+  type Expiry,
+  type RegionCount,
+} from '@skerry/protocol';
 import { z } from 'zod';
 import { pathOf } from '../network/request-path.ts';
 import { HttpError } from './problem.ts';
@@ -51,21 +57,18 @@ const time = z
   .optional();
 const expiresIn = z
   .string()
-  .transform((text): Expiry =>
-    text === 'never' ? { kind: 'never' } : { kind: 'in', ms: Math.ceil(durationMsOf(text) ?? 0) },
-  )
+  .transform(expiryOfDurationText)
   .refine(
-    (expiry) => expiry.kind === 'never' || (expiry.ms >= 1 && expiry.ms <= expiresInMsMax),
-    'must be never, or a duration with a unit from 1ms to 100 years, such as 90s, 1h30m or 7d',
+    (expiry) => expiry !== null,
+    'must be never, or a duration with a unit from 1ms to 100 years, such as 90s, 1h30m or 7d; for a point in time, use expiresAt',
   )
   .optional();
-/** A number with fewer digits is most likely in seconds, and would hide the value immediately. */
 const expiresAt = z
   .string()
-  .transform((text) => ({ kind: 'at', ms: /^\d{12,}$/.test(text) ? Number(text) : timestampMsOf(text) }))
+  .transform((text) => ({ kind: 'at', ms: deadlineOfTimeText(text, timestampMsOf) }))
   .refine(
-    ({ ms }) => ms >= 1 && ms <= expiresAtMsMax,
-    'must be a timestamp with a zone, such as 2027-12-24T09:00:00Z, or milliseconds (not seconds) since the Unix epoch',
+    ({ ms }) => ms !== null,
+    'must be a timestamp with a zone from 1973 to 9999, such as 2027-12-24T09:00:00Z, or milliseconds (not seconds) since the Unix epoch',
   )
   .optional();
 const text = z.string().optional();

@@ -1,7 +1,6 @@
 import { assertPresent } from '@skerry/base';
 import {
   httpTxnBodySchema,
-  looksLikeTimestamp,
   updatedTypes,
   type Expiring,
   type Expiry,
@@ -100,11 +99,6 @@ function updateOf(step: Readonly<Record<string, unknown>>): Extract<TxnOperation
 function expiryOfStep({ expiresInMs, expiresAtMs }: Expiring): Expiry | undefined {
   if (expiresInMs !== undefined && expiresAtMs !== undefined)
     throw new HttpError('BAD_REQUEST', 'expiresInMs: cannot be combined with expiresAtMs');
-  if (expiresInMs != null && looksLikeTimestamp(expiresInMs))
-    throw new HttpError(
-      'BAD_REQUEST',
-      `expiresInMs: ${expiresInMs} looks like a timestamp, not a duration; use expiresAtMs`,
-    );
   if (expiresInMs != null) return { kind: 'in', ms: expiresInMs };
   if (expiresAtMs != null) return { kind: 'at', ms: expiresAtMs };
   return expiresInMs === null || expiresAtMs === null ? { kind: 'never' } : undefined;

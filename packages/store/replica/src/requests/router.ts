@@ -142,6 +142,8 @@ export class RequestRouter {
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
   request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
+    const refusal = refusalOfDeadlines(original.operation);
+    if (refusal !== null) return this.#serveStage.refuse(new OpenRequest(this.#table, handle, original, null), refusal);
     const id = original.id && idAtVersion(original.id, this.#turn.versions.cluster);
     const request = withAbsoluteDeadlines(
       id === undefined || id === original.id ? original : { ...original, id },
@@ -172,7 +174,6 @@ export class RequestRouter {
     const refusal =
       refusalOf(open.request.operation, this.#turn.options.limits) ??
       refusalOfVersion(open.request.operation, this.#turn.versions) ??
-      refusalOfDeadlines(open.request.operation) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       refusalOfHalted(open, this.#turn, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));

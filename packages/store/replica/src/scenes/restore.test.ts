@@ -83,9 +83,33 @@ it('a retry takes effect once (I7)', () => {
   expect(ask(list)).toMatchObject({ entries: [{ view: { total: '6' } }] });
 });
 
+it('a restore without changes gives no deadline to a bounded counter', () => {
+  const { ask } = region();
+  ask(restore([{ type: 'boundedCounter', action: 'add', amount: 2 }]));
+  expect(ask(restore([], { mode: 'update', expiry: { kind: 'in', ms: 1_000 } }))).toMatchObject({
+    detail: 'a bounded counter cannot have a deadline',
+  });
+});
+
+it.for([
+  [{ kind: 'at', ms: 1_900_000_000 }, 'multiply a time in seconds'],
+  [{ kind: 'at', ms: 202_712_240_900 }, 'looks like a date'],
+  [{ kind: 'in', ms: 1_798_901_674_000 }, 'looks like a timestamp'],
+] as const)('a node refuses the deadline %o in a restore, as in every other write', ([expiry, problem]) => {
+  const { ask } = region();
+  const set = { kind: 'set', key: 'k', value: utf8Encode('v'), expiry } as const;
+  const writes: Operation[] = [
+    restore(adds('a'), { expiry }),
+    { ...set, consistent: false },
+    { kind: 'expire', key: 'k', expiry, consistent: true },
+    { kind: 'txn', compares: [], then: [], otherwise: [set] },
+  ];
+  for (const write of writes) expect(ask(write)).toMatchObject({ detail: expect.stringContaining(problem) });
+});
+
 it('a value whose deadline has passed is hidden whole', () => {
   const { world, ask } = region();
-  ask(restore(adds('a', 'b'), { expiry: { kind: 'at', ms: 1 } }));
+  ask(restore(adds('a', 'b'), { expiry: { kind: 'at', ms: Date.UTC(2_000) } }));
   expect(ask(list)).toMatchObject({ entries: [] });
   world.run(2_000);
   const view = world.replica('n1').stored.view();

@@ -1,4 +1,4 @@
-import { expiresAtMsMax, expiresInMsMax, isSystemKey, type ClientRequest, type Expiry } from '@skerry/api';
+import { expiryProblem, isSystemKey, type ClientRequest, type Expiry } from '@skerry/api';
 import { badRequest, type Refusal } from './refusals.ts';
 import type { Machine } from '../state/machine.ts';
 
@@ -11,6 +11,7 @@ interface Write {
   readonly lease?: string;
   readonly newValue?: Uint8Array | null;
   readonly change?: { readonly type: string };
+  readonly changes?: readonly { readonly type: string }[];
 }
 
 const noWrites: readonly Write[] = [];
@@ -25,10 +26,13 @@ export function hasDeadlines(operation: Operation): boolean {
   return writesWithExpiry(operation).length > 0;
 }
 
+/** Checks the deadlines as the caller gave them, so call it before {@link withAbsoluteDeadlines}. */
 export function refusalOfDeadlines(operation: Operation): Refusal | null {
   for (const write of writesWithExpiry(operation)) {
-    const problem = targetProblem(write) ?? rangeProblem(write);
-    if (problem !== null) return badRequest(problem);
+    const problem = targetProblem(write) ?? expiryProblem(write.expiry as Expiry);
+    if (problem === null) continue;
+    const place = operation.kind === 'txn' ? `the step on ${JSON.stringify(write.key)} is invalid: ` : '';
+    return badRequest(place + problem);
   }
   return null;
 }
@@ -44,30 +48,21 @@ export function refusalOfLockedKeys(operation: Operation, { values, leases }: Ma
   return null;
 }
 
-function targetProblem({ key, lease, newValue, change }: Write): string | null {
+function targetProblem({ key, lease, newValue, change, changes = [] }: Write): string | null {
   if (isSystemKey(key)) return 'a system key cannot have a deadline';
   if (lease !== undefined) return 'a key can have a lease or a deadline, but not both';
   if (newValue === null) return 'a swap that deletes its key cannot have a deadline';
-  return change?.type === 'boundedCounter' ? 'a bounded counter cannot have a deadline' : null;
+  const isBounded = [change, ...changes].some((one) => one?.type === 'boundedCounter');
+  return isBounded ? 'a bounded counter cannot have a deadline' : null;
 }
 
-function rangeProblem({ expiry }: Write): string | null {
-  if (expiry === undefined || expiry.kind === 'never') return null;
-  const msMax = expiry.kind === 'in' ? expiresInMsMax : expiresAtMsMax;
-  if (Number.isInteger(expiry.ms) && expiry.ms >= 1 && expiry.ms <= msMax) return null;
-  const name = expiry.kind === 'in' ? 'the time until a deadline' : 'a deadline';
-  return `${name} must be an integer from 1 to ${msMax} ms, not ${expiry.ms}`;
-}
-
-/** Turns valid durations into times, so that waiting and forwarding do not move a deadline. */
+/** Turns durations into times, so that waiting and forwarding do not move a deadline. */
 export function withAbsoluteDeadlines(request: ClientRequest, clocks: { wallMs(): number }): ClientRequest {
   const { operation } = request;
   if (!hasDeadlines(operation)) return request;
   const nowMs = Math.max(0, Math.floor(clocks.wallMs()));
   const resolve = <T extends Write>(write: T): T =>
-    write.expiry?.kind === 'in' && rangeProblem(write) === null
-      ? { ...write, expiry: { kind: 'at', ms: nowMs + write.expiry.ms } }
-      : write;
+    write.expiry?.kind === 'in' ? { ...write, expiry: { kind: 'at', ms: nowMs + write.expiry.ms } } : write;
   if (operation.kind !== 'txn') return { ...request, operation: resolve(operation as Operation & Write) };
   return {
     ...request,

@@ -4,7 +4,7 @@ import { badRequest, refusalOfKey, type Refusal } from './refusals.ts';
 
 /** `refusalOfChange` validates one change, as for an update. */
 export function refusalOfRestore(
-  { key, changes, mode, upload, expiry, limited }: RestoreOperation,
+  { key, changes, mode, upload, limited }: RestoreOperation,
   limits: ReplicaLimits,
   refusalOfChange: (change: ValueChange, limits: ReplicaLimits) => Refusal | null,
 ): Refusal | null {
@@ -21,8 +21,6 @@ export function refusalOfRestore(
   }
   for (const change of changes) {
     if (change.type === 'boundedCounter' && change.action === 'gather') return badRequest('a restore cannot gather');
-    if (change.type === 'boundedCounter' && expiry !== undefined)
-      return badRequest('a bounded counter cannot have a deadline');
     const refusal = refusalOfChange(change, anySize);
     if (refusal !== null) return refusal;
   }

@@ -26,7 +26,6 @@ function placeProblem(step: Extract<TxnOperation, { kind: 'update' }>, isOtherwi
     return 'a transaction can read a document, but not change it; use a map, or a separate call';
   if (change.type !== 'boundedCounter') return null;
   if (change.action === 'gather') return 'a transaction cannot gather shares; gather them in a separate call before it';
-  if (step.expiry !== undefined) return 'a bounded counter cannot have a deadline';
   return isOtherwise && isTake(step)
     ? 'else cannot take, because it runs when a share is short; move the take to then'
     : null;

@@ -13,6 +13,7 @@ import {
   type UpdateRequest,
   type WriteRequest,
 } from '@skerry/crdt';
+import { isAtLeast } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../record.ts';
@@ -21,6 +22,7 @@ import { stagePart, takeParts } from '../uploads.ts';
 import { joinedRequests } from '../values/joined-requests.ts';
 import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
 import { clearingFields, mustSpareHidden, sparedHidden, type ClearingFields } from './hidden-values.ts';
+import { refusalOfDeadline } from './writes.ts';
 
 /** See {@link RestoreOperation}. It needs cluster version 0.7. */
 export interface RestoreCommand {
@@ -94,7 +96,7 @@ function restore(machine: Machine, command: RestoreCommand): CommandResult {
   const exists = valueType(valueAt(machine, key)) !== null;
   if (mode !== 'replace' && exists !== (mode === 'update')) return { kind: 'refused', value: null, stamp: null };
   const stored = storedValueAt(machine, key);
-  const refusal = refusalOfDocument(machine, command);
+  const refusal = refusalOfDocument(machine, command) ?? refusalOfBareDeadline(machine, command);
   if (refusal !== null) return refusal;
   const writes = writesOf(machine, command);
   const identity = values.nextIdentity();
@@ -114,6 +116,16 @@ function restore(machine: Machine, command: RestoreCommand): CommandResult {
   if (operations === null)
     return reject('LIMIT_EXCEEDED', `this region's share of ${JSON.stringify(key)} is too small; gather more first`);
   return values.writeTogether(key, operations);
+}
+
+/** A restore without changes gives its deadline to whatever the key holds, as `expire` does. */
+function refusalOfBareDeadline(
+  machine: Machine,
+  { key, mode, requests, expiresAtMs }: RestoreCommand,
+): CommandResult | null {
+  const isBare = mode === 'update' && requests.length === 0 && expiresAtMs !== undefined;
+  if (!isBare || !isAtLeast(machine.header.clusterVersion, 8)) return null;
+  return refusalOfDeadline(machine, key, valueAt(machine, key));
 }
 
 function refusalOfDocument(
