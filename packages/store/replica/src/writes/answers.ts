@@ -174,7 +174,7 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
     case 'undecided':
       return { ...withoutEffect(operation, 'undecided', true), ticket } as Answer;
     case 'hidden':
-      return { ...withoutEffect(operation, 'undecided', true), ticket, isHidden: true } as Answer;
+      return Object.assign(writeAnswer(operation, ticket, { kind: 'undecided' }), { isHidden: true });
     case 'applied':
       return withDeadline(keyAnswer(result.stamp, 'applied'), result.expiresAtMs);
     case 'updated':

@@ -162,10 +162,11 @@ export class Calls {
     const served = !consistent && isCertain ? this.#servedBy(end.label) : {};
     if (answer.outcome === 'refused')
       return isCertain ? { outcome: 'refused', shown, ...served } : { outcome: 'unknown' };
+    const majority: Result['majority'] = answer.replicatedTo === undefined || answer.timeout ? 'asked' : 'confirmed';
     const applied = {
       outcome: 'applied',
       ...served,
-      ...(via.regions && { majority: answer.replicatedTo === undefined || answer.timeout ? 'asked' : 'confirmed' }),
+      ...(via.regions && { majority }),
       ...(isCertain && shown && change.kind !== 'delete' && { shown }),
       ...(isCertain && expiresAtMs !== undefined && { reportedMs: expiresAtMs }),
     } as const;

@@ -1,5 +1,5 @@
 import { ticketText, type Answer } from '@skerry/api';
-import { utf8Encode } from '@skerry/base';
+import { regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { previousRelease } from '../../state/cluster-version.ts';
 import { dayMs } from '../../testing/aging.ts';
@@ -167,7 +167,12 @@ describe('a majority update in a region that has missed a renewal', () => {
     const world = lagging();
     world.run(2_000);
     const call = world.call('r3', addElement('k', 'new'), { ...majority, client: 'b', sequence: 1 });
-    const ticket = ticketText({ region: 'r3', partition: 0, client: world.world('r3').clientIdOf('b'), sequence: 1 });
+    const ticket = ticketText({
+      region: regionId('r3'),
+      partition: 0,
+      client: world.world('r3').clientIdOf('b'),
+      sequence: 1,
+    });
     expect(world.ask('r3', { kind: 'resolve', ticket })).toMatchObject({ outcome: 'notApplied' });
     expect(settled(world, call)).toMatchObject([{ outcome: 'notApplied' }, ['old']]);
   });
