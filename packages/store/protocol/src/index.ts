@@ -114,6 +114,7 @@ export {
   leaseTtlMsMax,
   type HttpCondition,
   type HttpLeaseResponse,
+  type HttpTxnBody,
   type HttpTxnOperation,
   type HttpTxnResponse,
   type HttpTxnResult,
