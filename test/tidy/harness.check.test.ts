@@ -5,6 +5,7 @@ const harness = /^test\/support\/harness\/|^packages\/apps\/server\/src\/testing
 
 /** The files that start a node, an agent or a dev cluster without the harness, and why. */
 const exceptions: Readonly<Record<string, string>> = {
+  'packages/apps/cli/src/arguments/secret-arguments.test.ts': 'tests command lines that are refused',
   'packages/apps/cli/src/delivery/agent/restart-flags.test.ts': 'tests the starts that `skerry agent` refuses',
   'packages/apps/cli/src/commands/commands.system.test.ts': 'tests the starts that `skerry server` refuses',
   'packages/apps/cli/src/dev/dev.system.test.ts': 'tests the starts that `skerry dev` refuses',

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
+import { nearest } from '@skerry/base';
 import type { SkerryError } from '@skerry/client';
 import { Command, CommanderError } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { commandNamed, splitSettings } from './arguments/command-named.ts';
 import { inputEncodingProblem } from './arguments/input-encoding.ts';
+import { shownArguments, shownOption, withoutSecretArguments } from './arguments/secret-arguments.ts';
 import { expandShortcut } from './arguments/shortcuts.ts';
 import { suggestionLine, setWarning, wrongTypeHint } from './arguments/suggestions.ts';
 import { cloneRunner } from './base/clone.ts';
@@ -216,12 +218,25 @@ Flags override environment variables, which override the --config file.`,
       writeErr: (text) => {
         context.terminal.err(text);
       },
-      outputError: (text, write) => {
-        write(text + (suggestionLine(command, args, text) || dashHint(command, text)));
+      outputError: (error, write) => {
+        const text = withoutSecretArguments(withoutOptionValue(command, error), args);
+        write(text + (suggestionLine(command, shownArguments(args), text) || dashHint(command, text)));
       },
     });
   }
   return program;
+}
+
+/** Commander quotes an unknown option together with its value, and then finds no similar option either. */
+function withoutOptionValue({ options }: Command, error: string): string {
+  const [, word] = /^error: unknown option '(.*)'/s.exec(error) ?? [];
+  if (word === undefined || shownOption(word) === word) return error;
+  const shown = shownOption(word);
+  const meant = nearest(
+    shown.replace(/=?…$/, ''),
+    options.flatMap(({ long }) => long ?? []),
+  );
+  return `error: unknown option '${shown}'\n${meant === null ? '' : `(Did you mean ${meant}?)\n`}`;
 }
 
 /** Suggests `--` when an unknown option may have been meant as a value or a key. */
@@ -246,7 +261,9 @@ export async function runCli(
 ): Promise<number> {
   const context: CliContext = {
     terminal,
-    connect: (endpoints, signal, options) => connect(endpoints, signal, { ...context.credentials, ...options }),
+    warn: (message) => terminal.err(`Warning: ${visible(message)}\n`),
+    connect: (endpoints, signal, options) =>
+      connect(endpoints, signal, { onWarning: context.warn, ...context.credentials, ...options }),
     credentials: {},
     exit: exitCode.valid,
   };
@@ -254,7 +271,7 @@ export async function runCli(
   try {
     const { settings, rest } = splitSettings(args);
     const words = expandShortcut(rest);
-    const warning = words[0] === 'kv' ? setWarning(rest) : '';
+    const warning = words[0] === 'kv' ? setWarning(shownArguments(rest)) : '';
     if (warning !== '') terminal.err(`${visible(warning)}\n`);
     const program = await buildProgram(context, commandNamed(words), args);
     program.hook('preAction', (_, command) => {
@@ -263,7 +280,7 @@ export async function runCli(
     await program.parseAsync(insertFlagsAfterCommand(program, words, settings), { from: 'user' });
     return context.exit;
   } catch (error) {
-    const code = await report(error, terminal);
+    const code = await report(error, terminal, args);
     if (ran !== null && isTypedError(error) && error.code === 'WRONG_TYPE')
       terminal.err(wrongTypeHint(ran, error.details.type));
     return code;
@@ -286,28 +303,33 @@ const connectToNodes: CliContext['connect'] = async (endpoints, signal, options)
   return connectClient(endpoints, signal, options);
 };
 
-async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {
+async function report(error: unknown, terminal: Terminal, args: readonly string[]): Promise<ExitCode> {
+  const shown = (message: string): string => withoutSecretArguments(message, args);
   // Commander has already printed the message. `--help` and `--version` are not failures.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.valid : exitCode.failure;
   if (error instanceof CliError) {
     // Keep the message's newlines, but escape other control characters, which may come from a file or an argument.
-    terminal.err(`skerry: ${error.message.split('\n').map(visible).join('\n')}\n`);
+    terminal.err(`skerry: ${shown(error.message).split('\n').map(visible).join('\n')}\n`);
     return error.code;
   }
-  if (isTypedError(error)) return reportTypedError(error, terminal);
+  if (isTypedError(error)) return reportTypedError(error, terminal, shown);
   if (terminal.interrupted.aborted) return exitCode.failure;
   const text = error instanceof Error ? (terminal.env['SKERRY_DEBUG'] ? error.stack : error.message) : String(error);
-  terminal.err(`skerry: ${visible(text ?? '')}\n`);
+  terminal.err(`skerry: ${visible(shown(text ?? ''))}\n`);
   return exitCode.failure;
 }
 
 /** Prints a `SkerryError` and returns its exit code. Errors that map to HTTP 404, 409 or 412 count as refusals. */
-async function reportTypedError(error: SkerryError, terminal: Terminal): Promise<ExitCode> {
+async function reportTypedError(
+  error: SkerryError,
+  terminal: Terminal,
+  shown: (message: string) => string,
+): Promise<ExitCode> {
   const { errorEntry } = await import('@skerry/protocol');
   const { isAdmitRefusal } = await import('@skerry/delivery-records');
   // The detail of a refusal by a schema or a rule is a whole sentence.
   const isViolation = isAdmitRefusal(error.code);
-  terminal.err(`${visible(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`)}\n`);
+  terminal.err(`${visible(shown(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`))}\n`);
   if (error.ticket !== null)
     terminal.err(`The write may have been applied. To get the outcome, run: skerry resolve ${error.ticket}\n`);
   if (error.code === 'TIMEOUT') return exitCode.timeout;

@@ -1,3 +1,5 @@
+import { hiddenSecret } from './secrets.ts';
+
 /** Limits the length of an address, because addresses are stored in the replicated state and sent to every client. */
 export const addressLengthMax = 1_024;
 
@@ -21,11 +23,30 @@ export function isEndpoint(text: string): boolean {
   return isSocketUrl(/^[^/]+:\d+$/.test(text) ? `ws://${text}` : text);
 }
 
+/** True if a connection to the address requires TLS. Clients read an address without `://` as `ws://`, even `wss:7110`. */
+export function usesTls(address: string): boolean {
+  return address.includes('://') && /^(wss|https|tls):$/.test(protocolOf(address));
+}
+
+/** The same address with `wss:` in place of `ws:` or `http:`. */
+export function withTls(socketUrl: string): string {
+  return /^(ws|http):$/.test(protocolOf(socketUrl)) ? socketUrl.replace(/^[^:]*/, 'wss') : socketUrl;
+}
+
+/** An address for a message. It hides the query, and everything up to the last `@`, because a password may contain `@` and `/`. */
+export function withoutCredentials(address: string): string {
+  return address.replace(/^(\s*\w+:\/\/)?.*@/s, `$1${hiddenSecret}@`).replace(/\?.+/s, `?${hiddenSecret}`);
+}
+
 function isUrl(text: string, protocol: RegExp): boolean {
-  if (text.length > addressLengthMax) return false;
+  return text.length <= addressLengthMax && protocol.test(protocolOf(text));
+}
+
+/** The scheme in lower case, with its colon. It is empty if `text` is no URL. */
+function protocolOf(text: string): string {
   try {
-    return protocol.test(new URL(text).protocol);
+    return new URL(text).protocol;
   } catch {
-    return false;
+    return '';
   }
 }

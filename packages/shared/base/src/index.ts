@@ -1,4 +1,15 @@
-export { addressLengthMax, isEndpoint, isHttpUrl, isLoopbackHost, isSocketUrl } from './address.ts';
+export {
+  addressLengthMax,
+  isEndpoint,
+  isHttpUrl,
+  isLoopbackHost,
+  isSocketUrl,
+  usesTls,
+  withoutCredentials,
+  withTls,
+} from './address.ts';
+export { hiddenSecret, shownName, withoutSecrets } from './secrets.ts';
+export { anyAddress, tlsOnly, tlsPolicyOf, type TlsPolicy } from './tls-policy.ts';
 export { Backoff, backoffMs, outageRetryMs, type BackoffRange } from './backoff.ts';
 export { assert, assertPresent, InvariantError, unreachable, type AssertDetails } from './assert.ts';
 export {

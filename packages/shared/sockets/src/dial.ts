@@ -1,5 +1,6 @@
 import type { ClientRequest } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
+import { withTls } from '@skerry/base';
 import { WebSocket, type ClientOptions } from 'ws';
 import { AddressCache } from './dns/address-cache.ts';
 import { resolveIsolated } from './dns/system-resolver.ts';
@@ -94,7 +95,7 @@ export function dialNode(
   if (certificates === null) return open(url, options);
   const { ca, cert, key } = certificates.current;
   // Addresses that were stored before TLS was enabled still say ws://, and a plaintext connection could never prove an identity.
-  const socket = open(String(url).replace(/^ws:/i, 'wss:'), {
+  const socket = open(withTls(String(url)), {
     ...options,
     ca,
     cert,

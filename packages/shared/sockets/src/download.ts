@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { get as secureGet } from 'node:https';
+import { usesTls } from '@skerry/base';
 import { nodeAddresses, tlsOptionsOf } from './dial.ts';
 import { tunnelAgent, usesProxy, type ProxySettings } from './proxy.ts';
 
@@ -23,7 +24,7 @@ export async function download(url: string, options: DownloadOptions): Promise<B
   const isProxied = proxy != null && usesProxy(url, proxy.bypass);
   const agent = isProxied && (await tunnelAgent(proxy.url, { signal: ended.signal, lookup }));
   signal.throwIfAborted();
-  const request = (url.startsWith('https:') ? secureGet : get)(url, {
+  const request = (usesTls(url) ? secureGet : get)(url, {
     ...tlsOptionsOf({ ca }),
     agent,
     headers: { accept: 'application/json, application/jwk-set+json', 'user-agent': 'skerry' },

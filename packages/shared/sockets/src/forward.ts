@@ -1,6 +1,7 @@
 import { request, type IncomingMessage } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
+import { usesTls } from '@skerry/base';
 import type { CallerTls } from './dial.ts';
 
 export interface IncomingUpgrade {
@@ -19,7 +20,7 @@ export function forwardUpgrade(
 ): void {
   const target = url.replace(/^ws/, 'http');
   const headers = Object.fromEntries(Object.entries(incoming.headers).filter(([name]) => forwardedHeaders.test(name)));
-  const sent = (target.startsWith('https:') ? secureRequest : request)(target, { ...tls, headers, agent: false });
+  const sent = (usesTls(target) ? secureRequest : request)(target, { ...tls, headers, agent: false });
   socket.once('close', () => sent.destroy());
   sent.on('error', () => socket.destroy());
   sent.once('response', () => socket.destroy());

@@ -21,6 +21,7 @@ export {
   urlUnder,
   type KnownNode,
   type Located,
+  type LocateOptions,
   type NotLocated,
 } from './locate.ts';
 export { Pipelines } from './pipeline.ts';

@@ -1,3 +1,4 @@
+import { withoutCredentials, type TlsPolicy } from '@skerry/base';
 import type { CallerTls } from './dial.ts';
 import { request, type AccessToken } from './request.ts';
 
@@ -19,6 +20,8 @@ export interface KnownNode {
 export interface LocateOptions {
   /** The endpoint of a node that relays requests. It is tried before the advertised addresses. */
   readonly via?: string | null;
+  /** Decides which of the advertised addresses may receive the token. */
+  readonly tlsPolicy: TlsPolicy;
   readonly tls?: CallerTls | undefined;
   readonly accessToken?: AccessToken | undefined;
   readonly signal: AbortSignal;
@@ -47,7 +50,7 @@ const relayTimeoutMs = directTimeoutMs + 2_000;
 
 /** The HTTP address of `path` below an endpoint, which a proxy may serve under a path of its own. */
 export function urlUnder(endpoint: string, path: string): string {
-  const url = new URL(endpoint.replace(/^ws/, 'http'));
+  const url = new URL(endpoint.trim().replace(/^ws/i, 'http'));
   return `${url.origin}${url.pathname.replace(/(\/v1\/ws)?\/*$/, '')}${path}`;
 }
 
@@ -72,16 +75,21 @@ export async function locateNode(node: KnownNode, options: LocateOptions): Promi
 async function locateDirectly(node: KnownNode, options: LocateOptions): Promise<Located | NotLocated> {
   const { replica = null, clientUrl, adminUrl, peerUrl, ...names } = node;
   const expected = { ...names, ...(replica === null ? { clientUrl, adminUrl, peerUrl } : { replica }) };
-  const timeoutMs = directTimeoutMs;
-  const atAdminPort = probe({ base: adminUrl, path: '', timeoutMs }, expected, options);
-  const client = await probe({ base: clientUrl, path: receivingNodePath, timeoutMs }, expected, options);
+  const probeAdvertised = async (base: string, path: string): Promise<Located | Failure> =>
+    base === '' || options.tlsPolicy.allows(base)
+      ? probe({ base, path, timeoutMs: directTimeoutMs }, expected, options)
+      : { problem: `skipped ${withoutCredentials(base)}, which does not use TLS`, isSkipped: true };
+  const atAdminPort = probeAdvertised(adminUrl, '');
+  const client = await probeAdvertised(clientUrl, receivingNodePath);
   if (!('problem' in client)) return client;
   const admin = await atAdminPort;
-  return 'problem' in admin ? { problem: (client.isStranger === true ? client : admin).problem } : admin;
+  if (!('problem' in admin)) return admin;
+  return { problem: (client.isStranger === true || admin.isSkipped === true ? client : admin).problem };
 }
 
 interface Failure extends NotLocated {
   readonly isStranger?: boolean;
+  readonly isSkipped?: boolean;
   /** Why a relay could not reach the node. */
   readonly detail?: string;
   readonly replica?: number;
@@ -104,7 +112,7 @@ async function probe(
     const [name, value] = wrong;
     const found = JSON.stringify(body[name] ?? null).slice(0, 100);
     return {
-      problem: `another server responds at ${base} (its ${name} is ${found}, not ${JSON.stringify(value)})`,
+      problem: `another server responds at ${withoutCredentials(base)} (its ${name} is ${found}, not ${JSON.stringify(value)})`,
       isStranger: true,
     };
   } catch (error) {

@@ -1,4 +1,4 @@
-import { withLongDelays, type Random, type RegionId } from '@skerry/base';
+import { tlsPolicyOf, withLongDelays, withoutCredentials, type Random, type RegionId } from '@skerry/base';
 import { socketOpener } from '#socket';
 import type { ErrorCode } from '@skerry/protocol';
 import { cleanToken, openerWithTokenFrom, type AccessTokenSource } from './connection/access-token.ts';
@@ -11,12 +11,13 @@ import { connectNames } from './option-names.ts';
 import { optionChecker } from './unknown-options.ts';
 import { Regions } from './failover/regions.ts';
 import { SessionToken } from './session/token.ts';
+import { warnOfPlaintext, warningListener } from './warnings.ts';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions {
   /**
    * The `ws:`, `wss:`, `http:` or `https:` URLs of nodes in one or more regions, in order of preference. The client
-   * discovers the other nodes from these.
+   * discovers the other nodes from these. If all of them use TLS, it skips nodes that advertise an address without TLS.
    */
   readonly endpoints: readonly string[];
   /**
@@ -40,8 +41,8 @@ export interface ConnectOptions {
   /** Called with the new region whenever the client fails over or returns to its home region. */
   readonly onMove?: (region: string) => void;
   /**
-   * Called once for each unknown option of a call. The default emits a process warning, or writes to a browser's console.
-   * Pass `() => {}` to silence the warnings.
+   * Called once for each unknown option of a call, and once for an unexpected address without TLS. The default emits a process
+   * warning, or writes to a browser's console. Pass `() => {}` to silence the warnings.
    */
   readonly onWarning?: (message: string) => void;
   /** If false, the client uses only the given endpoints and does not discover other nodes. The default is true. */
@@ -190,6 +191,10 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
       ...timing,
       endpoints: options.endpoints,
       discover: options.discover ?? true,
+      tlsPolicy: tlsPolicyOf(options.endpoints, {
+        warn: warningListener(options.onWarning, warnOfPlaintext),
+        tls: options.tls,
+      }),
       cluster: { name: options.cluster ?? token.cluster },
       failover: options.failover ?? true,
       rotatesToken: typeof options.accessToken === 'function',
@@ -243,7 +248,7 @@ function firstWelcome(
       end(null);
     });
     regions.onFailure.add(({ goodbye, detail }, url) => {
-      lastDetail = `${url}: ${detail}`;
+      lastDetail = `${withoutCredentials(url)}: ${detail}`;
       if (goodbye?.code === 'WRONG_CLUSTER') wrongCluster = new SkerryError({ code: goodbye.code, detail: lastDetail });
       // A node that is only starting may be reachable later; one that refuses this client will not change its mind.
       if (goodbye === null || !lastingRefusals.has(goodbye.code)) refusals.delete(url);

@@ -4,11 +4,10 @@
  */
 import { nearest, spellingOf } from '@skerry/base';
 import { getNames, setNames, type OptionNames } from './option-names.ts';
+import { warningListener, warnOfUnknownOption, type Warn } from './warnings.ts';
 
 /** Checks the names in `given`. `place` is the subject of the warning, such as `set()`. */
 export type CheckOptions = (place: string, given: unknown, known: OptionNames) => void;
-
-type Warn = (message: string) => void;
 
 /** The limits keep an application that passes its data as options from filling the memory and the log. */
 const warningsMax = 100;
@@ -34,7 +33,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
 
 /** Returns a check that reports each unknown option of each call once, by default as a process warning. */
 export function optionChecker(onWarning: Warn | undefined): CheckOptions {
-  const warn = typeof onWarning === 'function' ? onWarning : warnProcess;
+  const warn = warningListener(onWarning, warnOfUnknownOption);
   const warned = reported.get(warn) ?? new Set();
   reported.set(warn, warned);
   return (place, given, known) => {
@@ -75,10 +74,4 @@ function adviceFor(name: string, known: OptionNames): string {
 /** Other stores count a TTL in seconds, so a caller that only renames the option would lose its keys early. */
 function suggestion(name: string): string {
   return `Did you mean "${name}"?${name === 'expiresInMs' ? ' It is in milliseconds.' : ''}`;
-}
-
-function warnProcess(message: string): void {
-  const { process } = globalThis as { readonly process?: { emitWarning?(message: string, options: object): void } };
-  if (process?.emitWarning === undefined) console.warn(`SkerryWarning: ${message}`);
-  else process.emitWarning(message, { type: 'SkerryWarning', code: 'SKERRY_UNKNOWN_OPTION' });
 }

@@ -1,3 +1,4 @@
+import { usesTls } from '@skerry/base';
 import { TimeoutError } from '@nats-io/transport-node';
 import { reasonOf } from './context.ts';
 import { isSilentClose } from './dialer.ts';
@@ -19,7 +20,7 @@ export function refusalOf(error: unknown, server: string): string {
   // rejection.
   if (/alert (bad certificate|certificate required|unknown ca|handshake failure)/.test(reason))
     return 'the NATS server does not trust the certificate of this node: check tlsCert';
-  if (server.startsWith('tls:') && (code === 'ECONNRESET' || code === 'EPIPE'))
+  if (usesTls(server) && (code === 'ECONNRESET' || code === 'EPIPE'))
     return `the NATS server closed the connection, possibly because it does not trust the certificate of this node: check tlsCert (${reason})`;
   if (error instanceof TimeoutError || isSilentClose(error))
     return `the NATS server did not respond${server.startsWith('tls:') ? '' : '; if it has handshake_first, use tls://'}`;

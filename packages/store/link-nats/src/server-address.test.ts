@@ -31,3 +31,7 @@ describe('the address of a NATS server', () => {
     expect(withoutCredentials('tls://me:a@b:c@host:4222')).toBe('tls://host:4222');
   });
 });
+
+test('the scheme tls requires TLS in any letter case', () => {
+  expect(connectionTo('TLS://me:secret@host:4222').tls).toBeDefined();
+});

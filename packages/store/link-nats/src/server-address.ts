@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { checkServerIdentity, rootCertificates, type ConnectionOptions as TlsConnectionOptions } from 'node:tls';
 import type { ConnectionOptions } from '@nats-io/transport-node';
+import { usesTls } from '@skerry/base';
 
 /** Certificates in PEM. */
 export interface NatsTls {
@@ -18,7 +19,7 @@ export function connectionTo(
   server: string,
   tls: NatsTls | null = null,
 ): Pick<ConnectionOptions, 'servers' | 'tls' | 'user' | 'pass' | 'token'> {
-  const [, scheme = 'nats', rest = ''] = /^(?:(\w+):\/\/)?(.*)$/s.exec(server) ?? [];
+  const rest = server.replace(/^\w+:\/\//, '');
   // Split at the last @, because a password may contain one but a host cannot.
   const at = rest.lastIndexOf('@');
   const servers = rest.slice(at + 1);
@@ -26,7 +27,7 @@ export function connectionTo(
     servers,
     // With `tls` set, the library rejects a server without TLS or with an invalid certificate. With nats://, it uses
     // TLS only if the server offers it.
-    ...(scheme === 'tls' ? { tls: { ...checkedAs(servers), ...(tls && { ...tls, ca: withKnown(tls.ca) }) } } : {}),
+    ...(usesTls(server) ? { tls: { ...checkedAs(servers), ...(tls && { ...tls, ca: withKnown(tls.ca) }) } } : {}),
     ...(at < 0 ? {} : credentialsOf(rest.slice(0, at))),
   };
 }

@@ -1,5 +1,5 @@
 export * from '@skerry/api';
-export { headerLimitProblem, mayRefuseHeaders, tokenSizeProblem } from '@skerry/base';
+export { headerLimitProblem, mayRefuseHeaders, tlsPolicyOf, tokenSizeProblem } from '@skerry/base';
 export {
   isPacingMessage,
   PacedReceiver,

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { utf8Decode } from '@skerry/base';
+import { shownArguments } from './secret-arguments.ts';
 
 /** The character that Node substitutes for bytes that are not UTF-8. */
 const replacement = '\uFFFD';
@@ -31,14 +32,21 @@ export function inputEncodingProblem(
   const ownArgs = raw.args === null ? [] : raw.args.slice(-args.length);
   for (const [i, text] of args.entries()) {
     if (text.includes(replacement) && !isText(ownArgs[i], text))
-      return `argument ${i + 1} is not UTF-8: ${shown(ownArgs[i], text)}`;
+      return `argument ${i + 1} is not UTF-8: ${shownUnlessSecret(ownArgs[i], args.slice(0, i + 1))}`;
   }
   for (const text of variables) {
     const name = text.slice(0, text.indexOf('='));
     const own = raw.environment?.find((entry) => Buffer.from(entry).toString('latin1').startsWith(`${name}=`));
-    if (text.includes(replacement) && !isText(own, text)) return `${name} is not UTF-8: ${shown(own, text)}`;
+    if (text.includes(replacement) && !isText(own, text))
+      return `${name} is not UTF-8: ${shownUnlessSecret(own, [text])}`;
   }
   return null;
+}
+
+/** Shows the last of `words`. The word before it may mark it as a secret. */
+function shownUnlessSecret(raw: Uint8Array | undefined, words: readonly string[]): string {
+  const text = shownArguments(words).at(-1) ?? '';
+  return shown(text === words.at(-1) ? raw : undefined, text);
 }
 
 /**

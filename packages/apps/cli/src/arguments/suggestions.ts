@@ -1,3 +1,4 @@
+import { hiddenSecret } from '@skerry/base';
 import type { Command } from 'commander';
 import { cliTypes } from '../types/registry.ts';
 
@@ -18,6 +19,7 @@ const synonyms: Readonly<Record<string, string>> = {
 
 /**
  * Suggests a corrected command line for one that commander rejected with `error`. Returns '' if there is no suggestion.
+ * The secrets in `args` are already hidden.
  */
 export function suggestionLine(command: Command, args: readonly string[], error: string): string {
   const line = suggestCommand(command, args, error);
@@ -38,7 +40,8 @@ function suggestCommand(command: Command, args: readonly string[], error: string
   const last = command.registeredArguments.length - 1;
   const isText = ['value', 'element'].includes(command.registeredArguments[last]?.name() ?? '');
   if (!isText || !error.includes('too many arguments')) return null;
-  const words = [...command.args.slice(0, last), command.args.slice(last).join(' ')];
+  const operands = command.args.map((word) => (args.includes(word) ? word : hiddenSecret));
+  const words = [...operands.slice(0, last), operands.slice(last).join(' ')];
   return [...pathOf(command), ...words.map(quoted)].join(' ');
 }
 

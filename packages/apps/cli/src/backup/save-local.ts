@@ -1,3 +1,4 @@
+import { withoutCredentials } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { receivingNodePath, urlUnder } from '@skerry/sockets';
 import { AdminRefusal, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
@@ -30,14 +31,15 @@ async function findNode({ endpoints, home }: Settings, caller: Caller): Promise<
   const problems: string[] = [];
   for (const endpoint of endpoints) {
     const url = urlUnder(endpoint, receivingNodePath);
+    const shown = withoutCredentials(endpoint);
     const signal = AbortSignal.any([caller.signal, AbortSignal.timeout(statusTimeoutMs)]);
     try {
       const response = await requestAdmin({ node: 'the node', url: `${url}/status` }, { ...caller, signal });
       const { cluster, region, node } = (await response.json().catch(() => ({}))) as Partial<BackupHeader>;
       const wanted = caller.credentials?.cluster ?? cluster;
-      if (node === undefined) problems.push(`${endpoint} is not a Skerry node`);
-      else if (cluster !== wanted) problems.push(`WRONG_CLUSTER: ${endpoint} is in cluster ${cluster}, not ${wanted}`);
-      else if (home !== null && region !== home) problems.push(`${endpoint} is in region ${region}, not ${home}`);
+      if (node === undefined) problems.push(`${shown} is not a Skerry node`);
+      else if (cluster !== wanted) problems.push(`WRONG_CLUSTER: ${shown} is in cluster ${cluster}, not ${wanted}`);
+      else if (home !== null && region !== home) problems.push(`${shown} is in region ${region}, not ${home}`);
       else return { node, url };
     } catch (error) {
       caller.signal.throwIfAborted();

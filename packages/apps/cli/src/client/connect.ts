@@ -24,8 +24,11 @@ export const connectClient: CliContext['connect'] = async (given, signal, option
   const tls = options.tls === undefined ? {} : { tls: options.tls as ClientTls };
   const token = options.accessToken === undefined ? {} : { accessToken: options.accessToken };
   const named = options.cluster === undefined ? {} : { cluster: options.cluster };
+  // The command's own connection has already warned about the endpoints.
+  const onWarning = node === undefined ? options.onWarning : () => {};
   const common = {
     ...named,
+    ...(onWarning && { onWarning }),
     endpoints,
     connectTimeoutMs,
     discover: node === undefined,
@@ -71,10 +74,10 @@ function isTunneled({ connection, members }: Client, endpoints: readonly string[
 
 async function socketUrlOf(
   { via, ...node }: NonNullable<ConnectOptions['node']>,
-  { tls, accessToken }: ConnectOptions,
+  { tls, accessToken, tlsPolicy }: ConnectOptions,
   signal: AbortSignal,
 ): Promise<string> {
-  const located = await locate(node, { db: via, signal, credentials: { tls, accessToken } });
+  const located = await locate(node, { db: via, signal, credentials: { tls, accessToken, tlsPolicy } });
   if ('problem' in located) throw new CliError(located.problem);
   return located.socketUrl;
 }

@@ -1,3 +1,4 @@
+import { tlsPolicyOf } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { locateNode, request, type KnownNode, type Located, type NotLocated } from '@skerry/sockets';
 import { CliError, exitCode } from '@skerry/processes';
@@ -23,7 +24,8 @@ export async function locate(
   const { connection } = db;
   if (connection === null) return { problem: 'the connection to the cluster was lost' };
   const known = { cluster: connection.cluster, region, node, clientUrl, adminUrl, peerUrl };
-  return locateNode(known, { ...credentials, via: connection.url, signal });
+  const tlsPolicy = credentials?.tlsPolicy ?? tlsPolicyOf([connection.url], { warn: () => {} });
+  return locateNode(known, { ...credentials, tlsPolicy, via: connection.url, signal });
 }
 
 /** The body of an error response. A response from a proxy has neither field. */

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import type { TlsPolicy } from '@skerry/base';
 import type { AccessToken, CallerTls } from '@skerry/sockets';
 import { CliError } from '@skerry/processes';
 
@@ -9,6 +10,8 @@ export interface Credentials {
   readonly tls?: CallerTls | undefined;
   /** A function if the token can change while the command runs. */
   readonly accessToken?: AccessToken | undefined;
+  /** The advertised addresses that may receive these credentials. If absent, the connected endpoint decides. */
+  readonly tlsPolicy?: TlsPolicy | undefined;
 }
 
 /** The credential settings as they appear in flags and in the config file. */

@@ -15,7 +15,9 @@ export function readSecret(env: Environment, name: SecretVariable): string {
   try {
     text = readTextFile(path, settingsBytesMax).trim();
   } catch (error) {
-    throw new CliError(`${name}_FILE: cannot read ${path}: ${(error as Error).message}`);
+    // A text that does not look like a path may be the secret itself, in the wrong variable.
+    const shown = /[/\\.]/.test(path) ? path : 'the file that it names';
+    throw new CliError(`${name}_FILE: cannot read ${shown}: ${(error as Error).message}`);
   }
   // Treating it as unset would start a node without access control.
   if (text === '') throw new CliError(`${name}_FILE: ${path} is empty; write the secret to it, or unset the variable`);

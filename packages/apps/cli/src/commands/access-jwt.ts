@@ -7,9 +7,8 @@ import { bindingTable, issuerTable, loginLine, ruleTable } from '../access/acces
 import { readKeySetFile } from '../access/key-set-file.ts';
 import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
-import { collect, onRun, parseDuration, withConnection, type CliContext } from '../session/command.ts';
+import { collect, onRun, parseDuration, settingsOf, withConnection, type CliContext } from '../session/command.ts';
 import { groupOptions } from '../session/help.ts';
-import { settingsOf } from '../session/http-api.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 interface IssuerFlags extends ConnectionFlags {

@@ -19,8 +19,15 @@ import {
   tokenTable,
 } from '../access/access-text.ts';
 import { formatJson, visible } from '../output/format.ts';
-import { collect, onRun, parseCount, parseSize, withConnection, type CliContext } from '../session/command.ts';
-import { settingsOf } from '../session/http-api.ts';
+import {
+  collect,
+  onRun,
+  parseCount,
+  parseSize,
+  settingsOf,
+  withConnection,
+  type CliContext,
+} from '../session/command.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 import { explainCommand, setBindingCommand, setIssuerCommand } from './access-jwt.ts';
 

@@ -50,6 +50,7 @@ import {
   onLongSession,
   onRun,
   runSession,
+  settingsOf,
   withConnection,
   withDeadline,
   withOutput,
@@ -59,7 +60,7 @@ import {
 } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { groupOptions } from '../session/help.ts';
-import { resolveOutput, resolveSettings, type ConnectionFlags } from '../session/settings.ts';
+import { resolveOutput, type ConnectionFlags } from '../session/settings.ts';
 
 export function backupCommand(context: CliContext): Command {
   const backup = new Command('backup').addHelpText(
@@ -112,7 +113,7 @@ If the node hosts only some partitions, the command names the others, and exits 
       return runSession(context, flags, (session) =>
         writeBackup(backupChunks(session, flags, context.credentials), destination, 'saved'),
       );
-    const settings = resolveSettings(flags, terminal.env, terminal.interrupted);
+    const settings = settingsOf(context, flags);
     return writeBackup(localBackupChunks(settings, flags, terminal.interrupted), destination, 'saved');
   });
 }

@@ -9,8 +9,8 @@ import { loginDirectory, LoginFile } from '../login/login-store.ts';
 import { Provider } from '../login/provider.ts';
 import { retrying } from '../login/provider-requests.ts';
 import { formatJson, visible } from '../output/format.ts';
-import { onRun, parseCount, withConnection, type CliContext } from '../session/command.ts';
-import { ApiError, callApi, settingsOf, type Api } from '../session/http-api.ts';
+import { onRun, parseCount, settingsOf, withConnection, type CliContext } from '../session/command.ts';
+import { ApiError, callApi, type Api } from '../session/http-api.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 interface LoginFlags extends ConnectionFlags {

@@ -1,21 +1,24 @@
 import { statSync } from 'node:fs';
+import { hiddenSecret } from '@skerry/base';
 import {
   ConfigError,
   describeConfig,
   exitCodes,
   loadConfig,
+  plaintextWarnings,
   type ConfigDescription,
   type ServerConfig,
 } from '@skerry/server';
 import { Command } from 'commander';
 import { secretSettings, CliError } from '@skerry/processes';
+import { withoutSecretArguments } from '../arguments/secret-arguments.ts';
 import { readCredentials } from '../cluster/credentials.ts';
 import { readRunningDevState } from '../cluster/dev-state.ts';
 import { accessTokenIn, readSecret } from '../cluster/secret-variables.ts';
 import { visible } from '../output/format.ts';
 import { nodeMemory } from '../server/memory-limit.ts';
 import { workerMemoryBytes } from '../server/memory-shares.ts';
-import { configTable, hidden, withoutCredentials } from '../server/print-config.ts';
+import { configTable, shownSetting } from '../server/print-config.ts';
 import type { RebuildPeers } from '../server/rebuild.ts';
 import { compact, downgrade, runServer } from '../server/run-server.ts';
 import { readServerSettings } from '../server/settings-file.ts';
@@ -163,6 +166,7 @@ async function printConfig(config: ServerConfig, flags: ServerFlags, { terminal 
   const file = flags.config === undefined ? {} : await readConfigFile(flags.config);
   const origins = { flags, environment: terminal.env, file, fileName: flags.config ?? '' };
   terminal.out(configTable(config, origins));
+  for (const { what, todo } of plaintextWarnings(config)) terminal.err(`Warning: ${visible(what)} ${todo}\n`);
   return 0;
 }
 
@@ -196,10 +200,10 @@ function hintFlags(flags: ServerFlags): string[] {
     if (value === true) return flag;
     return `${flag} ${
       field === 'bootstrapToken'
-        ? hidden
+        ? hiddenSecret
         : String(value)
             .split(/,(?=\s*\w+:\/\/)/)
-            .map(withoutCredentials)
+            .map(shownSetting)
             .join(',')
     }`;
   });
@@ -220,7 +224,9 @@ async function configOf(flags: ServerFlags, context: CliContext): Promise<Server
     return await readConfig(flags, context);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    const lines = error.problems.map((problem) => `  ${visible(problem)}\n`).join('');
+    // A flag whose value is missing, as after an unset shell variable, takes the next flag as its value.
+    const values = Object.values(flags).map(String);
+    const lines = error.problems.map((problem) => `  ${visible(withoutSecretArguments(problem, values))}\n`).join('');
     context.terminal.err(`skerry: invalid configuration\n${lines}`);
     return null;
   }

@@ -1,4 +1,4 @@
-import { isLoopbackHost } from '@skerry/base';
+import { isLoopbackHost, usesTls } from '@skerry/base';
 import { machineOf, nodesOf, type ClusterPlan, type PlannedRegion } from './plan.ts';
 
 /** Describes the parts of a plan that work, but are unlikely to be intended in production. */
@@ -8,7 +8,7 @@ export function planWarnings(plan: ClusterPlan): string[] {
   const local = nodes.filter(({ address }) => isLoopbackHost(address.host)).map(({ name }) => name);
   if (local.length > 0 && local.length < nodes.length)
     warnings.push(`other machines cannot reach the loopback address of ${local.join(', ')}`);
-  if (plan.regions.some(({ nats }) => nats?.servers.some((url) => url.startsWith('nats:'))))
+  if (plan.regions.some(({ nats }) => nats?.servers.some((url) => !usesTls(url))))
     warnings.push('a nats:// address does not require TLS, so all writes may travel unencrypted; use tls://');
   return warnings;
 }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { usesTls } from '@skerry/base';
 import { isProtectedUrl, standardResponse, type LoginIssuer } from '@skerry/protocol';
 import { isProxyUrl, request, tunnelAgent, usesProxy, type RequestOptions } from '@skerry/sockets';
 import * as oidc from 'openid-client';
@@ -36,7 +37,7 @@ export interface ProviderContext {
 /** Sends the library's requests, with the issuer's CA and through the environment's proxy. */
 export function providerFetch(issuer: LoginIssuer, context: ProviderContext): oidc.CustomFetch {
   return async (url, { method, headers, body, signal: timeout }) => {
-    const proxy = proxyFor(requireProtected(url), context.env);
+    const proxy = proxyFor(requireProtected(url, issuer), context.env);
     const signal = AbortSignal.any([timeout, context.interrupted].filter((each) => each !== undefined));
     let [response, text]: [Response | null, string] = [null, ''];
     try {
@@ -82,8 +83,9 @@ function proxyFor(url: string, env: Terminal['env']): string | null {
   );
 }
 
-export function requireProtected(url: string): string {
-  if (isProtectedUrl(url)) return url;
+/** A provider with TLS must not direct codes and refresh tokens to a plaintext port of this machine (I17). */
+export function requireProtected(url: string, issuer: LoginIssuer): string {
+  if (usesTls(issuer.url) ? usesTls(url) : isProtectedUrl(url)) return url;
   throw new CliError(`the provider's address ${url.split('?')[0]} must use HTTPS`);
 }
 

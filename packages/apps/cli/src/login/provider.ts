@@ -71,7 +71,7 @@ export class Provider {
       state,
       nonce,
     });
-    requireProtected(url.href);
+    requireProtected(url.href, issuer);
     const checks = { pkceCodeVerifier, expectedState: state, expectedNonce: nonce };
     return {
       url,

@@ -1,3 +1,4 @@
+import { withoutCredentials } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { loginPath, type LoginOptions } from '@skerry/protocol';
 import { request, urlUnder, type CallerTls } from '@skerry/sockets';
@@ -22,9 +23,11 @@ export async function requireSameCluster(
   const ask = async (endpoint: string): Promise<Partial<LoginOptions>> => {
     const response = await request(urlUnder(endpoint, loginPath), { tls, signal }).catch((error: unknown) => {
       const { cause, message } = error as Error;
-      throw new Error(`${endpoint}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`);
+      throw new Error(
+        `${withoutCredentials(endpoint)}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`,
+      );
     });
-    if (response.status >= 500) throw new Error(`${endpoint}: HTTP ${response.status}`);
+    if (response.status >= 500) throw new Error(`${withoutCredentials(endpoint)}: HTTP ${response.status}`);
     const options = { ...((await response.json().catch(() => ({}))) as object) };
     setTimeout(() => late.abort(), graceMs).unref();
     return options;

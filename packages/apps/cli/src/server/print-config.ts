@@ -1,3 +1,4 @@
+import { hiddenSecret, withoutCredentials } from '@skerry/base';
 import { describeConfig, type ServerConfig } from '@skerry/server';
 import { secretSettings } from '@skerry/processes';
 import { formatTable } from '../output/format.ts';
@@ -10,9 +11,6 @@ export interface ConfigOrigins {
   readonly fileName: string;
 }
 
-/** The placeholder for a secret. */
-export const hidden = '…';
-
 interface Row {
   readonly name: string;
   readonly value: unknown;
@@ -24,7 +22,7 @@ interface Row {
 export function configTable(config: ServerConfig, { flags, environment, file, fileName }: ConfigOrigins): string {
   const rows = describeConfig().flatMap(({ field, flag, environment: variable, reloads, parts }): Row[] => {
     // Hide the bootstrap token: a user who may view the settings must not gain full access.
-    const value: unknown = field === 'bootstrapToken' && config[field] !== null ? hidden : config[field];
+    const value: unknown = field === 'bootstrapToken' && config[field] !== null ? hiddenSecret : config[field];
     const given = [
       ...(flags[field] === undefined ? [] : [{ from: flag, value: flags[field] }]),
       ...((environment[variable] ?? '') === '' ? [] : [{ from: variable, value: environment[variable] }]),
@@ -57,11 +55,11 @@ function setsPart(source: unknown, name: string): boolean {
 }
 
 function shown(value: unknown): string {
-  if (typeof value === 'string') return withoutCredentials(value);
-  return JSON.stringify(value, (_, part: unknown) => (typeof part === 'string' ? withoutCredentials(part) : part));
+  if (typeof value === 'string') return shownSetting(value);
+  return JSON.stringify(value, (_, part: unknown) => (typeof part === 'string' ? shownSetting(part) : part));
 }
 
-/** Hides everything up to the last `@` of an address, because a password may contain `@` and `/`. */
-export function withoutCredentials(address: string): string {
-  return address.replace(/:\/\/.*@/s, `://${hidden}@`);
+/** Hides the credentials in a setting, if it is an address. */
+export function shownSetting(text: string): string {
+  return text.replace(/\w+:\/\/.*/s, withoutCredentials);
 }

@@ -44,6 +44,15 @@ test('an invalid YAML settings file is rejected with the cause, and a syntax err
     await expect(read('node.yaml', text), text).rejects.toThrow(why);
 });
 
+test.each(['!S3CRET', '*S3CRET', '>S3CRET', '|S3CRET', '!a!S3CRET', '@S3CRET'])(
+  'the error about the unquoted token %s does not echo it',
+  async (token) => {
+    await expect(read('node.yaml', `node: a\nbootstrapToken: ${token}\n`)).rejects.toThrow(
+      /^(?!.*S3CRET).* at line 2/s,
+    );
+  },
+);
+
 test('a name in YAML that looks like a number keeps its spelling', async () => {
   expect(await read('node.yaml', 'node: 01\nzone: 1.10\n')).toEqual({ node: '01', zone: '1.10' });
 });

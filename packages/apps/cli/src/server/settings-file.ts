@@ -11,7 +11,12 @@ export async function readServerSettings(path: string): Promise<Record<string, u
   // The library's check for duplicate keys takes quadratic time, which would stall a node during a reload.
   const document = parseDocument(readTextFile(path, settingsBytesMax), { lineCounter, uniqueKeys: false });
   const [problem] = [...document.errors, ...document.warnings];
-  if (problem !== undefined) throw new Error((problem.message.split('\n')[0] as string).replace(/:$/, ''));
+  if (problem !== undefined) {
+    // The library quotes the text after a colon, and a secret that begins with ! or > is such a text.
+    const [reason] = problem.message.split(/:\s| at line /);
+    const { line, col } = lineCounter.linePos(problem.pos[0]);
+    throw new Error(`${reason} at line ${line}, column ${col}`);
+  }
   visit(document, {
     Map: (_, { items }) => {
       const seen = new Set<unknown>();
@@ -20,6 +25,12 @@ export async function readServerSettings(path: string): Promise<Record<string, u
           throw new Error(`keys must be unique at line ${lineCounter.linePos(range?.[0] ?? 0).line}`);
         seen.add(value);
       }
+    },
+    Alias: (_, alias) => {
+      if (alias.resolve(document) === undefined)
+        throw new Error(
+          `the alias at line ${lineCounter.linePos(alias.range?.[0] ?? 0).line} has no anchor; put quotes around a value that begins with *`,
+        );
     },
     // Settings parse numbers from text too, and a name such as 01 or 1.10 must keep its spelling.
     Scalar: (_, scalar) => {

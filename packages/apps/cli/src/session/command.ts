@@ -29,6 +29,8 @@ export interface ConnectOptions extends Credentials {
   readonly timeoutMs?: number;
   /** Called when the search for a node begins, after the client library has loaded. */
   readonly onSearch?: () => void;
+  /** Receives the client's warnings. The default is {@link CliContext.warn}. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 /** The state that all commands share. There is one per run of the program. */
@@ -36,6 +38,8 @@ export interface CliContext {
   /** The credentials for every connection. The running command sets them from its settings. */
   credentials?: Credentials;
   readonly terminal: Terminal;
+  /** Prints a warning. The settings and the client share this function, so that only one of them warns about the endpoints. */
+  readonly warn?: (message: string) => void;
   /**
    * Connects to the cluster. Rejects if no node can be reached. Once connected, calls retry the nodes that are down.
    */
@@ -237,6 +241,14 @@ async function runRetryingSession<Flags extends ConnectionFlags>(
   }
 }
 
+/** Resolves the settings of the running command, whose credentials then apply to all its connections. */
+export function settingsOf(context: CliContext, flags: ConnectionFlags): Settings {
+  const { env, interrupted } = context.terminal;
+  const settings = resolveSettings(flags, env, { interrupted, warn: context.warn });
+  context.credentials = settings.credentials;
+  return settings;
+}
+
 /** Connects, runs `body`, and closes the connection. Connecting gets the full `--timeout`. */
 export async function runSession(
   context: CliContext,
@@ -244,9 +256,8 @@ export async function runSession(
   body: (session: Session, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
-  const settings = resolveSettings(flags, terminal.env, terminal.interrupted);
-  const { home, output, credentials } = settings;
-  context.credentials = credentials;
+  const settings = settingsOf(context, flags);
+  const { home, output } = settings;
   let startedMs = performance.now();
   const onSearch = (): void => {
     startedMs = performance.now();

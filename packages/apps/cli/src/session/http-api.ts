@@ -1,10 +1,11 @@
+import { withoutCredentials } from '@skerry/base';
 import { loginPath, type ErrorDetails, type HttpViolation, type LoginOptions } from '@skerry/protocol';
 import { currentToken, request, urlUnder } from '@skerry/sockets';
 import { CliError, exitCode } from '@skerry/processes';
 import { mayHaveArrived } from '../cluster/admin.ts';
 import { visible } from '../output/format.ts';
 import type { CliContext } from './command.ts';
-import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
+import type { Settings } from './settings.ts';
 
 export type Api = Pick<Settings, 'endpoints' | 'credentials'>;
 
@@ -53,13 +54,6 @@ export class ApiError extends CliError {
   }
 }
 
-/** The settings of a command that uses only the HTTP API. */
-export function settingsOf(context: CliContext, flags: ConnectionFlags): Settings {
-  const settings = resolveSettings(flags, context.terminal.env, context.terminal.interrupted);
-  context.credentials = settings.credentials;
-  return settings;
-}
-
 /** Sends the request to the first endpoint that responds. */
 export async function callApi<Body>(
   { endpoints, credentials }: Api,
@@ -73,7 +67,7 @@ export async function callApi<Body>(
     const signal = AbortSignal.any([terminal.interrupted, AbortSignal.timeout(timeoutMs)]);
     const doubt = await whyNotInCluster(endpoint, credentials, signal);
     if (doubt !== null) {
-      problems.push(`${endpoint}: ${doubt}`);
+      problems.push(`${withoutCredentials(endpoint)}: ${doubt}`);
       continue;
     }
     let response: Response;
@@ -87,7 +81,7 @@ export async function callApi<Body>(
       });
     } catch (error) {
       const why = reasonOf(error);
-      problems.push(`${endpoint}: ${why}`);
+      problems.push(`${withoutCredentials(endpoint)}: ${why}`);
       mayHaveChanged ||= !isQuery && mayHaveArrived(why, signal);
       continue;
     }

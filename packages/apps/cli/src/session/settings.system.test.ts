@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { writeDevState, type DevState } from '../cluster/dev-state.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
+import { localNodeEndpoint } from '../cluster/local-node.ts';
 import { resolveOutput, resolveSettings, type ConnectionFlags } from './settings.ts';
 
 const flag = 'ws://flag:1';
@@ -93,6 +94,7 @@ describe('settings', () => {
     expect(of({})).toBe('ws://127.0.0.1:7110');
     expect(of({ SKERRY_HOST: '::', SKERRY_CLIENT_PORT: '7120' })).toBe('ws://[::1]:7120');
     expect(of({ SKERRY_ADVERTISE_CLIENT_URL: 'wss://n1.example:443' })).toBe('wss://n1.example:443');
+    expect(localNodeEndpoint({ ...node, SKERRY_TLS_CERT: 'n1.pem' })).toBe('wss://127.0.0.1:8000');
     expect(of({ SKERRY_CLIENT_PORT: 'tcp://10.96.0.7:7110' })).toBe('ws://127.0.0.1:8000');
     expect(withConfig({ endpoints: [file] }, (config) => of({}, { config }))).toBe(file);
     expect(() => of({ SKERRY_DATA: folder.path })).toThrow('no dev cluster is running');

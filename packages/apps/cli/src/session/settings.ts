@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { isName } from '@skerry/base';
+import { isName, shownName, tlsPolicyOf, withoutCredentials } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { readSettingsFile } from '../base/text-file.ts';
 import {
@@ -40,6 +40,12 @@ export const defaultDataDir = '.skerry';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+interface SettingsContext {
+  readonly interrupted?: AbortSignal;
+  /** Receives the warning about an address without TLS. */
+  readonly warn?: ((message: string) => void) | undefined;
+}
+
 /**
  * Resolves the settings. A flag overrides the environment, which overrides the config file.
  *
@@ -47,7 +53,11 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * first is down. Next comes the node that the environment describes, as in its container. Throws if there is none either,
  * because another cluster may listen on the default port.
  */
-export function resolveSettings(flags: ConnectionFlags, env: Environment, interrupted?: AbortSignal): Settings {
+export function resolveSettings(
+  flags: ConnectionFlags,
+  env: Environment,
+  { interrupted, warn = () => {} }: SettingsContext = {},
+): Settings {
   const file = configOf(flags, env);
   const named =
     requireSome('--endpoint', flags.endpoint) ??
@@ -63,8 +73,10 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment, interr
   for (const endpoint of endpoints) requireEndpoint(endpoint);
   const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
   const cluster = clusterOf(flags, env, file);
+  const given = readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]);
   const credentials = {
-    ...readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]),
+    ...given,
+    tlsPolicy: tlsPolicyOf(endpoints, { warn, tls: given.tls }),
     ...(cluster !== null && { cluster }),
   };
   return {
@@ -150,7 +162,9 @@ function readConfigFile(path: string): ConfigFile {
   const raw = parseJson(path);
   for (const field of Object.keys(raw)) {
     if (!fileFields.has(field))
-      throw new CliError(`${path}: unknown field ${field}; the valid fields are ${[...fileFields].join(', ')}`);
+      throw new CliError(
+        `${path}: unknown field ${shownName(field)}; the valid fields are ${[...fileFields].join(', ')}`,
+      );
   }
   const { endpoints, home, failover, output } = raw;
   if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((item) => typeof item === 'string'))) {
@@ -245,6 +259,6 @@ function requireEndpoint(text: string): void {
   const meant = text.replace(/^http/, 'ws').replace(/^(?!wss?:)/, 'ws://');
   const isLikely = /^wss?:\/\/[^/\s]+:\d+\/?$/.test(meant);
   throw new CliError(
-    `${text} is not an endpoint; ${isLikely ? `use ${meant}` : 'expected an address such as ws://127.0.0.1:7110'}`,
+    `${withoutCredentials(text)} is not an endpoint; ${isLikely ? `use ${withoutCredentials(meant)}` : 'expected an address such as ws://127.0.0.1:7110'}`,
   );
 }

@@ -1,5 +1,5 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
-import { headerLimitProblem, mayRefuseHeaders, providerFailure, tokenSizeProblem } from '@skerry/protocol';
+import { headerLimitProblem, mayRefuseHeaders, providerFailure, tlsPolicyOf, tokenSizeProblem } from '@skerry/protocol';
 import { pageUrl } from './page-url.ts';
 import { finishSignIn, refresh, revoke, type SignedIn } from './sign-in.ts';
 import { Store } from './store.ts';
@@ -15,6 +15,9 @@ const acceptedMsMax = 5_000;
 
 /** Set when the console needs a token. `problem` explains why the last token or sign-in failed. */
 export const tokenWanted: Store<{ readonly problem: string | null } | null> = new Store(null);
+
+/** Browsers block most plaintext requests of an HTTPS page, but not those to loopback, and users can turn that off. */
+const tlsPolicy = tlsPolicyOf([pageUrl('.').href], { warn: (message) => console.warn(message) });
 
 let acceptedMs = performance.now();
 let refreshing: Promise<void> | null = null;
@@ -44,6 +47,7 @@ export async function signOut(): Promise<void> {
 /** Every request and connection of the console goes through here, and carries the token. */
 export const access = {
   async request(url: URL, init: RequestInit): Promise<Response> {
+    if (!tlsPolicy.allows(url.href)) throw new TypeError(`skipped ${url.origin}, which does not use TLS`);
     const token = await currentToken();
     const response = await (token === null ? fetch(url, init) : fetchWithToken(url, init, token));
     if (response.ok) acceptedMs = performance.now();
@@ -54,7 +58,8 @@ export const access = {
   },
   async open(options: ConnectOptions): Promise<Client> {
     const accessToken = async (): Promise<string> => (await currentToken()) ?? '';
-    return connect({ ...options, ...((await currentToken()) !== null && { accessToken }) });
+    const endpoints = options.endpoints.filter(tlsPolicy.allows);
+    return connect({ ...options, endpoints, ...((await currentToken()) !== null && { accessToken }) });
   },
 };
 

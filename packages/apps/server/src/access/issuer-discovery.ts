@@ -1,3 +1,4 @@
+import { usesTls } from '@skerry/base';
 import { isProtectedUrl } from '@skerry/protocol';
 import { download, type ProxySettings } from '@skerry/sockets';
 import { parseJson, quote, keySetSchema, type IssuerRecord, type SigningKey } from '@skerry/node';
@@ -22,11 +23,7 @@ export async function fetchKeys(
   const { issuer, jwks_uri: address } = await read(discovery);
   if (issuer !== url) throw new Error(`${discovery}: the issuer is ${quote(issuer)}; the URL must be exactly that`);
   // A remote provider must not direct the node to a plaintext port of the node's own machine.
-  if (
-    typeof address !== 'string' ||
-    !isProtectedUrl(address) ||
-    (url.startsWith('https:') && address.startsWith('http:'))
-  )
+  if (typeof address !== 'string' || !isProtectedUrl(address) || (usesTls(url) && !usesTls(address)))
     throw new Error(`${discovery}: jwks_uri must be an https:// URL, but it is ${quote(address)}`);
   const { data, error } = keySetSchema.safeParse(await read(address));
   if (data === undefined) throw new Error(`${address}: invalid key set: ${error.issues[0]?.message}`);

@@ -1,5 +1,6 @@
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import { Readable, type Duplex } from 'node:stream';
+import { anyAddress, tlsOnly, type TlsPolicy } from '@skerry/base';
 import {
   forwardUpgrade,
   locateNode,
@@ -10,6 +11,7 @@ import {
   type IncomingUpgrade,
   type KnownNode,
   type LiveCertificates,
+  type LocateOptions,
 } from '@skerry/sockets';
 import type { DirectoryEntry, RegionStatus } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -29,6 +31,12 @@ export interface RelayOptions {
   readonly members: () => readonly DirectoryEntry[];
   readonly regions: () => readonly RegionStatus[];
   readonly certificates: LiveCertificates | null;
+  readonly warn: (message: string) => void;
+}
+
+interface Relay extends RelayOptions {
+  /** A node with TLS relays only to addresses with TLS (I17). */
+  readonly tlsPolicy: TlsPolicy;
 }
 
 /** The admin routes that CLI commands need on other nodes. The rest of the admin API stays on the admin port. */
@@ -49,7 +57,8 @@ interface Target {
  * Serves `/nodes/REGION/NODE`, as a WebSocket and with {@link relayedPaths}, on the client and admin ports. So a command needs only the
  * endpoint that it was given. Requests go to known nodes only, with the caller's own token, which the target checks again.
  */
-export function addRelay(options: RelayOptions): void {
+export function addRelay(given: RelayOptions): void {
+  const options = { ...given, tlsPolicy: given.certificates === null ? anyAddress : tlsOnly(given.warn) };
   const { own, client, admin } = options;
   const isOwn = ({ region, node }: Target): boolean =>
     `/nodes/${region}/${node}` === receivingNodePath || (region === own.region && node === own.node);
@@ -105,6 +114,10 @@ function tlsOf({ certificates }: RelayOptions): CallerTls | undefined {
   return { ca, cert, key };
 }
 
+function callerOf(options: Relay, { headers }: IncomingMessage, signal: AbortSignal): LocateOptions {
+  return { tls: tlsOf(options), tlsPolicy: options.tlsPolicy, accessToken: tokenOf(headers) ?? undefined, signal };
+}
+
 function knownNode({ own, members, regions }: RelayOptions, { region, node }: Target): KnownNode {
   const nodes = region === own.region ? members() : regions().find((each) => each.region === region)?.nodes;
   const found: Omit<KnownNode, 'cluster' | 'region'> | undefined = nodes?.find((each) => each.node === node);
@@ -113,13 +126,13 @@ function knownNode({ own, members, regions }: RelayOptions, { region, node }: Ta
   return { cluster: own.cluster, region, node, clientUrl, adminUrl, peerUrl, replica };
 }
 
-async function relay(options: RelayOptions, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
+async function relay(options: Relay, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   const target = targetOf(request.url);
   if (target === null || !relayedPaths.test(pathOf(target.rest))) throw new HttpError('NOT_FOUND', pathOf(request.url));
   const node = knownNode(options, target);
   const closed = new AbortController();
   reply.raw.once('close', () => closed.abort());
-  const caller = { tls: tlsOf(options), accessToken: tokenOf(request.headers) ?? undefined, signal: closed.signal };
+  const caller = callerOf(options, request.raw, closed.signal);
   const located = await locateNode(node, caller);
   if ('problem' in located) {
     if (typeof node.replica === 'number') reply.header(replicaHeader, node.replica);
@@ -139,15 +152,14 @@ async function relay(options: RelayOptions, request: FastifyRequest, reply: Fast
   return reply.send(response.body === null ? '' : Readable.from(response.body));
 }
 
-async function tunnel(options: RelayOptions, target: Target, upgrade: IncomingUpgrade): Promise<void> {
+async function tunnel(options: Relay, target: Target, upgrade: IncomingUpgrade): Promise<void> {
   const { request, socket } = upgrade;
   const closed = new AbortController();
   socket.once('close', () => closed.abort());
   // Let the gateway reject the request, which it does for this path.
   if (!(await options.admits(request))) return options.upgrade(request, socket, upgrade.head);
-  const tls = tlsOf(options);
-  const caller = { tls, accessToken: tokenOf(request.headers) ?? undefined, signal: closed.signal };
+  const caller = callerOf(options, request, closed.signal);
   const located = await locateNode(knownNode(options, target), caller);
   if ('problem' in located || socket.destroyed) socket.destroy();
-  else forwardUpgrade(upgrade, located.socketUrl, tls);
+  else forwardUpgrade(upgrade, located.socketUrl, caller.tls);
 }

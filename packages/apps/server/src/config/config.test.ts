@@ -203,3 +203,7 @@ test('describeConfig names a flag and a variable for every field, and both are r
   expect(loadConfig({ file: single, environment: { SKERRY_ADMIN_PORT: '9' } }).adminPort).toBe(9);
   for (const { description } of described) expect(description).toMatch(/\.$/);
 });
+
+test('an unknown field is named without a value that a missing space has joined to it', () => {
+  expect(() => loadConfig({ file: { 'bootstrapToken:S3CRET': null } })).toThrow('bootstrapToken:…: unknown field');
+});

@@ -1,3 +1,4 @@
+import { shownName, withoutSecrets } from '@skerry/base';
 import { z } from 'zod';
 import { fields, type ServerConfig } from './fields.ts';
 import { effectiveConfig, clampToRanges } from './ranges.ts';
@@ -29,8 +30,9 @@ export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly problems: readonly string[];
   constructor(problems: readonly string[]) {
-    super(`invalid configuration: ${problems.join('; ')}`);
-    this.problems = problems;
+    const shown = problems.map(withoutSecrets);
+    super(`invalid configuration: ${shown.join('; ')}`);
+    this.problems = shown;
   }
 }
 
@@ -120,7 +122,7 @@ function formatIssue(issue: z.core.$ZodIssue, variables: Variables): string {
     return `${path.join('.')}${variable === null ? '' : ` (${variable})`}`;
   };
   if (issue.code === 'unrecognized_keys') {
-    return issue.keys.map((key) => `${named([...issue.path, key])}: unknown field`).join('; ');
+    return issue.keys.map((key) => `${named([...issue.path, shownName(key)])}: unknown field`).join('; ');
   }
   const missing = issue.code === 'invalid_type' && issue.input === undefined && issue.path.length === 1;
   return `${named(issue.path)}: ${missing ? 'is required' : issue.message}`;

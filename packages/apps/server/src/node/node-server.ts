@@ -23,6 +23,7 @@ import { statusSnapshotOf, logStatusChanges } from '../admin/reporter.ts';
 import { StatusPolls } from '../admin/status-polls.ts';
 import { BackgroundScrub } from './background-scrub.ts';
 import { exposureWarning } from '../network/exposure.ts';
+import { plaintextWarnings } from '../config/plaintext-warnings.ts';
 import { FrontEnds, type FrontEndUrls } from '../front-ends/front-ends.ts';
 import { transferAllLeadership, leadershipTransferMsMax } from '../lifecycle/leadership-transfer.ts';
 import { HttpApi } from '../http/http-api.ts';
@@ -188,6 +189,7 @@ export class NodeServer {
       members: () => core.directory,
       regions: () => this.#regions(),
       certificates,
+      warn: (message) => this.#parts.log.warn(message),
     });
     this.#scrub = new BackgroundScrub({
       scrub: (options) => storage.scrub(options),
@@ -227,7 +229,8 @@ export class NodeServer {
 
   /** Opens the ports, and returns their addresses. */
   async listen(peerListener: PeerListener): Promise<Urls & FrontEndUrls> {
-    const { config, openFiles } = this.#parts;
+    const { config, openFiles, log } = this.#parts;
+    for (const { what, todo } of plaintextWarnings(config)) log.warn(`${what} ${todo}`);
     this.#peerListener = peerListener;
     queueConnections(this.#http.app.server, openFiles.budget.clients);
     queueConnections(this.#admin.server, openFiles.budget.admin);

@@ -9,6 +9,7 @@ import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
+import { plaintextWarnings } from '../config/plaintext-warnings.ts';
 import { lowMemoryWarnings } from '../runtime/low-memory.ts';
 import type { OpenFiles } from '../runtime/open-files.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
@@ -46,6 +47,7 @@ export function nodeWarnings(
     ...upgradeWarnings(upgrade, config.clusterVersion),
     ...votingWarnings(upgrade, config.voting),
     ...unconfiguredRegionWarnings(config, regions),
+    ...plaintextWarnings(config),
     ...openFiles.warnings(),
     ...lowMemoryWarnings(config.node, memoryLimitBytes),
     ...keyWarnings(access.table.issuers, access.nowMs()),

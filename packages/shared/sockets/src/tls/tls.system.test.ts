@@ -160,9 +160,9 @@ test('nodes authenticate each other by their certificates, in both directions', 
   });
   // A stored address may date from before TLS was enabled.
   const url = `ws://${host}:${await listen(server, { host, port: 0 })}`;
-  const proofs = async (files: CertificateFiles) => {
+  const proofs = async (files: CertificateFiles, address = url) => {
     const taken = once(sockets, 'connection') as Promise<[Parameters<typeof proofOfWebSocket>[0]]>;
-    const socket = dialNode(url, await LiveCertificates.open(files), {});
+    const socket = dialNode(address, await LiveCertificates.open(files), {});
     await once(socket, 'open');
     const [accepted] = await taken;
     const both = { here: proofOfWebSocket(socket), there: proofOfWebSocket(accepted) };
@@ -175,6 +175,7 @@ test('nodes authenticate each other by their certificates, in both directions', 
   expect(there === null ? null : problemWith(there, a)).toBe(
     'the peer certificate is for b (region north, cluster test), but the peer claims to be a (region north, cluster test)',
   );
+  expect((await proofs(await filesFor(b), url.replace('ws', 'http'))).here).toEqual({ name: a });
   const client = await proofs(await filesFor(null, { as: 'client' }));
   expect(client.there).toEqual({ problem: 'peer certificate "client" is not a node certificate' });
   // This node has a certificate from another CA, and trusts only that CA.

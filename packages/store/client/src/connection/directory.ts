@@ -1,4 +1,4 @@
-import type { RegionId } from '@skerry/base';
+import { withoutCredentials, type RegionId, type TlsPolicy } from '@skerry/base';
 import type { Member, RegionClients } from '@skerry/protocol';
 
 /** The members and regions that a node announces. */
@@ -16,11 +16,18 @@ export interface GivenRegion {
 
 /** Normalizes an endpoint to a WebSocket URL. `http:` becomes `ws:`, and `https:` becomes `wss:`. */
 export function endpointUrl(text: string): string {
-  const url = new URL(text.includes('://') ? text : `ws://${text}`);
+  const invalid = (): TypeError =>
+    new TypeError(`invalid endpoint ${withoutCredentials(text)}: expected a ws:, wss:, http: or https: URL`);
+  let url: URL;
+  try {
+    url = new URL(text.includes('://') ? text : `ws://${text}`);
+  } catch {
+    // The original error has the whole text as a property, with any password in it.
+    throw invalid();
+  }
   if (url.protocol === 'http:') url.protocol = 'ws:';
   if (url.protocol === 'https:') url.protocol = 'wss:';
-  if (url.protocol !== 'ws:' && url.protocol !== 'wss:')
-    throw new TypeError(`invalid endpoint ${text}: expected a ws:, wss:, http: or https: URL`);
+  if (url.protocol !== 'ws:' && url.protocol !== 'wss:') throw invalid();
   return url.href;
 }
 
@@ -39,10 +46,14 @@ export function endpointUrls(texts: readonly string[]): string[] {
   });
 }
 
-/** The known endpoints and their regions. Endpoints given by the caller come before those learned from nodes. */
+/**
+ * The known endpoints and their regions. Endpoints given by the caller come before those learned from nodes. The client dials only
+ * addresses that this class returns, so that none escapes the {@link TlsPolicy}.
+ */
 export class Directory {
   readonly #given: readonly string[];
   readonly #discover: boolean;
+  readonly #tlsPolicy: TlsPolicy;
   /** The region of each given endpoint, learned from its handshake or from an announcement. */
   readonly #regionOf = new Map<string, RegionId>();
   readonly #members = new Map<RegionId, readonly string[]>();
@@ -50,9 +61,10 @@ export class Directory {
   /** The endpoints that any connection last announced for each region, also if it has been evicted since. */
   readonly #lastKnown = new Map<RegionId, readonly string[]>();
 
-  constructor(endpoints: readonly string[], discover: boolean) {
+  constructor(endpoints: readonly string[], discover: boolean, tlsPolicy: TlsPolicy) {
     this.#given = endpoints.map(endpointUrl);
     this.#discover = discover;
+    this.#tlsPolicy = tlsPolicy;
   }
 
   /**
@@ -109,8 +121,8 @@ export class Directory {
 
   /** Records an announcement from a node of `region`, which replaces the previous one. */
   tell(region: RegionId, { members, regions }: Told): void {
-    this.#members.set(region, endpointUrls(members.map(({ clientUrl }) => clientUrl)));
-    this.#announced = new Map(regions.map((each) => [each.region, endpointUrls(each.clientUrls)]));
+    this.#members.set(region, this.#usable(members.map(({ clientUrl }) => clientUrl)));
+    this.#announced = new Map(regions.map((each) => [each.region, this.#usable(each.clientUrls)]));
     this.remember(regions);
     for (const [name, urls] of this.#announced) {
       for (const url of urls) if (this.#given.includes(url) && !this.#regionOf.has(url)) this.#regionOf.set(url, name);
@@ -119,13 +131,18 @@ export class Directory {
 
   remember(regions: Told['regions']): void {
     for (const { region, clientUrls } of this.#discover ? regions : []) {
-      const urls = endpointUrls(clientUrls);
+      const urls = this.#usable(clientUrls);
       if (urls.length > 0) this.#lastKnown.set(region, urls);
     }
   }
 
   lastKnown(region: RegionId): readonly string[] {
     return this.#lastKnown.get(region) ?? [];
+  }
+
+  /** Without discovery, the client dials no announced endpoint, so there is nothing to refuse or to warn about. */
+  #usable(announced: readonly string[]): string[] {
+    return endpointUrls(announced).filter((url) => !this.#discover || this.#tlsPolicy.allows(url));
   }
 
   #isIn(region: RegionId): boolean {

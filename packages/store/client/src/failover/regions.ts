@@ -1,4 +1,4 @@
-import type { RegionId } from '@skerry/base';
+import type { RegionId, TlsPolicy } from '@skerry/base';
 import { isRenewal, type MembersMessage, type WelcomeMessage } from '@skerry/protocol';
 import { Call, type Settlement } from '../dispatch/call.ts';
 import { Directory, RegionDirectory, type Endpoints, type Told } from '../connection/directory.ts';
@@ -23,6 +23,7 @@ export interface RegionsOptions extends DispatcherOptions, RegionSelectorOptions
   readonly endpoints: readonly string[];
   /** If true, the client also uses the endpoints that nodes announce. */
   readonly discover: boolean;
+  readonly tlsPolicy: TlsPolicy;
   /** If true, consistent calls may run in another region while the home region is down. */
   readonly failover: boolean;
   readonly graceMs: number;
@@ -79,8 +80,8 @@ export class Regions {
     this.#host = host;
     this.#options = options;
     this.#token = token;
-    const { endpoints, discover, pinned } = options;
-    this.#cluster = pinned === undefined ? new Directory(endpoints, discover) : pinned.parent.#cluster;
+    const { endpoints, discover, tlsPolicy, pinned } = options;
+    this.#cluster = pinned === undefined ? new Directory(endpoints, discover, tlsPolicy) : pinned.parent.#cluster;
     this.#directory = pinned === undefined ? this.#cluster : new RegionDirectory(pinned.region, this.#cluster);
     this.loneVoters = pinned?.parent.loneVoters ?? new LoneVoterCheck(host, options, this.#cluster);
     const urlsOf = (region: RegionId | null): readonly string[] => this.#directory.urlsOf(region);

@@ -1,3 +1,4 @@
+import { withoutCredentials } from '@skerry/base';
 import { SkerryError } from '../errors.ts';
 import type { Regions } from './regions.ts';
 
@@ -12,7 +13,7 @@ export function listenForWrongCluster(
   const failed: Parameters<typeof onFailure.add>[0] = ({ goodbye, detail }, url) => {
     if (goodbye?.code !== 'WRONG_CLUSTER' || isRefused) return;
     isRefused = true;
-    notify(new SkerryError({ code: 'WRONG_CLUSTER', detail: `${url}: ${detail}` }));
+    notify(new SkerryError({ code: 'WRONG_CLUSTER', detail: `${withoutCredentials(url)}: ${detail}` }));
   };
   const welcomed = (): void => {
     if (isRefused) notify(null);

@@ -170,12 +170,13 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
     log('problem', `dropped ${dropped} log lines: ${reason}`, { kind: 'log', dropped }),
   );
   const ended = new AbortController();
+  const warn = (message: string): void => log('problem', message, { kind: 'tls' });
   const connectClient = async (home: string | null, cluster: string | null): Promise<Client> => {
     // The files are read again, because a certificate or the settings may have been replaced.
     const named = { ...(home !== null && { home }), ...(cluster !== null && { cluster }) };
-    const settings = resolveSettings({ ...flags, ...named }, terminal.env, ended.signal);
+    const settings = resolveSettings({ ...flags, ...named }, terminal.env, { interrupted: ended.signal, warn });
     const { endpoints, ...route } = routeOf(settings);
-    return connect(endpoints, ended.signal, { ...settings.credentials, ...route });
+    return connect(endpoints, ended.signal, { ...settings.credentials, ...route, onWarning: warn });
   };
   return runAgent({
     ...restartOptions,

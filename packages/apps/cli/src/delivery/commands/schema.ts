@@ -17,8 +17,8 @@ import { Spinner } from '../../output/spinner.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
 import { readSchemaFile } from '../schemas/schema-file.ts';
 import { confirmationOf, printWarnings, unconfirmedWarnings } from '../rules/confirmation.ts';
-import { onRun, runSession, withConnection, type CliContext } from '../../session/command.ts';
-import { ApiError, settingsOf } from '../../session/http-api.ts';
+import { onRun, runSession, settingsOf, withConnection, type CliContext } from '../../session/command.ts';
+import { ApiError } from '../../session/http-api.ts';
 import type { ConnectionFlags } from '../../session/settings.ts';
 
 interface SchemaSession {

@@ -89,7 +89,7 @@ function hiddenNodes({ regions }: Overview): Finding[] {
       severity: 'warning',
       title: `This browser cannot reach ${namesOf(named)}`,
       effect: 'No effect on applications is known, but the console’s figures are incomplete.',
-      nextStep: `Open the console from a network that reaches every admin address, such as ${first.adminUrl}. Behind a proxy, add the page’s origin to \`allowedOrigins\`.`,
+      nextStep: `Open the console from a network that reaches every admin address, such as ${first.adminUrl}. Behind a proxy, add the page’s origin to \`allowedOrigins\`. A page with HTTPS skips addresses without TLS.`,
       startedAtMs: null,
       mayBeTransient: true,
       nodes: nodes.map(({ id }) => id),

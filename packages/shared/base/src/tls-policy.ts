@@ -1,0 +1,61 @@
+/* The rule that a caller which was given only TLS addresses sends no credential without TLS (I17). */
+import { usesTls, withoutCredentials } from './address.ts';
+
+type Warn = (message: string) => void;
+
+/** Decides which advertised addresses a caller may use. */
+export interface TlsPolicy {
+  /** False if the caller must skip the address. The first refusal is reported as a warning. */
+  readonly allows: (address: string) => boolean;
+}
+
+interface TlsPolicyOptions {
+  readonly warn: Warn;
+  /** The caller's certificates. Having them suggests that it expects every endpoint to use TLS. */
+  readonly tls?: { readonly ca?: string | undefined; readonly cert?: string | undefined } | undefined;
+}
+
+export const anyAddress: TlsPolicy = { allows: () => true };
+
+/** The policy of a caller that was given these endpoints. By listing one plaintext endpoint, it accepts all others. */
+export function tlsPolicyOf(endpoints: readonly string[], { warn, tls }: TlsPolicyOptions): TlsPolicy {
+  const warnOnce = onceFor(warn, endpoints.join());
+  const plaintext = endpoints.find((endpoint) => !usesTls(endpoint));
+  if (plaintext === undefined) return tlsOnly(warnOnce);
+  if (tls?.ca || tls?.cert)
+    warnOnce(
+      `The endpoint ${withoutCredentials(plaintext)} does not use TLS, although certificates are set (tls, --tls-ca or ` +
+        '--tls-cert), so tokens and data travel in clear text. Use a wss:// endpoint.',
+    );
+  return anyAddress;
+}
+
+export function tlsOnly(warn: Warn): TlsPolicy {
+  let hasWarned = false;
+  return {
+    allows: (address) => {
+      if (usesTls(address)) return true;
+      if (hasWarned) return false;
+      hasWarned = true;
+      warn(
+        `Skipping ${withoutCredentials(address)} and all other advertised addresses without TLS, also for failover, ` +
+          'because tokens would travel in clear text. Let the nodes advertise wss:// and https:// addresses, or list a ' +
+          'TLS endpoint for each node: see docs/security.md#plaintext-addresses.',
+      );
+      return false;
+    },
+  };
+}
+
+/** The lists of endpoints about which each listener has been warned. An application may connect for each task. */
+const warned = /* @__PURE__ */ new WeakMap<Warn, Set<string>>();
+const warningsMax = 100;
+
+function onceFor(warn: Warn, endpoints: string): Warn {
+  return (message) => {
+    const known = warned.get(warn) ?? new Set();
+    if (known.has(endpoints) || known.size >= warningsMax) return;
+    warned.set(warn, known.add(endpoints));
+    warn(message);
+  };
+}
