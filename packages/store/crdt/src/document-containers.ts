@@ -31,6 +31,8 @@ export class DeterministicContainers {
   readonly #automerge: typeof Automerge;
   readonly #handle: DocumentHandle;
   #changes: ChangeMeta[] | null = null;
+  /** The objects that were found to be tables. Automerge counts all of their properties each time. */
+  readonly #tables = new Set<string>();
   #remaining: number = deterministicContainersMax;
 
   constructor(automerge: typeof Automerge, handle: DocumentHandle) {
@@ -86,13 +88,18 @@ export class DeterministicContainers {
 
   #isInTableOrList(object: string): boolean {
     let at = rootId;
-    if (this.#handle.length(at) >= objectPropertiesMax) return true;
+    if (this.#isTable(at)) return true;
     for (const step of this.#handle.objInfo(object).path ?? []) {
       const [type, id] = this.#handle.getWithType(at, step) ?? [];
-      if (type !== 'map' || this.#handle.length(id as string) >= objectPropertiesMax) return true;
+      if (type !== 'map' || this.#isTable(id as string)) return true;
       at = id as string;
     }
     return false;
+  }
+
+  #isTable(object: string): boolean {
+    if (!this.#tables.has(object) && this.#handle.length(object) >= objectPropertiesMax) this.#tables.add(object);
+    return this.#tables.has(object);
   }
 
   /**

@@ -32,6 +32,7 @@ export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, 
       write();
     }
   };
+  cacheListLengths(handle);
   flushBeforeEachCall(handle, flush);
   const containers = new DeterministicContainers(automerge, handle);
   const putObject = handle.putObject.bind(handle);
@@ -122,6 +123,42 @@ function guardValues(handle: DocumentHandle): void {
   Object.assign(handle, guards);
 }
 
+/**
+ * A draft reads the length of a list for each item that it assigns, and Automerge counts all items for that. An edit of
+ * every item would therefore take quadratic time.
+ */
+function cacheListLengths(handle: DocumentHandle): void {
+  const lengths = new Map<string, number>();
+  const count = handle.length.bind(handle);
+  handle.length = (object) => {
+    const length = lengths.get(object) ?? count(object);
+    if (!lengths.has(object) && handle.objInfo(object).type === 'list') lengths.set(object, length);
+    return length;
+  };
+  for (const [name, editOf] of Object.entries(listEdits))
+    wrap(handle, name, (method, args) => {
+      const [object, index] = args as [string, number];
+      const length = lengths.get(object);
+      // The list is counted again if the call throws, or its range is not within the list.
+      lengths.delete(object);
+      const result = method(...args);
+      const { deleted, inserted } = editOf(args);
+      if (length !== undefined && Number.isInteger(deleted) && deleted >= 0 && index + deleted <= length)
+        lengths.set(object, length - deleted + inserted);
+      return result;
+    });
+}
+
+/** The handle methods that change the length of a list. Their first arguments are the list and an index. */
+const listEdits: Record<string, (args: readonly unknown[]) => { deleted: number; inserted: number }> = {
+  insert: () => ({ deleted: 0, inserted: 1 }),
+  insertObject: () => ({ deleted: 0, inserted: 1 }),
+  insertObjectFromHydrate: () => ({ deleted: 0, inserted: 1 }),
+  delete: () => ({ deleted: 1, inserted: 0 }),
+  splice: ([, , deleted]) => ({ deleted: deleted as number, inserted: 0 }),
+  spliceFromHydrate: ([, , deleted, values]) => ({ deleted: deleted as number, inserted: (values as []).length }),
+};
+
 /** The location of an object's property or a list's item. */
 interface Location {
   readonly object: string;
@@ -178,15 +215,24 @@ export function removeGuards(handle: DocumentHandle): void {
 }
 
 function flushBeforeEachCall(handle: DocumentHandle, flush: () => void): void {
-  const methods = handle as unknown as Record<string, (...args: readonly unknown[]) => unknown>;
-  for (const name of draftMethods) {
-    const method = methods[name]?.bind(handle);
-    if (method === undefined) throw new TypeError(`Automerge has no ${name}`);
-    methods[name] = (...args) => {
+  for (const name of draftMethods)
+    wrap(handle, name, (method, args) => {
       flush();
       return method(...args);
-    };
-  }
+    });
+}
+
+type Method = (...args: readonly unknown[]) => unknown;
+
+function wrap(
+  handle: DocumentHandle,
+  name: string,
+  around: (method: Method, args: readonly unknown[]) => unknown,
+): void {
+  const methods = handle as unknown as Record<string, Method>;
+  const method = methods[name]?.bind(handle);
+  if (method === undefined) throw new TypeError(`Automerge has no ${name}`);
+  methods[name] = (...args) => around(method, args);
 }
 
 function memberAt(draft: object, path: DocumentPath): object {

@@ -2,6 +2,7 @@ import type * as Automerge from '@automerge/automerge';
 import { isWellFormed } from '@skerry/base';
 import {
   documentDepthMax,
+  documentPathText,
   loneSurrogateMessage,
   refuse,
   type DocumentPath,
@@ -27,7 +28,7 @@ export function runEdit(automerge: typeof Automerge, doc: Automerge.Doc<Draft>, 
     };
     try {
       catchStackOverflow(() => {
-        edit(draft, textEdits(automerge, draft));
+        edit(draft, textEdits(handle, draft));
         flush();
       });
     } finally {
@@ -47,24 +48,42 @@ export function readAgain(handle: DocumentHandle): Automerge.Doc<Draft> {
   return handle.materialize('/', undefined, { handle }) as Automerge.Doc<Draft>;
 }
 
-function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): TextEdits {
+/** Setting this property makes a draft forget the values that it has read. */
+const clearCache = Symbol.for('_am_clearCache');
+
+/** Automerge's own functions join a path with slashes, and so cannot reach a name that contains one. */
+function textEdits(handle: DocumentHandle, draft: object): TextEdits {
   const checkText = (path: DocumentPath, text: string): void => {
     if (!isWellFormed(text)) refuse(path, `the text ${loneSurrogateMessage}`);
   };
+  const begin = (path: DocumentPath, text: string): string => {
+    checkText(path, text);
+    Reflect.set(draft, clearCache, true);
+    return textIdAt(handle, path);
+  };
   return {
     splice: (path, at, deleteCount, insert) => {
-      checkText(path, insert);
+      const id = begin(path, insert);
       // Reject a boundary inside a surrogate pair. Automerge would move it, and delete or keep the wrong character.
-      const current = path.reduce<unknown>((here, step) => (here as Draft | undefined)?.[step], draft);
-      if (typeof current === 'string')
-        for (const edge of [at, at + deleteCount]) checkText(path, current.slice(0, edge));
-      automerge.splice(draft, [...path], at, deleteCount, insert);
+      // Reading the whole string takes long, so that is done only if the character at the boundary is such a pair.
+      for (const edge of [at, at + deleteCount]) {
+        const character = handle.get(id, Math.max(0, edge));
+        if (typeof character === 'string' && character.length > 1) checkText(path, handle.text(id).slice(0, edge));
+      }
+      handle.splice(id, at, deleteCount, insert);
     },
-    update: (path, text) => {
-      checkText(path, text);
-      automerge.updateText(draft, [...path], text);
-    },
+    update: (path, text) => handle.updateText(begin(path, text), text),
   };
+}
+
+function textIdAt(handle: DocumentHandle, path: DocumentPath): string {
+  let [type, id]: readonly unknown[] = ['map', '_root'];
+  for (const step of path) {
+    const name = type === 'map' ? String(step) : Number(step);
+    [type, id] = (type === 'map' || type === 'list' ? handle.getWithType(id as string, name) : null) ?? [];
+  }
+  if (type !== 'text') throw new RangeError(`${documentPathText(path)}: there is no string to edit; assign one first`);
+  return id as string;
 }
 
 /** Turns a stack overflow into a `TypeError`. Automerge recurses into a value before its depth can be checked here. */

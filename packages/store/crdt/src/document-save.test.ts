@@ -1,5 +1,6 @@
+import * as automerge from '@automerge/automerge';
 import fc from 'fast-check';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { loadDocumentEngine, type DocumentEngine } from './document-engine.ts';
 import { diffSequences } from './sequence-diff.ts';
 
@@ -80,6 +81,70 @@ it.for<[string, Json, Json, number]>([
   ['a timestamp, which is replaced', { a: '2027-01-01T00:00:00.000Z' }, { a: '2027-01-01T00:00:01.000Z' }, 25],
 ])('a save writes only the difference of %s', ([, before, after, operations]) => {
   expect(costOf(before, after)).toBe(operations);
+});
+
+const many = <T>(itemOf: (at: number) => T): T[] => Array.from({ length: 200 }, (_, at) => itemOf(at));
+const table = (value: unknown): Json => Object.fromEntries(many((at) => [`k${at}`, value]));
+
+it.for<[string, unknown, unknown]>([
+  ['numbers of a list', many((at) => at), many((at) => at + 0.5)],
+  ['short strings of a list', many((at) => `a${at}`), many((at) => `b${at}`)],
+  ['inserts and removals', many((at) => at), many((at) => (at % 4 === 0 ? [] : [at, at + 0.5])).flat()],
+  ['empty lists of a table', table(null), table([])],
+  ['words of a text', many((at) => `a${at} and`).join(' '), many((at) => `b${at} and`).join(' ')],
+])('a save of many changed %s does not scan their container for each', ([, before, after]) => {
+  // These two methods of Automerge take time in proportion to the size of the container.
+  const handles = Object.getPrototypeOf(automerge.getBackend(automerge.init())) as Record<
+    string,
+    (id: string) => unknown
+  >;
+  const scans = ['length', 'text'].map((name) => vi.spyOn(handles, name));
+  onTestFinished(() => void vi.restoreAllMocks());
+  costOf({ a: before }, { a: after });
+  expect(scans.flatMap(({ mock }) => mock.calls).filter(([id]) => id !== '_root').length).toBeLessThan(20);
+});
+
+it('concurrent saves of all items of a list keep its length', () => {
+  const save = (chunks: Uint8Array[], actor: string, offset: number): Uint8Array =>
+    engine.save(chunks, actor, { content: { a: many((at) => at + offset) }, mergeStrings: false }).change!.bytes;
+  const base = save([], 'aa', 0);
+  expect(engine.read([base, save([base], 'bb', 0.25), save([base], 'cc', 0.5)])).toEqual({ a: many((at) => at + 0.5) });
+});
+
+it('a draft knows the length of a list after every kind of edit', () => {
+  type List = unknown[] & { deleteAt?: (at: number, count: number) => void };
+  const edits: ((list: List) => unknown)[] = [
+    ...[1, 'a', {}].map((item) => (list: List) => (list[list.length] = item)),
+    (list) => list.push(1, 'a'),
+    (list) => list.pop(),
+    (list) => list.shift(),
+    (list) => list.splice(0, 5, 1),
+    (list) => (list.deleteAt ?? list.splice).call(list, 0, 2),
+  ];
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...edits)), (chosen) => {
+      const model: unknown[] = [];
+      const { value } = engine.begin({ a: [] }, 'aa', ({ a }) => {
+        for (const edit of chosen) {
+          for (const list of [a as List, model]) edit(list);
+          expect((a as List).length).toBe(model.length);
+        }
+      });
+      expect(value).toEqual({ a: model });
+    }),
+    { numRuns: 30 },
+  );
+});
+
+it('a text whose name has a slash can be edited, and the draft shows each edit', () => {
+  expect(costOf({ 'a/b': prose }, { 'a/b': `${prose}B` })).toBe(1);
+  engine.begin({ 'a/b': 'old' }, 'aa', (draft, text) => {
+    expect(draft['a/b']).toBe('old');
+    text.update(['a/b'], 'new');
+    expect(draft['a/b']).toBe('new');
+    text.splice(['a/b'], 3, 0, 's');
+    expect(draft['a/b']).toBe('news');
+  });
 });
 
 it('mergeStrings edits even a short string in place', () => {
