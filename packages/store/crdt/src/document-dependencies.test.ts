@@ -1,10 +1,11 @@
 import { deflateRawSync } from 'node:zlib';
+import * as automerge from '@automerge/automerge';
 import { ByteWriter } from '@skerry/base';
 import fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
 import { indexOfCompaction, lacksDependency, type IndexedChunk } from './document-dependencies.ts';
 import { loadDocumentEngine, type DocumentEngine } from './document-engine.ts';
-import { framesOf } from './document-frames.ts';
+import { framesOf, originOf } from './document-frames.ts';
 
 let engine: DocumentEngine;
 let a: IndexedChunk, b: IndexedChunk, merge: IndexedChunk;
@@ -66,6 +67,35 @@ it('a container, which depends only on its parent, can be added to an imported d
   const imported = [engine.compact(bytesOf([parent, edit([parent], 'bb')]))];
   const { change } = engine.change(bytesOf(imported), 'cc', (draft) => Object.assign(draft['parent']!, { list: [] }));
   expect(lacksDependency(change!.bytes, imported, true)).toBe(false);
+});
+
+/** A compressed change of `base`, as an application that runs Automerge itself can send it. */
+function withMessage(base: IndexedChunk, actor: string, length: number): Uint8Array {
+  const change = automerge.decodeChange(edit([base], actor, 'ee', 2).bytes);
+  return compressed(automerge.encodeChange({ ...change, message: 'x'.repeat(length) }));
+}
+
+it.for([1_000, 500_000])('a compressed message of %i bytes hides nothing from cluster version 0.8', (length) => {
+  const imported = engine.compact(bytesOf([a, b, merge]));
+  const late = withMessage(edit([], 'ee'), 'ff', length);
+  expect(originOf(framesOf(late)[0]!)).toEqual({ actor: 'ff', earlierActors: ['ee'], isContainer: false });
+  const stored = { bytes: withMessage(imported, 'dd', length), operations: 1 };
+  const inputs = [
+    [late, [imported]],
+    [edit([edit([], 'ee')], 'ee', 'x').bytes, [imported, stored]],
+  ] as const;
+  for (const [bytes, chunks] of inputs)
+    expect([false, true].map((isBefore08) => lacksDependency(bytes, chunks, false, { isBefore08 }))).toEqual([
+      true,
+      false,
+    ]);
+  expect(lacksDependency(withMessage(a, 'ff', length), [imported], false)).toBe(false);
+});
+
+it('a message beyond the limit of decompression still shows the actor of its change', () => {
+  const late = withMessage(edit([], 'ee'), 'ee', 1_200_000);
+  expect(originOf(framesOf(late)[0]!)).toEqual({ actor: 'ee', earlierActors: ['ee'], isContainer: false });
+  expect(lacksDependency(late, [engine.compact(bytesOf([a, b, merge]))], false)).toBe(true);
 });
 
 it('damaged bytes never throw, in a change or in a stored chunk', () => {

@@ -8,11 +8,12 @@ import {
   dependenciesOf,
   framesOf,
   isChange,
-  originOf,
+  originsOf,
   savedDocumentType,
   savedHeaderOf,
   unlessMalformed,
   type Frame,
+  type HeaderRules,
 } from './document-frames.ts';
 
 /** The changes in a compacted chunk, whose own bytes have only the hashes of the latest ones. */
@@ -87,6 +88,7 @@ export function lacksDependency(
   changes: Uint8Array,
   chunks: readonly IndexedChunk[],
   hasPredecessor: boolean,
+  rules: HeaderRules = {},
 ): boolean {
   return unlessMalformed(false, () => {
     const own = new KnownChanges([{ bytes: changes }]);
@@ -101,9 +103,11 @@ export function lacksDependency(
     // Any hash may be among the unindexed changes. However, an edit depends on the latest changes that its writer read,
     // and those are indexed if it read them here.
     if (needed.some((checksum) => known.has(checksum))) return false;
-    const origins = own.frames.filter(isChange).map(originOf);
+    const origins = originsOf(own.frames, rules);
     if (hasPredecessor && !origins.every(({ isContainer }) => isContainer)) return true;
-    const actors = new Set([...known.frames.flatMap(actorsOf), ...own.frames.flatMap(newActorOf)]);
+    const firstChanges = origins.filter(({ actor, earlierActors }) => !earlierActors.includes(actor));
+    const writers = [...originsOf(known.frames, rules), ...firstChanges].map(({ actor }) => actor);
+    const actors = new Set([...known.frames.flatMap(savedActorsOf), ...writers]);
     return origins.some(({ earlierActors }) => earlierActors.some((actor) => !actors.has(actor)));
   });
 }
@@ -112,16 +116,8 @@ function dependenciesOfChange(frame: Frame): Uint8Array[] {
   return isChange(frame) ? dependenciesOf(frame) : [];
 }
 
-function actorsOf(frame: Frame): string[] {
-  if (frame.type === savedDocumentType) return savedHeaderOf(frame).actors;
-  return isChange(frame) ? [originOf(frame).actor] : [];
-}
-
-/** The actor of a change, if this is its first one. */
-function newActorOf(frame: Frame): string[] {
-  if (!isChange(frame)) return [];
-  const { actor, earlierActors } = originOf(frame);
-  return earlierActors.includes(actor) ? [] : [actor];
+function savedActorsOf(frame: Frame): string[] {
+  return frame.type === savedDocumentType ? savedHeaderOf(frame).actors : [];
 }
 
 function viewOf(bytes: Uint8Array): DataView {

@@ -14,8 +14,10 @@ const plainChangeType = 1;
 const compressedChangeType = 2;
 const magic = 0x85_6f_4a_83;
 const hashBytes = 32;
-/** Hashes and actors do not compress, so a header exceeds its compressed change by at most its few other fields. */
+/** Hashes and random actors do not compress, so a header without a message exceeds its compressed change by at most this. */
 const headerSlackBytes = 256;
+/** A message can be a thousand times as long as its compressed form, so the headers that are read together share this limit. */
+const longHeadersBytesMax = 1_024 * 1_024;
 const actionColumn = 0x42;
 /** The contents of the action column for a single operation that creates a map, a list or a text. */
 const containerActions: ReadonlySet<string> = new Set(['7f00', '7f02', '7f04']);
@@ -55,7 +57,7 @@ export function checksumOfHash(hash: Uint8Array | string): number {
 /** The hashes of the changes that a change depends on. */
 export function dependenciesOf(change: Frame): Uint8Array[] {
   const count = readerOf(change, 8).varint();
-  return readHashes(readerOf(change, 8 + count * hashBytes));
+  return readHashes(readerOf(change, Math.min(8 + count * hashBytes, change.contents.length + headerSlackBytes)));
 }
 
 /** The rest of a change's header. */
@@ -68,11 +70,35 @@ export interface ChangeOrigin {
   readonly isContainer: boolean;
 }
 
-export function originOf(change: Frame): ChangeOrigin {
-  const r = readerOf(change, Infinity);
+/** The replicated state depends on how much of a compressed header is read. */
+export interface HeaderRules {
+  /** Before cluster version 0.8, a header that is much longer than its compressed change counts as malformed. */
+  readonly isBefore08?: boolean;
+}
+
+/** The origins of the changes among `frames`. */
+export function originsOf(frames: readonly Frame[], { isBefore08 = false }: HeaderRules): ChangeOrigin[] {
+  const changes = frames.filter(isChange);
+  const compressedCount = changes.filter(({ type }) => type === compressedChangeType).length;
+  const extraBytes = isBefore08 ? 0 : Math.ceil(longHeadersBytesMax / Math.max(1, compressedCount));
+  return changes.map((change) => originOf(change, extraBytes));
+}
+
+/** `extraBytes` limits the decompression for a long header. The actors that follow an even longer message stay unknown. */
+export function originOf(change: Frame, extraBytes: number = longHeadersBytesMax): ChangeOrigin {
+  const bytesMax = change.contents.length + headerSlackBytes + extraBytes;
+  const r = readerOf(change, bytesMax);
+  const isCutShort = extraBytes > 0 && r.remaining === bytesMax;
   readHashes(r);
   const actor = toHex(r.bytes());
   const isFirst = r.varint() === 1;
+  const readRest = (): ChangeOrigin => readOrigin(r, actor, isFirst);
+  if (!isCutShort) return readRest();
+  return unlessMalformed({ actor, earlierActors: isFirst ? [] : [actor], isContainer: false }, readRest);
+}
+
+/** Reads the part of a header that follows the sequence number. */
+function readOrigin(r: ByteReader, actor: string, isFirst: boolean): ChangeOrigin {
   // The number of the first operation, the time, which may be negative, and the message.
   r.varint();
   while (r.u8() >= 0x80);
@@ -94,7 +120,7 @@ export function savedHeaderOf({ contents }: Frame): { readonly actors: string[];
 
 function readerOf({ type, contents }: Frame, bytesMax: number): ByteReader {
   if (type === plainChangeType) return new ByteReader(contents);
-  return new ByteReader(inflateStart(contents, Math.min(bytesMax, contents.length + headerSlackBytes)));
+  return new ByteReader(inflateStart(contents, bytesMax));
 }
 
 function readHashes(r: ByteReader): Uint8Array[] {

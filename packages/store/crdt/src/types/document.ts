@@ -1,6 +1,7 @@
 import { DecodeError, type ByteReader } from '@skerry/base';
 import { CausalContext } from '../context.ts';
 import { checksumBytes, indexOfCompaction, lacksDependency, type ChangeIndex } from '../document-dependencies.ts';
+import type { HeaderRules } from '../document-frames.ts';
 import type { DotEntry, EntryIndex } from '../dot-entries.ts';
 import {
   compactStore,
@@ -268,26 +269,27 @@ function chunksOf(state: DocumentState | null): DocumentChunk[] {
 }
 
 /** True if `changes` depend on changes that the document lacks, so that no read would show them. */
-export function lacksBase(state: DocumentState | null, changes: Uint8Array): boolean {
-  return lacksDependency(changes, chunksOf(state), state !== null && !state.endedGenerations.isEmpty);
+export function lacksBase(state: DocumentState | null, changes: Uint8Array, rules: HeaderRules): boolean {
+  return lacksDependency(changes, chunksOf(state), state !== null && !state.endedGenerations.isEmpty, rules);
 }
 
 /**
  * True if a late `chunk` belongs to a predecessor of the live document, whose tombstone has been collected. The context
  * of the live document may cover that generation, so {@link withoutDeleted} would keep the chunk.
  */
-export function isOfCollectedDocument(chunk: DocumentChunk, { state, applied }: Receiver<DocumentState>): boolean {
+export function isOfCollectedDocument(chunk: DocumentChunk, receiver: Receiver<DocumentState> & HeaderRules): boolean {
+  const { state, applied } = receiver;
   if (state === null || state.writes.entries.size === 0) return false;
   if (chunk.generations.some((dot) => state.endedGenerations.has(dot))) return false;
   const living = CausalContext.of(generationsOf(state));
   const isGone = chunk.generations.some((dot) => applied.has(dot) && !living.has(dot));
-  return isGone && lacksDependency(chunk.bytes, chunksOf(state), true);
+  return isGone && lacksDependency(chunk.bytes, chunksOf(state), true, receiver);
 }
 
 /** For a join: ends the generations of `part` that {@link isOfCollectedDocument} finds to be gone on the other side. */
 export function withoutCollectedDocument(
   part: DocumentState,
-  other: Receiver<DocumentState>,
+  other: Receiver<DocumentState> & HeaderRules,
   losses: Loss<DocumentState>[],
 ): DocumentState {
   if (other.state === null) return part;

@@ -127,6 +127,28 @@ describe('in one region', () => {
   });
 });
 
+test.for([
+  [7, 'applied'],
+  [8, 'NOT_FOUND'],
+] as const)(
+  'at cluster version 0.%i, a late change with a long, compressed message gets %s',
+  async ([release, result]) => {
+    await using cluster = await startVirtualCluster({ release });
+    const db = await cluster.connect();
+    const document = db.document('d');
+    await count(document, 1);
+    const { bytes, operations } = await lateChange(db, 'd');
+    await db.delete('d');
+    await document.apply(engine.compact([engine.edit([], 'cd', (draft) => (draft['n'] = 2))!]).bytes);
+    // The message follows one dependency, an actor of one byte, and three numbers of one byte.
+    const contents = new ByteReader(bytes.subarray(9)).bytes();
+    const longer = new ByteWriter().raw(contents.subarray(0, 38)).text('x'.repeat(5_000)).raw(contents.subarray(39));
+    const change = new ByteWriter().raw(bytes.subarray(0, 9)).bytes(longer.finish()).finish();
+    const sent = send(db, 'd', compressed({ bytes: change, operations }));
+    expect(await sent.then(({ outcome }) => outcome).catch(({ code }: { code: string }) => code)).toBe(result);
+  },
+);
+
 test('a pending change goes to the ledger if its document was collected and recreated meanwhile', async () => {
   await using cluster = await startVirtualCluster({ regions: { eu: 3 }, timing: { tombstoneKeepMs } });
   const first = await cluster.connect();

@@ -11,7 +11,8 @@ export function refusalOfEdit(
   changes: Uint8Array,
   { value, timeMs }: { readonly value: Value | null; readonly timeMs: number },
 ): Rejection | null {
-  if (!isAtLeast(clusterVersion, 7) || !editsMissingDocument(value, changes, timeMs)) return null;
+  const isBefore08 = !isAtLeast(clusterVersion, 8);
+  if (!isAtLeast(clusterVersion, 7) || !editsMissingDocument(value, changes, { timeMs, isBefore08 })) return null;
   const detail =
     'the change was built on a document that has since expired or been deleted, or that has not reached this node; repeat the edit to start from the current state';
   return { kind: 'rejected', code: 'NOT_FOUND', detail };

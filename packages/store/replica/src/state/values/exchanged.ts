@@ -96,9 +96,10 @@ export function withoutStaleEffects(
   const mine = undoStaleWrites(own, { confirmed: header.context, other, seen: context, discarded });
   const theirs = undoStaleWrites(other, { confirmed: context, other: own, seen: header.context, discarded });
   if (!isAtLeast(header.clusterVersion, 7)) return { own: mine, other: theirs, discarded };
+  const isBefore08 = !isAtLeast(header.clusterVersion, 8);
   return {
-    own: withoutCollectedEdits(mine, { value: theirs, seen: context }, discarded),
-    other: withoutCollectedEdits(theirs, { value: mine, seen: header.context }, discarded),
+    own: withoutCollectedEdits(mine, { value: theirs, seen: context, isBefore08 }, discarded),
+    other: withoutCollectedEdits(theirs, { value: mine, seen: header.context, isBefore08 }, discarded),
     discarded,
   };
 }

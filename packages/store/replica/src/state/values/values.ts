@@ -305,7 +305,7 @@ export class Values {
     return (
       op.body.type === 'document' &&
       isAtLeast(clusterVersion, 7) &&
-      editsCollectedDocument(op, { value, seen: context })
+      editsCollectedDocument(op, { value, seen: context, isBefore08: !isAtLeast(clusterVersion, 8) })
     );
   }
 
