@@ -164,6 +164,30 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     expect([...storage.scan({ from: 'random/', to: 'random0' })]).toEqual([]);
   });
 
+  it('keeps its reserve when the free pages are too scattered for large values, and reuses them once they are adjacent', async () => {
+    storage = await open({ reserveBytes: 4_096 * kibibyte });
+    const fillUp = async (prefix: string, bytes: number): Promise<StorageWrite[]> => {
+      const deletes: StorageWrite[] = [];
+      while (full.at(-1) !== true) {
+        const key = `${prefix}/${String(deletes.length).padStart(5, '0')}`;
+        deletes.push({ key, value: null });
+        await storage.submit([{ key, value: randomBytes(bytes) }]);
+      }
+      return deletes;
+    };
+    const untilFree = async (deletes: readonly StorageWrite[]): Promise<void> => {
+      await storage.submit(deletes);
+      await vi.waitFor(() => expect([full.at(-1), isStalled]).toEqual([false, false]), { timeout: 10_000 });
+    };
+    const small = await fillUp('small', 7_000);
+    await untilFree(small.filter((_, at) => at % 2 === 0));
+    const large = await fillUp('large', 200 * kibibyte);
+    await untilFree([...large, ...small]);
+    const again = await fillUp('again', 200 * kibibyte);
+    expect(again.length * 200).toBeGreaterThan(4_096);
+    await untilFree(again);
+  });
+
   it('reports low space as soon as it is opened, including when its own size limit is the cause', async () => {
     storage = await open();
     await storage.submit(batch(0));

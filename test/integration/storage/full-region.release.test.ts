@@ -1,6 +1,12 @@
-import { test } from 'vitest';
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { cleanedUp } from '../../support/harness/cleanup.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
+import { until } from '../../support/harness/until.ts';
 import { fillAndFree } from './full-region.ts';
+import { mountTmpfs } from './processes.ts';
 
 test(
   'a region that was filled over NATS recovers, although it restarts while it is full',
@@ -9,5 +15,49 @@ test(
     // The link between the regions needs a NATS server.
     if (!hasNatsServer) context.skip('nats-server is not installed');
     return fillAndFree(context, { link: 'nats', restarts: true });
+  },
+);
+
+test.for([{ history: false }, { history: true }])(
+  'deletes continue and writes resume, although large values follow scattered deletes: %j',
+  { timeout: 180_000 },
+  async (settings, { skip }) => {
+    const disk = mountTmpfs(88 * 1_024 * 1_024) ?? skip('this user may not mount a file system');
+    onTestFinished(() => disk.unmount());
+    const env = (): Record<string, string> => ({ SKERRY_DATA_FOLDER: join(disk.folder, 'node') });
+    const cluster = cleanedUp(await Cluster.start({ sizes: [1], ofRegion: () => ({ env, settings }) }));
+    const db = await cluster.region(0).client();
+    onTestFinished(() => db.close());
+    const isStored = (key: string, bytes: number): Promise<boolean> =>
+      db.set(key, randomBytes(bytes)).then(
+        () => true,
+        (error: unknown) => {
+          expect(error).toMatchObject({ code: 'STORAGE_FULL' });
+          return false;
+        },
+      );
+    const fill = async (prefix: string, bytes: number): Promise<string[]> => {
+      const keys: string[] = [];
+      let [count, storedMs] = [0, performance.now()];
+      const write = async (): Promise<boolean> => {
+        for (let key; await isStored((key = `${prefix}/${count++}`), bytes); storedMs = performance.now())
+          keys.push(key);
+        // A full node first gives up its logs, and then has space again.
+        return performance.now() - storedMs > 5_000;
+      };
+      await Promise.all(Array.from({ length: 8 }, () => until('the disk to stay full', write, 90_000)));
+      return keys;
+    };
+    const free = async (keys: readonly string[]): Promise<void> => {
+      for (let at = 0; at < keys.length; at += 8)
+        await Promise.all(keys.slice(at, at + 8).map((key) => db.delete(key)));
+      await db.setHistory(false);
+      await until('writes to resume', () => isStored('probe', 1), 30_000);
+    };
+
+    const small = await fill('small', 7_000);
+    await free(small.filter((_, at) => at % 2 === 0));
+    await free(await fill('large', 450_000));
+    expect(cluster.nodes[0]?.log).not.toContain('its reserve is used up');
   },
 );

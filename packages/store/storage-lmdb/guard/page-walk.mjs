@@ -33,8 +33,7 @@ const depthMax = 32;
  * @param {PageFile} file @param {WalkOptions} options @returns {WalkReport}
  */
 export function walk(file, options) {
-  const free = new TreeWalk(file, file.meta.free, { deadlineMs: Number.POSITIVE_INFINITY, critical: [] }, false);
-  free.run();
+  walkFreeList(file, () => {});
   const main = new TreeWalk(file, file.meta.main, options, true);
   main.run();
   return {
@@ -45,7 +44,19 @@ export function walk(file, options) {
   };
 }
 
+/**
+ * Walks and checks the free-page tree. Each record is a list of pages, which is valid only during the call of `onList`.
+ * @param {PageFile} file @param {(list: Buffer) => void} onList
+ */
+export function walkFreeList(file, onList) {
+  const free = new TreeWalk(file, file.meta.free, { deadlineMs: Number.POSITIVE_INFINITY, critical: [] }, false);
+  free.onFreeList = onList;
+  free.run();
+}
+
 class TreeWalk {
+  /** @type {(list: Buffer) => void} */
+  onFreeList = () => {};
   entries = 0;
   /** @type {number[]} */
   keyHashes = [];
@@ -143,7 +154,7 @@ class TreeWalk {
     if (this.isRecords) this.keyHashes.push(keyHash);
     if (flags === 0) {
       if (at + dataBytes > page.length) throw new Damage('a record extends beyond its page', where);
-      if (!this.isRecords) return;
+      if (!this.isRecords) return this.onFreeList(page.subarray(at, at + dataBytes));
       if (dataBytes < crcBytes) throw new Damage(`record ${printKey(key)} is too short`, where);
       const end = at + dataBytes - crcBytes;
       if (!matches(crc32(page.subarray(at, end), keyHash), page.readUInt32BE(end))) throw checksumDamage(key, where);
@@ -169,7 +180,7 @@ class TreeWalk {
     if (this.#overflow.readUInt32LE(20) !== pages)
       throw new Damage(`overflow page ${first} does not match the length of its record`, where);
     this.#overflowPages += pages;
-    if (!this.isRecords) return;
+    if (!this.isRecords) return this.onFreeList(this.#overflow.subarray(pageHeaderBytes, pageHeaderBytes + dataBytes));
     const end = pageHeaderBytes + dataBytes - crcBytes;
     if (
       dataBytes < crcBytes ||

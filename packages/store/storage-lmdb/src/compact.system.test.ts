@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { compactFolder } from './compact.ts';
+import { diskSpaceSync } from './disk-space.ts';
 import { compactionFolderName, dataFileName } from './environment.ts';
 import type { FolderStorage } from './lmdb-storage.ts';
 import { openStorage } from './open-storage.ts';
@@ -69,9 +70,9 @@ it('free space is limited by both the disk and the maximum size of the database'
   expect(space?.freeBytes).toBeLessThan(32 * mebibyte);
 
   const large = await open(folder, { mapBytesMax: Number.MAX_SAFE_INTEGER });
-  const { blocks, bsize } = statfsSync(folder);
+  const capacityBytes = diskSpaceSync(folder)?.capacityBytes ?? 0;
   const stats = await large.stats();
   await large.close();
-  expect(stats.space?.capacityBytes).toBe(blocks * bsize);
-  expect(stats.space?.freeBytes).toBeLessThan(blocks * bsize);
+  expect(stats.space?.capacityBytes).toBe(capacityBytes);
+  expect(stats.space?.freeBytes).toBeLessThan(capacityBytes);
 });

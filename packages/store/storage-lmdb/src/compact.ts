@@ -17,7 +17,7 @@ import { carryOverJournal } from './journal/carry-over.ts';
 import { OutOfSpaceError } from './journal/disk.ts';
 import { openFolder, type OpenFolder } from './open-folder.ts';
 import { checkValue, type EncodedBatch } from './record.ts';
-import { freeBytes } from './space-watch.ts';
+import { freeBytes } from './disk-space.ts';
 
 /** The most disk space that one transaction may take. */
 const groupBytesMax = 32 * 1_024 * 1_024;

@@ -1,4 +1,4 @@
-import { stat, statfs } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type {
   Storage,
@@ -9,6 +9,7 @@ import type {
   StorageView,
   StorageWrite,
 } from '@skerry/replica';
+import { diskSpace, freeBytes } from './disk-space.ts';
 import {
   commitGroup,
   dataFileName,
@@ -26,7 +27,7 @@ import type { OpenFolder } from './open-folder.ts';
 import { encodeBatch, encodeCompressing, type EncodedBatch } from './record.ts';
 import { Scrubber, type ScrubProgress } from './scrub.ts';
 import { fitsOnDisk, Space } from './space.ts';
-import { freeBytes, SpaceWatch } from './space-watch.ts';
+import { SpaceWatch } from './space-watch.ts';
 
 export interface StorageStats {
   readonly recordCount: number;
@@ -105,8 +106,7 @@ export class LmdbStorage implements FolderStorage {
     this.#commits = new GroupCommit({
       commit: async (group) => {
         this.onWrite();
-        await knownKeys.during(group, () => commitGroup(parts.environment, group));
-        for (const { bytes, keys } of group) this.space.recordCommit({ bytes, records: keys.length });
+        await this.space.during(group, () => knownKeys.during(group, () => commitGroup(parts.environment, group)));
       },
       isOutOfSpace: (error, size) => this.#isOutOfSpace(error, size),
       mayFit: (size) => this.space.mayFit(size),
@@ -172,15 +172,15 @@ export class LmdbStorage implements FolderStorage {
   async stats(): Promise<StorageStats> {
     const { pageBytes, pagesUsed, recordCount, mapBytes } = environmentStats(this.#parts.environment);
     const { size } = await stat(join(this.folder, dataFileName));
-    const disk = await statfs(this.folder).catch(() => null);
+    const disk = await diskSpace(this.folder);
     const { mapBytesMax } = this.#parts;
     return {
       space:
         disk === null || this.#closed !== null
           ? null
           : {
-              freeBytes: this.space.availableBytes(disk.bavail * disk.bsize),
-              capacityBytes: Math.min(disk.blocks * disk.bsize, mapBytesMax),
+              freeBytes: this.space.availableBytes(disk.freeBytes),
+              capacityBytes: Math.min(disk.capacityBytes, mapBytesMax),
             },
       recordCount: recordCount - ownRecordCount,
       bytesUsed: pagesUsed * pageBytes,

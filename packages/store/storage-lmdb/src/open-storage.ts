@@ -1,5 +1,5 @@
-import { statfsSync } from 'node:fs';
 import { StorageFailedError, type StorageEvents } from '@skerry/replica';
+import { diskSpaceSync } from './disk-space.ts';
 import { defaultGroupCommitLimits, type GroupCommitLimits } from './group-commit.ts';
 import { errorNumber, errorNumberOf } from './environment.ts';
 import { FolderWatch } from './folder-watch.ts';
@@ -92,12 +92,8 @@ export function treeOf(opened: OpenFolder, options: OpenStorageOptions): LmdbSto
 
 /** Deletes write before they free anything, so a disk that holds more keys needs a larger reserve. */
 function reserveOf(folder: string): number {
-  try {
-    const { blocks, bsize } = statfsSync(folder);
-    return Math.max(reserveBytesMin, Math.min(reserveBytesMax, blocks * bsize * reserveShare));
-  } catch {
-    return reserveBytesMin;
-  }
+  const capacityBytes = diskSpaceSync(folder)?.capacityBytes ?? 0;
+  return Math.max(reserveBytesMin, Math.min(reserveBytesMax, capacityBytes * reserveShare));
 }
 
 function limitsOf({ groupCommitLimits }: OpenStorageOptions): GroupCommitLimits {

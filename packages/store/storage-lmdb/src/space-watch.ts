@@ -1,17 +1,6 @@
-import { statfsSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
 import { Poll } from '@skerry/base';
+import { diskSpace } from './disk-space.ts';
 import { pollClock } from './poll-clock.ts';
-
-/** Returns the free bytes available to this user on the file system of `path`, or null if that cannot be determined. */
-export function freeBytes(path: string): number | null {
-  try {
-    const { bavail, bsize } = statfsSync(path);
-    return bavail * bsize;
-  } catch {
-    return null;
-  }
-}
 
 export interface SpaceWatchOptions {
   readonly folder: string;
@@ -45,8 +34,8 @@ export class SpaceWatch {
     if (this.#looking) return; // A hung disk may never respond, so allow only one query at a time.
     this.#looking = true;
     // If the file system does not report its free space, a full disk is detected when a commit fails.
-    const space = await statfs(this.#options.folder).catch(() => null);
+    const space = await diskSpace(this.#options.folder);
     this.#looking = false;
-    if (space !== null && !this.#closed) this.#options.onFree(space.bavail * space.bsize);
+    if (space !== null && !this.#closed) this.#options.onFree(space.freeBytes);
   }
 }

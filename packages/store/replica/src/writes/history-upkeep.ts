@@ -43,13 +43,25 @@ export class HistoryUpkeep {
       this.#nextMs = turn.now.monoMs + backlogPauseMs;
   }
 
+  /**
+   * A delete moves the value into the history, which can take more pages than it frees. Before that uses up the reserve of a
+   * full disk, the history stops growing, and drops its oldest changes instead.
+   */
+  #bytesMax(): number {
+    const { state, turn } = this.#partition;
+    const { history, split } = state.header;
+    const configured = Math.floor(turn.options.limits.historyBytesMax / (split.modulus || turn.slices.roots));
+    if (!history.isEnabled || turn.store.durableSource.isReserveLow !== true) return configured;
+    return history.bytesMax < configured ? history.bytesMax : Math.min(configured, history.bytes);
+  }
+
   #nextCommand(): Command | null {
     const { state, turn, proposals, regionState } = this.#partition;
     const current = state.header.history;
     const wanted = regionState.history;
     if (current.generation === 0 && wanted.generation === 0 && !regionState.wantsHistory) return null;
-    const { historyAgeMs: ageMs, historyBytesMax } = turn.options.limits;
-    const bytesMax = Math.floor(historyBytesMax / (state.header.split.modulus || turn.slices.roots));
+    const ageMs = turn.options.limits.historyAgeMs;
+    const bytesMax = this.#bytesMax();
     if (wanted.generation > current.generation)
       return { kind: 'historySwitch', generation: wanted.generation, isEnabled: wanted.isEnabled, bytesMax };
     if (current.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };

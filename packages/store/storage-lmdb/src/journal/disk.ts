@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { fileIdOf, overwritten, replaced } from '../file-identity.ts';
-import { freeBytes } from '../space-watch.ts';
+import { freeBytes } from '../disk-space.ts';
 import { fileNameOf } from './format.ts';
 
 /** The disk is full. Nothing was written, and the operation can be retried. */

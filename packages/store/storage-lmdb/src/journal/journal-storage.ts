@@ -130,11 +130,14 @@ export class JournalStorage implements FolderStorage {
     this.#reader = this.#overlay.over(options.tree);
     this.#commits = new GroupCommit({
       commit: (group) => this.#commit(group),
-      isOutOfSpace: (error) => error instanceof OutOfSpaceError,
+      isOutOfSpace: (error) => {
+        // A running checkpoint is about to free a file. If it cannot, the tree itself reports the full disk.
+        if (error instanceof OutOfSpaceError) options.onFull(this.#carrying === null);
+        return error instanceof OutOfSpaceError;
+      },
       mayFit: () => !this.#isBehind,
-      // If commits stall because checkpoints lag, the tree itself reports whether the cause is a full disk.
       onStalled: (stalled) => {
-        options.onFull(stalled && !this.#isBehind);
+        if (!stalled) options.onFull(false);
         options.onWaiting?.(stalled);
       },
       limits: { ...options.limits, groupBytesMax: Math.min(groupBytesMax, options.limits.groupBytesMax) },
@@ -155,6 +158,10 @@ export class JournalStorage implements FolderStorage {
     return this.#space?.reserveBytes;
   }
 
+  get isReserveLow(): boolean {
+    return this.#space?.isReserveLow === true;
+  }
+
   /**
    * Call it periodically. A delete frees pages only at its checkpoint, and a node with a full disk writes too little to
    * reach one. This method therefore ends the current file early.
@@ -162,8 +169,12 @@ export class JournalStorage implements FolderStorage {
   reclaimSpace(): void {
     this.#carry();
     const { bytes } = this.#overlay;
-    if (this.#space?.isFull !== true || bytes === 0 || this.#carrying !== null || this.#earlyEnd !== 'none') return;
-    if (++this.#fullPolls < earlyCheckpointPolls && bytes < earlyCheckpointBytes) return;
+    if (this.#space?.isFull !== true || bytes === 0) return;
+    if (++this.#fullPolls >= earlyCheckpointPolls || bytes >= earlyCheckpointBytes) this.#endFileEarly();
+  }
+
+  #endFileEarly(): void {
+    if (this.#carrying !== null || this.#earlyEnd !== 'none') return;
     this.#fullPolls = 0;
     this.#earlyEnd = 'preparing';
     void this.#journal.prepareNext().then((isPrepared) => {
@@ -239,7 +250,10 @@ export class JournalStorage implements FolderStorage {
     if (!endsFile && group.every(({ bytes }) => bytes === 0)) return;
     this.#onWrite?.();
     const contents = group.map(({ content }) => content);
-    const file = await this.#journal.append(contents, { endsFile, savesSpace: this.#space?.isTight === true });
+    const savesSpace = this.#space?.isTight === true;
+    // A further file could take the space that the running checkpoint needs, and only that checkpoint frees a file.
+    const mayAddFile = !savesSpace || this.#carrying === null || this.#closing;
+    const file = await this.#journal.append(contents, { endsFile, savesSpace, mayAddFile });
     if (endsFile) this.#earlyEnd = 'none';
     if (this.#watch?.isConfirmed === false) await this.#watch.confirm();
     for (const batch of group) {
@@ -253,7 +267,9 @@ export class JournalStorage implements FolderStorage {
 
   #measure(): void {
     this.#unmeasuredBytes = 0;
-    if (!this.#closing) this.#space?.measure();
+    if (this.#closing) return;
+    this.#space?.measure();
+    if (this.#space?.needsCheckpoint === true && !this.#isCheckpointDue) this.#endFileEarly();
   }
 
   get #isCheckpointDue(): boolean {

@@ -1,5 +1,5 @@
 import { StorageCorruptError } from '@skerry/replica';
-import type { JournalDisk } from './disk.ts';
+import { OutOfSpaceError, type JournalDisk } from './disk.ts';
 import {
   contentEnd,
   encodeFilePage,
@@ -17,6 +17,12 @@ export interface JournalOptions {
   readonly state: JournalState;
   /** The size of each journal file. A file is larger if a single batch needs more. */
   readonly fileBytes: number;
+}
+
+interface AppendOptions {
+  readonly endsFile?: boolean;
+  readonly savesSpace?: boolean;
+  readonly mayAddFile?: boolean;
 }
 
 interface ReadFile extends FoundFile {
@@ -136,14 +142,18 @@ export class Journal {
    * full and nothing was written. After any other error, the state of the disk is unknown. Calls must not overlap.
    * - `endsFile`: the record starts the next file, if that exists already.
    * - `savesSpace`: the next file is not created in advance while an older one waits for its checkpoint.
+   * - `mayAddFile`: if false, a record that needs a new file fails as on a full disk.
    */
   async append(
     payload: readonly Uint8Array[],
-    { endsFile = false, savesSpace = false }: { readonly endsFile?: boolean; readonly savesSpace?: boolean } = {},
+    { endsFile = false, savesSpace = false, mayAddFile = true }: AppendOptions = {},
   ): Promise<number> {
     const bytes = recordBytes(payload.reduce((sum, { length }) => sum + length, 0));
     const endsEarly = endsFile && this.#nextBytes >= bytes + 2 * pageBytes;
-    if (endsEarly || this.#at + bytes + pageBytes > this.#fileBytes) await this.#goOn(bytes);
+    const endsFull = this.#at + bytes + pageBytes > this.#fileBytes;
+    if (endsFull && !mayAddFile && this.#nextBytes === 0)
+      throw new OutOfSpaceError('the next journal file must wait for a checkpoint');
+    if (endsEarly || endsFull) await this.#goOn(bytes);
     await this.#write('batch', this.#count + 1, payload);
     this.#count++;
     this.#at += bytes;

@@ -128,6 +128,25 @@ describe('a region that a runaway writer in another region has filled', () => {
 });
 
 describe('a region on its reserve', () => {
+  it('keeps the history from growing while half of the reserve is used up', async () => {
+    const cluster = await start({ regions: { eu: 1 }, history: true }, []);
+    const db = await cluster.connect();
+    const storage = machinesOf(cluster, 'eu')[0]!.storage;
+    for (let at = 0; at < 60; at++) await db.set(`junk/${at}`, junk);
+    const bytesAfterDeleting = async (from: number, isReserveLow: boolean): Promise<number> => {
+      storage.isReserveLow = isReserveLow;
+      await cluster.advance(3_000);
+      for (let at = from; at < from + 20; at++) await db.delete(`junk/${at}`);
+      return (await db.historyStatus()).partitions[0]?.bytes ?? 0;
+    };
+    const before = await bytesAfterDeleting(0, false);
+    const capped = await bytesAfterDeleting(20, true);
+    expect(capped).toBeLessThanOrEqual(before);
+    expect(capped).toBeGreaterThan(before * 0.8);
+    expect(await bytesAfterDeleting(40, false)).toBeGreaterThan(before * 1.5);
+    await cluster.close();
+  });
+
   it('accepts every kind of delete, and refuses every write that needs space', async () => {
     const cluster = await start({ regions: { eu: 3 }, partitions: 2, history: true }, []);
     const db = await cluster.connect('eu');
