@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { pendingKeysMax, type ControlOperation } from '@skerry/api';
-import { k1, region } from '../../testing/spanning.ts';
 import { filled, goes, isSplit, split } from '../../testing/splits.ts';
 import { set, World, type Call } from '../../testing/world.ts';
 
