@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { bytesInFreeRuns } from '../guard/free-runs.mjs';
+import { bytesInFreeRuns } from '#free-runs';
 import { freeBytes } from './disk-space.ts';
 import { dataFileName, environmentStats, type Environment } from './environment.ts';
 import type { GroupSize } from './group-commit.ts';
