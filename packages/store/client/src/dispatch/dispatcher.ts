@@ -472,7 +472,7 @@ export class Dispatcher {
     const last = this.welcome as WelcomeMessage;
     if (this.#localNode.sharesMain && next.node !== last.node) {
       this.#localNode.keep(link, last);
-      // The connection stays open, so its node would otherwise go on with the other requests.
+      // The connection stays open, so its node would otherwise continue with the other requests.
       for (const requestId of this.#open.idsOn(this.#routes.main)) link.send({ kind: 'cancel', requestId }, 8);
     } else link.close('switched to another node');
     this.#down();
