@@ -106,8 +106,17 @@ export function changeRuleNameProblem({ kind, name }: ChangeRuleName): string | 
     : `the name of a ${kind} must be 1 to 64 characters from A-Z a-z 0-9 . _ - and start and end with a letter or digit`;
 }
 
-/** Returns why a node would refuse the rule, or null. It accepts fields of any type, because records and programs can hold anything. */
+/** Returns why a caller cannot set the rule, or null. A freeze whose end is given in seconds would have ended in 1970. */
 export function changeRuleProblem(input: ChangeRuleInput): string | null {
+  const isInSeconds = input.kind === 'freeze' && input.untilMs >= 1e9 && input.untilMs < 1e11;
+  return (
+    storedRuleProblem(input) ??
+    (isInSeconds ? `untilMs: ${input.untilMs} looks like a time in seconds; multiply it by 1000` : null)
+  );
+}
+
+/** Returns why a node would refuse the rule, or null. It accepts fields of any type, because records and programs can hold anything. */
+export function storedRuleProblem(input: ChangeRuleInput): string | null {
   const rule = changeRuleOf(input);
   return (
     changeRuleNameProblem(rule) ??
@@ -183,7 +192,7 @@ export function decodeChangeRule(key: string, value: Uint8Array): ChangeRule | s
   } catch {
     return 'a rule must be a JSON object';
   }
-  return changeRuleProblem(input) ?? changeRuleOf(input);
+  return storedRuleProblem(input) ?? changeRuleOf(input);
 }
 
 /** The rules among the entries of a listing. */

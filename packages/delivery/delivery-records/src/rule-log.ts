@@ -1,6 +1,6 @@
 import { hashText, utf8Encode } from '@skerry/base';
 import { systemPrefix } from '@skerry/api';
-import { changeRuleOf, changeRuleProblem, type ChangeRule } from './change-rules.ts';
+import { changeRuleOf, storedRuleProblem, type ChangeRule } from './change-rules.ts';
 import { timeOfVersion } from './rollout-presence.ts';
 import {
   hasSchemaFields,
@@ -76,7 +76,7 @@ function safeguardOf(value: unknown): Safeguard | null | undefined {
   const { kind, name, prefix, digest } = fields;
   if (kind !== 'schema') {
     // A caller may see none of a rule's patterns, which a stored rule cannot lack.
-    const isRule = isTextList(fields.keys) && changeRuleProblem({ ...(value as ChangeRule), keys: ['**'] }) === null;
+    const isRule = isTextList(fields.keys) && storedRuleProblem({ ...(value as ChangeRule), keys: ['**'] }) === null;
     return isRule ? changeRuleOf(value as ChangeRule) : undefined;
   }
   if (typeof name !== 'string' || !hasSchemaFields(fields) || (digest !== null && typeof digest !== 'number'))
