@@ -1,3 +1,4 @@
+import { fixedShapeProblem } from '@skerry/base';
 import { parseJson } from '../base/json.ts';
 import { toFlags } from '../types/records.ts';
 import {
@@ -67,6 +68,8 @@ export function parseForeignExport(
   let line = 1;
   for (const part of text.split(documentBoundary)) {
     const document = parseDocument(part, line);
+    const problem = fixedShapeProblem(part);
+    if (problem !== null) throw new Error(problem);
     line += part.split('\n').length - 1;
     const isRange = isObject(document) && ('header' in document || 'kvs' in document);
     isPartial ||= isRange && document['more'] === true;

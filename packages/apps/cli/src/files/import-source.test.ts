@@ -161,6 +161,8 @@ describe('kv import', () => {
     ['{"header":{"revision":6}}', 0, 'the export has no keys'],
     [etcd([['a', Buffer.of()]]), 1, 'without --keys-only'],
     ['[{"key":"a","flags":18446744073709551616,"value":""}]', 1, 'entry 1: "flags" must be an unsigned 64-bit integer'],
+    ['[{"key":"a","key":"b","flags":0,"value":"YQ=="}]', 1, '"key" must occur only once'],
+    ['{"header":{},"kvs":[{"key":"YQ==","value":"YQ==","value":"Yg=="}]}', 1, '"value" must occur only once'],
     ['{"key":"a","value":"","consulFlags":-1}', 1, '"consulFlags" must be an unsigned 64-bit integer'],
     ['[{"key":"a","value":"ODA4MA=="}]', 1, 'Use --base64-values to decode them'],
     ['[{"key":"a","value":"8080"}]', 1, 'may be text or base64. Use --plain'],
