@@ -89,6 +89,11 @@ export function stepProblem(step: unknown): string {
   const verb = Object.keys(needs).find(has);
   if (verb === 'set' && (has('add') || has('remove')))
     return '"set" writes a plain value; to update a set, use "setOf"';
+  const [deadline] =
+    Object.entries(expiring).find(([name, schema]) => has(name) && !schema.safeParse((step as never)[name]).success) ??
+    [];
+  if (deadline !== undefined)
+    return `"${deadline}" must be an integer of milliseconds above 0, or null for no deadline`;
   if (verb !== undefined) return `a step with "${verb}": key needs ${needs[verb]}`;
   if (has('document')) return 'a transaction cannot update a document; use a map';
   return `a step must have its key in one of the fields ${Object.keys(needs).join(', ')}`;

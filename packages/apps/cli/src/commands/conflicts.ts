@@ -1,3 +1,4 @@
+import { shellWord } from '@skerry/base';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
@@ -192,7 +193,7 @@ A field of a map, or a value that a full multi-value register has dropped, retur
         );
       if (result === 'expired')
         throw new CliError(
-          `${id} cannot be restored: its deadline has passed. To see the value, run: skerry conflicts show ${id}`,
+          `${id} cannot be restored: its deadline has passed. To see the value, run: skerry conflicts explain ${visible(shellWord(record.key))}`,
           exitCode.refused,
         );
       const failed = describeFailure(result);

@@ -106,7 +106,10 @@ async function requireKnownHome(session: Session, flags: LockFlags): Promise<voi
   const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 10_000));
   const known: readonly string[] = regions.map(({ region }) => region);
   if (known.length > 0 && !known.includes(home))
-    throw new CliError(`no region named ${home} is known (known regions: ${known.join(', ')})`, exitCode.refused);
+    throw new CliError(
+      `no region named ${home} is known at a usable address (known regions: ${known.join(', ')})`,
+      exitCode.refused,
+    );
 }
 
 async function warnIfSeveralRegions(session: Session, flags: LockFlags): Promise<void> {

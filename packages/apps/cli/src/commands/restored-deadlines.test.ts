@@ -98,6 +98,8 @@ describe('a restore from the conflict ledger', () => {
     cli.cluster.moveClock(soon - wallMs);
     const { code, err } = await cli.line('conflicts restore k');
     expect([code, err, await cli.text('k')]).toEqual([2, expect.stringContaining('its deadline has passed'), 'won']);
+    const [, advice = ''] = /run: skerry (.*)/.exec(err) ?? [];
+    expect(await cli.line(advice)).toMatchObject({ code: 0, out: expect.stringContaining('lost') });
   });
 
   describe.each([7, 8] as const)('of a part of a value, at cluster version 0.%i', (release) => {

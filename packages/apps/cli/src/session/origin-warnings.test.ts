@@ -40,6 +40,6 @@ test('a mistyped home region gets a warning that lists the known regions', async
   expect(await cli.line('kv get k --local --home regoin-1')).toEqual({
     code: 0,
     out: 'v\n',
-    err: 'Warning: no region named regoin-1 is known, so this response comes from region-2 (known regions: region-1, region-2)\n',
+    err: 'Warning: no region named regoin-1 is known at a usable address, so this response comes from region-2 (known regions: region-1, region-2)\n',
   });
 });

@@ -50,6 +50,6 @@ export function preconditionFailed(
   const lagHint = isBehind ? `; writes that this session saw in another region have not reached ${region} yet` : '';
   return new HttpError(
     'PRECONDITION_FAILED',
-    `the version of ${JSON.stringify(key)} does not satisfy the precondition${lagHint}`,
+    `the current value of ${JSON.stringify(key)} does not satisfy the precondition${lagHint}`,
   );
 }

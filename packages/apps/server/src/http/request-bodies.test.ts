@@ -38,6 +38,13 @@ test.each<[string, z.ZodType]>([
   expect(read(text, schema)).toEqual(JSON.parse(text));
 });
 
+test.each([
+  ['{"then":[{"set":"k","value":"v","expiresAtMs":"1829638800000"}]}', 'expiresAtMs'],
+  ['{"then":[{"map":"k","update":{},"expiresInMs":1.5}]}', 'expiresInMs'],
+])('the error for %s names its deadline', (text, name) => {
+  expect(() => read(text, httpTxnBodySchema)).toThrow(`"${name}" must be an integer`);
+});
+
 /** Zod calls this hook for each error that it builds. */
 function errorsBuiltFor(text: string, schema: z.ZodType): number {
   let count = 0;
