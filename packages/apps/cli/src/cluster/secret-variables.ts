@@ -15,8 +15,8 @@ export function readSecret(env: Environment, name: SecretVariable): string {
   try {
     text = readTextFile(path, settingsBytesMax).trim();
   } catch (error) {
-    // A text that does not look like a path may be the secret itself, in the wrong variable.
-    const shown = /[/\\.]/.test(path) ? path : 'the file that it names';
+    // A text that does not look like a path may be the secret itself, in the wrong variable. A token has at least 16 characters.
+    const shown = path.length < 16 || /[/\\.]/.test(path) ? path : 'the file that it names';
     throw new CliError(`${name}_FILE: cannot read ${shown}: ${(error as Error).message}`);
   }
   // Treating it as unset would start a node without access control.
