@@ -5,7 +5,7 @@ import type { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
 
 /** Without this rest, the callers take the CPU that a restarting node needs. A node is down for many times as long. */
-const restMs = 75;
+const restMs = 150;
 const hour = { expiresInMs: 3_600_000 };
 
 interface CallersOptions {

@@ -8,8 +8,12 @@ import { upgrade, upgradeLastRegion, upgradeUnderLoad } from './rolling-upgrade.
 
 // Skipped where the release cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.7 (skipped without the git history)', () => {
-  test('is upgraded and finalized under a load with deadlines and maps, one node goes back and forward, and no call fails', () =>
-    upgradeUnderLoad('0.7'));
+  // Eight starts of nodes under load take about a minute of CPU time, which a busy machine spreads over more than the default timeout.
+  test(
+    'is upgraded and finalized under a load with deadlines and maps, one node goes back and forward, and no call fails',
+    { timeout: 300_000 },
+    () => upgradeUnderLoad('0.7'),
+  );
 
   test('cannot take over the data directories of a finalized cluster or join it, and the logs say why', async () => {
     const previous = await binOf(previousRelease);
