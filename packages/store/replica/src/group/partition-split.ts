@@ -43,10 +43,20 @@ export class PartitionSplit {
     return this.#copy?.isReady === true;
   }
 
-  /** True if the disk has space and is keeping up. */
+  /** True if the disk has space for the next step, and is keeping up. */
   get canProceed(): boolean {
     const { storageFull, store } = this.#partition.turn;
-    return !storageFull && store.inFlightCount < batchesInFlightMax;
+    return (!storageFull || this.#mayUseReserve) && store.inFlightCount < batchesInFlightMax;
+  }
+
+  /**
+   * A replica whose split is due applies no deletes until its copy is complete, so waiting for space could last forever.
+   * It may use half of a full disk's reserve. Deleting the moved keys frees space.
+   */
+  get #mayUseReserve(): boolean {
+    const { state, turn } = this.#partition;
+    if (turn.storageStalled) return false;
+    return this.isDue ? turn.store.durableSource.isReserveLow !== true : state.header.split.stage === 'none';
   }
 
   /** Runs one step of the copy during a split, and otherwise one step of deleting the moved keys. */

@@ -46,6 +46,20 @@ describe('a partition that splits', () => {
     },
   );
 
+  it('completes on followers whose disks have filled, so that the deletes which free them are applied', () => {
+    const world = filled();
+    const leader = world.awaitLeader();
+    for (const name of world.names.filter((one) => one !== leader))
+      world.linkEvent(name, (replica, now) => replica.setStorageFull(true, now, false));
+    world.linkEvent(leader, (replica) =>
+      replica.partitionsForTests[0]!.proposals.proposeOwn({ kind: 'partitionsWanted', count: 2 }),
+    );
+    world.until(() => world.replica(leader).partitionsForTests.length === 2);
+    for (const key of [stays, goes])
+      expect(ask(world, leader, { kind: 'delete', key, consistent: true })).toMatchObject({ outcome: 'applied' });
+    world.until(() => isSplit(world, 2));
+  });
+
   it('applies each concurrent write once, whether consistent or quorum-less', () => {
     const world = filled();
     const [a, b] = [0, 1].map((half) => ['c1', 'c2', 'c3', 'c4', 'c5'].find((key) => hashText(key) % 2 === half)!);
