@@ -4,6 +4,7 @@ import { answerQuery, replayAll, type Answer, type HistoryEntry, type Replica } 
 import { isClientKey } from '../clients/caller.ts';
 import type { Committed } from '../observer.ts';
 import type { System } from '../system.ts';
+import { asWritten } from '../shared-fate/wrong-bytes.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
@@ -135,10 +136,10 @@ function checkKeys(place: Place, report: Report): void {
     const expected =
       state.header.history.oldestMs === 0 ? committed : committed.slice(committed.length - entries.length);
     const listed = entries
-      .map(({ version, value }) => `${value === null ? null : utf8Decode(value)}@${version}`)
+      .map(({ version, value }) => `${value === null ? null : asWritten(utf8Decode(value))}@${version}`)
       .join(' ');
     const wanted = expected
-      .map(({ version, value }, at) => `${entries[at]?.purged === true ? null : value}@${version}`)
+      .map(({ version, value }, at) => `${entries[at]?.purged === true ? null : asWritten(value)}@${version}`)
       .join(' ');
     if (listed !== wanted) report('history of a key', `${key} lists ${listed}, but the region committed ${wanted}`);
     for (const entry of entries) checkSource(place, entry, report);
