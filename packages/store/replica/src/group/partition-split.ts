@@ -50,13 +50,14 @@ export class PartitionSplit {
   }
 
   /**
-   * A replica whose split is due applies no deletes until its copy is complete, so waiting for space could last forever.
-   * It may use half of a full disk's reserve. Deleting the moved keys frees space.
+   * A copy may use half of a full disk's reserve if the deletes that would free the disk depend on it. A replica whose split
+   * is due applies no entries, and a region gets nothing from regions that have already split. Deleting the moved keys frees space.
    */
   get #mayUseReserve(): boolean {
     const { state, turn } = this.#partition;
     if (turn.storageStalled) return false;
-    return this.isDue ? turn.store.durableSource.isReserveLow !== true : state.header.split.stage === 'none';
+    if (state.header.split.stage === 'none') return true;
+    return (this.isDue || state.header.regions.size > 0) && turn.store.durableSource.isReserveLow !== true;
   }
 
   /** Runs one step of the copy during a split, and otherwise one step of deleting the moved keys. */

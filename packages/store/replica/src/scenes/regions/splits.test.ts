@@ -62,6 +62,25 @@ describe('regions whose partitions split', () => {
     all.until(() => isSplit(all.world('r1'), 2) && all.isConverged());
   });
 
+  it('adopt a split within half of the reserve of a full disk, and then take the deletes that free it', () => {
+    const all = regions();
+    const full = all.world('r2');
+    all.ask('r1', set(goes, 'x'));
+    all.until(() => all.isConverged());
+    const disk = full.replica('n1').partitionsForTests[0]!.turn.store.durableSource;
+    full.linkEvent('n1', (replica, now) => replica.setStorageFull(true, now, false));
+    Object.assign(disk, { isReserveLow: true });
+    expect(all.ask('r1', { kind: 'splitPartitions', count: 2 })).toEqual({ kind: 'done' });
+    all.ask('r1', { kind: 'delete', key: goes, consistent: true });
+    all.run(2_000);
+    expect(full.replica('n1').partitionsForTests).toHaveLength(1);
+
+    Object.assign(disk, { isReserveLow: false });
+    all.until(() => isSplit(full, 2));
+    all.run(3_000);
+    expect(all.ask('r2', { kind: 'get', key: goes, consistent: true })).toMatchObject({ valid: true, value: null });
+  });
+
   it('refuse another region if session tokens could not hold the positions of all partitions', () => {
     const all = new RegionsWorld({ nodes: [1, 1], joined: 1 });
     all.awaitLeaders();
