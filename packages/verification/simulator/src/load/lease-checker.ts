@@ -148,7 +148,8 @@ export class LeaseChecker implements ReplicaWatcher {
   #checkWaiting(renewal: WaitingRenewal, state: Partition['state']): void {
     const lease = state.leases.findLive(renewal.lease);
     const isSameLeader = state.header.term === renewal.term;
-    if (isSameLeader && lease?.expiresMs === renewal.expiresMs) return;
+    // A new leader's first entries can all have the same cluster time, so an applied renewal need not move the expiry.
+    if (isSameLeader && lease?.expiresMs === renewal.expiresMs && !isRepeated(renewal, state)) return;
     this.#waiting.delete(renewal);
     if (!isSameLeader || lease !== null || this.#revoked.has(renewal.lease)) return;
     const arrival = `reached the leader of term ${renewal.term} with ${renewal.leftMs} ms left`;
