@@ -41,6 +41,9 @@ test.each([
   `get k -t${secret}`,
   `get k --access-token:${secret}`,
   `get k --access-token${secret}`,
+  `get k --acces-token${secret}`,
+  `get k --token${secret}`,
+  `server --bootstrap-tokn${secret}`,
   `get k --access-token␣${secret}`,
   `set k v --acces-token=${secret}`,
   `set k v —access-token=${secret}`,
@@ -72,7 +75,7 @@ test.each([
 
 test.each([
   { SKERRY_ENDPOINTS: `https://me:${secret}@host:7110` },
-  { SKERRY_ACCESS_TOKEN_FILE: secret },
+  { SKERRY_ACCESS_TOKEN_FILE: secret.padEnd(16, '0') },
   { SKERRY_ACCESS_TOKEN_FILE: `eyJhbGc.eyJzdWI.${secret}` },
   { SKERRY_TLS_CA: `-----BEGIN EC PRIVATE KEY-----\n${secret}\n-----END EC PRIVATE KEY-----` },
 ])('the error about %j does not echo the secret', async (env) => {

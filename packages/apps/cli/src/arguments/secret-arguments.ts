@@ -30,10 +30,8 @@ export function shownOption(word: string): string {
 }
 
 function shownWord(word: string): string {
-  // The separator is missing in --access-tokenSECRET.
-  const flag = secretFlags.find(
-    (one) => word.startsWith(one) && /^(?!-?(file|s)$)[\w-]+$/.test(word.slice(one.length)),
-  );
+  // The separator is missing in --access-tokenSECRET, and the name may be mistyped too.
+  const [flag] = /^--[a-z-]*?(toke?n|secre?t)(?=(?!-?(file|s)$)[\w-]+$)/.exec(word) ?? [];
   if (flag !== undefined) return flag + hiddenSecret;
   if (/^([\w.-]+=)?\w+:\/\/[^/]*:.*@/s.test(word))
     return withoutSecrets(word.replace(/\w+:\/\/.*/s, withoutCredentials));
