@@ -246,6 +246,20 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('app/mode')).value).toBe('from one');
     });
 
+    test('a map is not deleted if a merge has changed it since the user saw it', async () => {
+      for (const node of [1, 2, 3]) await order(node, 'chaos/cut', { regions: ['region-2', 'region-3'] });
+      await other.map('member').update({ banned: true });
+      const { version } = await db.map('member').update({ name: 'Ana' });
+      await page.goto(`${address}#/keys/member`);
+      await page.getByRole('button', { name: 'Remove name' }).waitFor();
+      await page.getByRole('button', { name: 'Delete…' }).click();
+      for (const node of [1, 2, 3]) await order(node, 'chaos/heal', {});
+      await page.getByRole('button', { name: 'Remove banned' }).waitFor();
+      await page.getByRole('button', { name: 'Delete', exact: true }).click();
+      await page.getByText('The key was not deleted because it changed').waitFor();
+      expect(await db.map('member').get()).toMatchObject({ value: { name: 'Ana', banned: true }, version });
+    });
+
     test('the conflict and region views hide the value of a secret key until the user reveals it', async () => {
       await setSchema(clientUrl(1, 1), 'modes', { keys: ['app/mode'], format: 'text', secret: true });
       await page.goto(`${address}#/keys/app%2Fmode`);

@@ -37,6 +37,8 @@ test('wrong JSON is explained with its line and cause, and a space around a name
   for (const argument of ['name = Ana', 'visits := 3', ' name=Ana', '=Ana'])
     expect(await errorOf(argument)).toContain('without spaces');
   expect((await cli.run(['doc', 'edit', 'k', 'user.name = Ana'])).errors()).toContain('without spaces');
+  const rule = ['access', 'binding', 'set', 'ops', '--issuer', 'corp', '--role', 'r', '--claim', 'groups = ops'];
+  expect((await cli.run(rule)).errors()).toContain('without spaces');
   expect(await cli.line('map get k')).toMatchObject({ code: 2 });
   expect(await errorOf('first name= Ana')).toBe('');
   expect((await cli.line('map get k')).out).toBe('{"first name":" Ana"}\n');

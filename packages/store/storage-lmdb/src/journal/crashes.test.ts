@@ -4,6 +4,7 @@ import type { StorageReader, StorageWrite } from '@skerry/replica';
 import { defaultGroupCommitLimits } from '../group-commit.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryTree } from '../testing/memory-tree.ts';
+import { OutOfSpaceError } from './disk.ts';
 import { pageBytes } from './format.ts';
 import { JournalStorage } from './journal-storage.ts';
 import { Journal, makeJournal } from './journal.ts';
@@ -123,4 +124,13 @@ it('a failed checkpoint is reported immediately, and later submits are rejected'
   await expect.poll(() => failures).toEqual(['a checkpoint failed: EIO']);
   await expect(storage.submit(batchOf(1))).rejects.toMatchObject({ name: 'StorageFailedError' });
   await storage.close();
+});
+
+it('a record that needs a further file is refused while none may be added, and is written afterwards', async () => {
+  const options = { disk: new MemoryDisk(new SeededRandom(1)), state: { journal: 1, first: 1 }, fileBytes };
+  await makeJournal(options);
+  const { journal } = await Journal.open(options);
+  const record = [new Uint8Array(fileBytes)];
+  await expect(journal.append(record, { mayAddFile: false })).rejects.toThrow(OutOfSpaceError);
+  expect(await journal.append(record)).toBe(2);
 });
