@@ -80,7 +80,11 @@ test('neither commands, the agent nor the relay of a TLS node follow an advertis
 
   const advertises = 'Node b uses TLS, but advertises the plaintext address';
   expect(countOf(region.logLines.join(), advertises)).toBe(1);
-  expect((await skerry(b, ['status'], { env })).err).toContain(advertises);
+  // With an endpoint for each node, commands reach the node whose addresses they skip.
+  const complete = await skerry(`${a},${b}`, ['status'], { env });
+  expect([complete.out.includes('skipped'), complete.err.includes(advertises)]).toEqual([false, true]);
+  expect((await skerry(`${a},${b}`, ['check', 'convergence'], { env })).out).toContain('on 2 nodes');
+  expect(received).toEqual([]);
 });
 
 test('behind a proxy that ends TLS, commands reach every node through their endpoint', async () => {

@@ -7,6 +7,8 @@ type Warn = (message: string) => void;
 export interface TlsPolicy {
   /** False if the caller must skip the address. The first refusal is reported as a warning. */
   readonly allows: (address: string) => boolean;
+  /** The caller's own endpoints, through which it may still reach a node whose addresses it skips. */
+  readonly endpoints?: readonly string[];
 }
 
 interface TlsPolicyOptions {
@@ -21,7 +23,7 @@ export const anyAddress: TlsPolicy = { allows: () => true };
 export function tlsPolicyOf(endpoints: readonly string[], { warn, tls }: TlsPolicyOptions): TlsPolicy {
   const warnOnce = onceFor(warn, endpoints.join());
   const plaintext = endpoints.find((endpoint) => !usesTls(endpoint));
-  if (plaintext === undefined) return tlsOnly(warnOnce);
+  if (plaintext === undefined) return { ...tlsOnly(warnOnce), endpoints };
   if (tls?.ca || tls?.cert)
     warnOnce(
       `The endpoint ${withoutCredentials(plaintext)} does not use TLS, although certificates are set (tls, --tls-ca or ` +

@@ -61,18 +61,34 @@ export function urlUnder(endpoint: string, path: string): string {
 export async function locateNode(node: KnownNode, options: LocateOptions): Promise<Located | NotLocated> {
   const { via = null } = options;
   if (via === null) return locateDirectly(node, options);
-  const { cluster, region } = node;
-  const relayed = await probe(
-    { base: via, path: `/nodes/${region}/${node.node}`, timeoutMs: relayTimeoutMs },
-    { cluster, region, node: node.node },
-    options,
-  );
+  const relayed = await probeRelay(via, node, options);
   if (!('problem' in relayed)) return relayed;
   const direct = await locateDirectly({ ...node, replica: relayed.replica ?? node.replica ?? null }, options);
-  return 'problem' in direct ? { problem: relayed.detail ?? direct.problem } : direct;
+  if (!('problem' in direct)) return direct;
+  const others = direct.isSkipped === true ? (options.tlsPolicy.endpoints ?? []) : [];
+  // The first success counts, so that an endpoint which is down delays nothing.
+  const attempts = others.map(async (endpoint) => {
+    const found = await probeRelay(endpoint, node, options);
+    if ('problem' in found) throw new Error(found.problem);
+    return found;
+  });
+  return Promise.any(attempts).catch(() => ({ problem: relayed.detail ?? direct.problem }));
 }
 
-async function locateDirectly(node: KnownNode, options: LocateOptions): Promise<Located | NotLocated> {
+/** The node at `base` responds for itself, or relays the request. */
+function probeRelay(
+  base: string,
+  { cluster, region, node }: KnownNode,
+  options: LocateOptions,
+): Promise<Located | Failure> {
+  return probe(
+    { base, path: `/nodes/${region}/${node}`, timeoutMs: relayTimeoutMs },
+    { cluster, region, node },
+    options,
+  );
+}
+
+async function locateDirectly(node: KnownNode, options: LocateOptions): Promise<Located | Failure> {
   const { replica = null, clientUrl, adminUrl, peerUrl, ...names } = node;
   const expected = { ...names, ...(replica === null ? { clientUrl, adminUrl, peerUrl } : { replica }) };
   const probeAdvertised = async (base: string, path: string): Promise<Located | Failure> =>
@@ -84,7 +100,8 @@ async function locateDirectly(node: KnownNode, options: LocateOptions): Promise<
   if (!('problem' in client)) return client;
   const admin = await atAdminPort;
   if (!('problem' in admin)) return admin;
-  return { problem: (client.isStranger === true || admin.isSkipped === true ? client : admin).problem };
+  const { problem } = client.isStranger === true || admin.isSkipped === true ? client : admin;
+  return { problem, ...(client.isSkipped === true && { isSkipped: true }) };
 }
 
 interface Failure extends NotLocated {

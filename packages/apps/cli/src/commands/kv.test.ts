@@ -153,6 +153,7 @@ describe('a usage error exits with 1, explains the mistake and sends no request'
     [['swap', 'a', '1', '--absent', '--delete'], 'use only one of'],
     [['get', 'a', '-o', 'xml'], 'Allowed choices are json, table'],
     [['get', 'a', '--endpoint', 'localhost'], 'localhost is not an endpoint'],
+    [['get', 'a', '--endpoint', 'a:7110', '--tls-ca', 'ca.pem'], 'use wss://a:7110'],
     [['get', 'a', '--endpoint', 'http://a:7112'], 'http://a:7112 is not an endpoint; use ws://a:7112'],
     [['frob'], "unknown command 'frob'"],
   ])('kv %j', async (args, message) => {

@@ -70,10 +70,12 @@ export function resolveSettings(
   const endpoints = named ?? regions.flatMap(({ nodes }) => nodes.map(({ client }) => client));
   const firstRegion = named === undefined ? dev?.regions[0]?.name : undefined;
   const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
-  for (const endpoint of endpoints) requireEndpoint(endpoint);
+  const sources = [flags, credentialsIn(env), file, credentialsFor(dev)];
+  const scheme = sources.some(({ tlsCa, tlsCert }) => tlsCa || tlsCert) ? 'wss' : 'ws';
+  for (const endpoint of endpoints) requireEndpoint(endpoint, scheme);
   const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
   const cluster = clusterOf(flags, env, file);
-  const given = readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]);
+  const given = readCredentials(sources);
   const credentials = {
     ...given,
     tlsPolicy: tlsPolicyOf(endpoints, { warn, tls: given.tls }),
@@ -249,14 +251,15 @@ function clientsOf(dev: DevState | null): string[] {
   return dev?.regions.flatMap(({ nodes }) => nodes.map(({ client }) => client)) ?? [];
 }
 
-function requireEndpoint(text: string): void {
+/** `scheme` is suggested for an address that has none. */
+function requireEndpoint(text: string, scheme: 'ws' | 'wss'): void {
   try {
     const { protocol } = new URL(text);
     if (protocol === 'ws:' || protocol === 'wss:') return;
   } catch {
     // The error is reported below.
   }
-  const meant = text.replace(/^http/, 'ws').replace(/^(?!wss?:)/, 'ws://');
+  const meant = text.replace(/^http/, 'ws').replace(/^(?!wss?:)/, `${scheme}://`);
   const isLikely = /^wss?:\/\/[^/\s]+:\d+\/?$/.test(meant);
   throw new CliError(
     `${withoutCredentials(text)} is not an endpoint; ${isLikely ? `use ${withoutCredentials(meant)}` : 'expected an address such as ws://127.0.0.1:7110'}`,
