@@ -1,5 +1,5 @@
 import { compareText, isName, isWellFormed, utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
-import { systemPrefix } from '@skerry/api';
+import { systemPrefix, timeUnitProblem } from '@skerry/api';
 import { patternProblem } from './key-patterns.ts';
 import { parseStage, stagesProblem } from './stages.ts';
 
@@ -106,13 +106,15 @@ export function changeRuleNameProblem({ kind, name }: ChangeRuleName): string | 
     : `the name of a ${kind} must be 1 to 64 characters from A-Z a-z 0-9 . _ - and start and end with a letter or digit`;
 }
 
-/** Returns why a caller cannot set the rule, or null. A freeze whose end is given in seconds would have ended in 1970. */
+/** Returns why a caller cannot set the rule, or null. With a time in seconds, a freeze would begin or end in 1970. */
 export function changeRuleProblem(input: ChangeRuleInput): string | null {
-  const isInSeconds = input.kind === 'freeze' && input.untilMs >= 1e9 && input.untilMs < 1e11;
-  return (
-    storedRuleProblem(input) ??
-    (isInSeconds ? `untilMs: ${input.untilMs} looks like a time in seconds; multiply it by 1000` : null)
-  );
+  const problem = storedRuleProblem(input);
+  if (problem !== null || input.kind !== 'freeze') return problem;
+  for (const field of ['fromMs', 'untilMs'] as const) {
+    const unitProblem = timeUnitProblem(input[field] ?? 0);
+    if (unitProblem !== null) return `${field}: ${unitProblem}`;
+  }
+  return null;
 }
 
 /** Returns why a node would refuse the rule, or null. It accepts fields of any type, because records and programs can hold anything. */

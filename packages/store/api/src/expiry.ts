@@ -48,10 +48,17 @@ function looksLikeTimestamp(durationMs: number): boolean {
   return durationMs >= 1_735_689_600_000 && durationMs < 2_208_988_800_000 && durationMs % 3_600_000 !== 0;
 }
 
+/** Why a number is probably not the milliseconds since the Unix epoch that its field takes, or null. */
+export function timeUnitProblem(ms: number): string | null {
+  if (compactTimePattern.test(String(ms)))
+    return `${ms} looks like a date and a time; convert it to milliseconds since the Unix epoch`;
+  return ms >= 1e9 && ms < expiresAtMsMin ? `${ms} looks like a time in seconds; multiply it by 1000` : null;
+}
+
 function timeProblem(ms: number): string | null {
   // A stored deadline can look like a date with seconds, and a restore must be able to write it again.
-  if (ms < 10 * expiresAtMsMin && compactTimePattern.test(String(ms)))
-    return `expiresAtMs must be in milliseconds since the Unix epoch, but ${ms} looks like a date and a time; convert it`;
+  const unitProblem = ms >= expiresAtMsMin && ms < 10 * expiresAtMsMin ? timeUnitProblem(ms) : null;
+  if (unitProblem !== null) return `expiresAtMs: ${unitProblem}`;
   if (ms >= expiresAtMsMin && ms <= expiresAtMsMax) return null;
   const remedy =
     ms > 0 && ms < expiresAtMsMin
@@ -111,9 +118,10 @@ export function restoredDeadline(
   const isHidden = current?.expired === true;
   const visible = isHidden ? null : current;
   // A field or a sibling shares the deadline of its value. That may have changed since, and records before 0.8 lack it.
-  if (isOwnKey && (field !== undefined || reason === 'siblingLimit'))
-    return visible === null ? 'gone' : visible.expiresAtMs;
-  if (hasPassed) return 'expired';
+  const isPart = field !== undefined || reason === 'siblingLimit';
+  if (isOwnKey && isPart) return visible === null ? 'gone' : visible.expiresAtMs;
+  // Another key is the only place in which a part of an expired value can be saved.
+  if (hasPassed) return isPart ? visible?.expiresAtMs : 'expired';
   // The value got its deadline after the discarded update was made, so the update does not have it.
   if (isOwnKey && isHidden && loserExpiresAtMs === undefined && reason !== 'otherType') return 'gone';
   if (visible === null) return loserExpiresAtMs;

@@ -62,6 +62,7 @@ export {
   expiryOfDurationText,
   expiryProblem,
   restoredDeadline,
+  timeUnitProblem,
   type ExpireOperation,
   type Expiry,
 } from './expiry.ts';

@@ -127,6 +127,14 @@ describe('a restore from the conflict ledger', () => {
       expect(await cli.line('conflicts restore k')).toMatchObject(gone);
     });
 
+    test('saves the field of an expired map under another key, as its refusal advises', async () => {
+      const cli = await startWithLostField();
+      cli.cluster.moveClock(soon - wallMs);
+      expect(await cli.line('conflicts restore k --as copy')).toMatchObject({ code: 0 });
+      expect((await cli.db.map('copy').get()).value).toEqual({ plan: 'free' });
+      expect(await deadlinesIn(cli)).toEqual({ k: 'hidden', copy: null });
+    });
+
     test('keeps the deadline that the map has been given since', async () => {
       const cli = await startWithLostField();
       await cli.db.expireAt('k', later);
