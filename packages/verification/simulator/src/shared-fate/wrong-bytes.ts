@@ -8,8 +8,11 @@ export function asWritten(value: string | null): string | null {
   return value === wrongValue ? rightValue : value;
 }
 
-/** Like {@link asWritten}, for a stored record. Everything else in a diverged replica must still equal the others. */
+/**
+ * Like {@link asWritten}, for the key's record, and for the conflict ledger, which copies the stored value when it loses a conflict.
+ * Everything else in a diverged replica must still equal the others.
+ */
 export function recordAsWritten(key: string, record: Uint8Array): Uint8Array {
-  if (!key.startsWith(`k/${divergingPrefix}`)) return record;
+  if (!key.startsWith(`k/${divergingPrefix}`) && !key.startsWith('o/')) return record;
   return Buffer.from(Buffer.from(record).toString('latin1').replace(wrongValue, rightValue), 'latin1');
 }
