@@ -101,7 +101,7 @@ async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Prom
 
   const returning = await second.leader();
   await restart(returning, await binOf(previousRelease));
-  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.6`)]);
+  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.7`)]);
   await restart(returning, skerryBin);
 
   await expectCli(last, 'upgrade finalize', [0, /^The cluster version is 0\.8: the upgrade is finalized\.\n$/]);
