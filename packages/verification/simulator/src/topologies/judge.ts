@@ -121,8 +121,14 @@ function falseProgress({ machine, from, to, status }: Pair, { dead, writtenMs }:
     if (!isTrueAge(reported.lagMs, head - applied))
       return `partition ${id} lacks ${head - applied} entries of ${Math.round(ageMs)} ms ago`;
   }
+  // Balancing transfers leaders without any fault. A node that lacks one for that moment must report the count as unknown.
+  if (status.unconfirmed?.writes === null && lacksLeader(machine)) return null;
   const isTrue = status.unconfirmed?.writes === writes && isTrueAge(status.unconfirmed.oldestMs, writes);
   return isTrue ? null : `it lacks ${writes} writes of ${Math.round(ageMs)} ms ago`;
+}
+
+function lacksLeader(machine: Machine): boolean {
+  return machine.replica?.partitionsForTests.some(({ id, canPropose }) => holds(machine, id) && !canPropose) === true;
 }
 
 /** One replica of each of the region's partitions. */
@@ -139,5 +145,8 @@ export function unrestIn(system: System, live: readonly World[]): string | null 
   const count = system.plan.splits?.count ?? system.plan.partitionCount;
   const leasing = replicasIn(live).find(({ partition }) => partition.state.leases.hasExpired(2 ** 47));
   if (leasing !== undefined) return `${leasing.name} has a lease`;
+  // The entries of a transaction that a lost region has sent only in part are discarded after 30 s.
+  const holding = replicasIn(live).find(({ partition }) => !partition.state.regions.arrivals.isEmpty);
+  if (holding !== undefined) return `${holding.name} holds back entries`;
   return live.map((world) => unsettledIn(world, count)).find((problem) => problem !== null) ?? difference(live, count);
 }
