@@ -100,7 +100,7 @@ export class PendingPurges implements RequestOwner {
 
   /** Returns false if a region did not respond within `waitMs`. */
   async #sweep(markers: readonly string[], waitMs: number): Promise<boolean> {
-    const hasAllRegions = await this.store.exchange('all', waitMs);
+    const hasAllRegions = await this.#exchange(waitMs);
     let failure: Error | null = null;
     for (const markerKey of markers) {
       const stored = await this.store.get(markerKey);
@@ -116,6 +116,15 @@ export class PendingPurges implements RequestOwner {
     }
     if (failure !== null) throw failure;
     return hasAllRegions;
+  }
+
+  /** `all` leaves out an evicted region, but that region can rejoin with its records, so the markers must wait for it. */
+  async #exchange(waitMs: number): Promise<boolean> {
+    const { store } = this;
+    if (!(await store.hasEvictedRegion()))
+      return (await store.exchange('all', waitMs)) && !(await store.hasEvictedRegion());
+    await pause(waitMs, this.#options.runtime);
+    return false;
   }
 
   async #erase({ value, version }: Stored): Promise<boolean> {

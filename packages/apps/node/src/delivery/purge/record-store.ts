@@ -87,6 +87,12 @@ export class RecordStore {
     return !received.timeout;
   }
 
+  async hasEvictedRegion(): Promise<boolean> {
+    const answer = await this.#ask({ operation: { kind: 'regions' }, timeoutMs: callTimeoutMs });
+    if (answer.kind !== 'regions') throw failure(answer);
+    return answer.regions.some(({ state }) => state === 'evicted');
+  }
+
   async #page(query: {
     readonly prefix: string;
     readonly after: string;
