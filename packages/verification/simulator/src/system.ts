@@ -1,7 +1,7 @@
 import { regionId, type RegionId } from '@skerry/base';
 import { RegionLogChecker } from '@skerry/checkers';
-import { decodeLinkFrame } from '@skerry/replica';
 import { EventQueue, Links, ClientListeners, type Machine } from '@skerry/testing/internal';
+import { observeLinkMessages } from './link-messages.ts';
 import type { Plan } from './plan.ts';
 import type { Shared } from './shared.ts';
 import { Alarms } from './shared-fate/alarms.ts';
@@ -68,8 +68,8 @@ export class System {
     this.carrier = this.links;
     this.listeners = new ClientListeners(shared, this.machines);
     if ((plan.accounts ?? 0) > 0 || plan.options.includes('sales'))
-      this.links?.observers.push((frame, { from }) => {
-        if (decodeLinkFrame(frame).kind === 'valuesAsk') shared.inParts.add(from);
+      observeLinkMessages(this.links, ({ kind, from }) => {
+        if (kind === 'valuesAsk') shared.inParts.add(from);
       });
   }
 

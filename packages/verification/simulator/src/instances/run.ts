@@ -1,8 +1,8 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import { decodeLinkFrame } from '@skerry/replica';
 import { storedValues, valuesText, type Values } from '../fleet/values.ts';
 import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import { partitionCountIn } from '../splits.ts';
+import { observeLinkMessages } from '../link-messages.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { Disaster } from './disaster.ts';
@@ -93,9 +93,8 @@ export class InstancesRun implements Workload {
 
   #watchAntiEntropy(): void {
     const [{ ledger }, { links, sometimes }] = [this.#stage, this.#stage.system];
-    links?.observers.push((frame, { to }) => {
-      const { kind } = decodeLinkFrame(frame);
-      if (kind !== 'keys' && kind !== 'values') return;
+    observeLinkMessages(links, ({ kind, to }) => {
+      if (kind !== 'keys' && kind !== 'values' && kind !== 'pagePart') return;
       ledger.noteAntiEntropy(to);
       sometimes.saw('state exchanged');
     });

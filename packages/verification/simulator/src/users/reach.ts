@@ -4,12 +4,15 @@ import type { System } from '../system.ts';
 const lookEveryMs = 25;
 /** A client must not fail over from a region that was unreachable for less than this time. */
 const patienceMs = 1_000;
+/** Dials back off, so a client cannot notice a node that runs for less than this time between two crashes. */
+const noticeMs = 100;
 
 /** Tracks which regions were really reachable for each user, which the clients themselves cannot know. */
 export class Reach {
   readonly #system: System;
   readonly #roads: Map<string, readonly Roads[]> = new Map();
-  readonly #silentSinceMs: Map<string, number> = new Map();
+  /** The first and the latest look at which a region could not respond to a user, in its present outage. */
+  readonly #outages: Map<string, { readonly firstMs: number; readonly lastMs: number }> = new Map();
   readonly #gone: Set<string> = new Set();
 
   constructor(system: System) {
@@ -40,13 +43,11 @@ export class Reach {
     for (const [user, roads] of this.#roads) {
       for (const [region, { to, from }] of roads.entries()) {
         const name = `${user} ${region}`;
-        if (isAwake[region] === true && !to.isCut && !from.isCut) {
-          this.#silentSinceMs.delete(name);
-          continue;
-        }
-        const sinceMs = this.#silentSinceMs.get(name) ?? queue.nowMs;
-        this.#silentSinceMs.set(name, sinceMs);
-        if (queue.nowMs - sinceMs >= patienceMs) this.#gone.add(name);
+        if (isAwake[region] === true && !to.isCut && !from.isCut) continue;
+        const known = this.#outages.get(name);
+        const firstMs = known !== undefined && queue.nowMs - known.lastMs <= noticeMs ? known.firstMs : queue.nowMs;
+        this.#outages.set(name, { firstMs, lastMs: queue.nowMs });
+        if (queue.nowMs - firstMs >= patienceMs) this.#gone.add(name);
       }
     }
   }
