@@ -180,12 +180,10 @@ export class RolloutsRun implements Workload {
         .filter((name) => /^(stopped|heartbeat)\//.test(name));
     const before = find();
     const findLeft = (): string[] => find().filter((name) => before.includes(name));
-    // A cleanup needs a response from every region, and the usual limit is shorter than a slow line's round trip.
-    const patience = fleet.system.plan.slowLinks === undefined ? {} : { confirmMs: 5_000 };
     let rollouts = 0;
     for (let attempt = 0; attempt < 5 && findLeft().length > 0; attempt++) {
       const started = pipeline.start(db, { stages: [{ count: 1 }], includeUnhealthy: true, untested: 'warn' });
-      await fleet.attempt(started.then(() => pipeline.abort(db, patience)).then(() => rollouts++));
+      await fleet.attempt(started.then(() => pipeline.abort(db)).then(() => rollouts++));
       await fleet.sleep(lookEveryMs);
     }
     if (rollouts > 1 && findLeft().length > 0)
