@@ -108,7 +108,9 @@ export class VotersRun implements Workload {
     };
     const problemOf = async ({ db }: Caller): Promise<string | null> => {
       const voters = await db.voters({ ...call, region: db.home });
-      const allVote = voters.voters.filter(({ counts }) => counts).length >= worlds.length && voters.mayVote;
+      const allCount = voters.voters.filter(({ counts }) => counts).length >= worlds.length;
+      // A region that was just evicted still counts, until the pending change removes it.
+      const allVote = allCount && voters.mayVote && voters.pending == null;
       // `--topologies` has non-voters, and itself checks that exactly the intended regions vote.
       if (!allVote && plan.topologies === undefined) return `${db.home} has the voters ${JSON.stringify(voters)}`;
       if (voters.version > 1) sometimes.saw('voters changed');

@@ -98,9 +98,14 @@ function mergedDeadlines(content: readonly ModelWrite[], writes: readonly ModelW
   }
   // A delete can remove a later deadline, and miss older content that had not reached its region. That content must not
   // become permanent. It is open whether it has its own deadline or a removed one.
+  // An update covers the content that it saw too, because it repeats the deadline that it found.
   const removed = givers.filter(isCleared);
+  const repeaters = writes.filter(
+    ({ item, clears, found }) => item !== null && !clears && (found?.deadlineMs ?? Infinity) < Infinity,
+  );
   for (const write of content) {
-    const replacements = givers.filter(({ saw }) => saw.includes(write));
+    const given = givers.filter(({ saw }) => saw.includes(write));
+    const replacements = given.length > 0 ? given : repeaters.filter(({ saw }) => saw.includes(write));
     if (replacements.length === 0 || !replacements.every(isCleared)) continue;
     const ownMs = write.givenMs ?? (write.clears ? undefined : write.found?.deadlineMs) ?? Infinity;
     possible.push(ownMs, ...removed.flatMap(({ givenMs }) => givenMs ?? []));
