@@ -48,14 +48,23 @@ test.for([{ history: false }, { history: true }])(
       await Promise.all(Array.from({ length: 8 }, () => until('the disk to stay full', write, 90_000)));
       return keys;
     };
-    const free = async (keys: readonly string[]): Promise<void> => {
+    const remove = async (keys: readonly string[]): Promise<void> => {
       for (let at = 0; at < keys.length; at += 8)
         await Promise.all(keys.slice(at, at + 8).map((key) => db.delete(key)));
-      await db.setHistory(false);
-      await until('writes to resume', () => isStored('probe', 1), 30_000);
     };
 
     const small = await fill('small', 7_000);
+    const kept = small.filter((_, at) => at % 2 === 1);
+    // This follows the runbook SkerryDiskFull. If the free pages stay too scattered, its last step deletes more keys.
+    const free = async (keys: readonly string[]): Promise<void> => {
+      await remove(keys);
+      await db.setHistory(false);
+      const lastStepMs = performance.now() + 10_000;
+      const resumes = (): Promise<boolean> => isStored('probe', 1);
+      await until('the last step', async () => performance.now() > lastStepMs || (await resumes()), 30_000);
+      if (!(await resumes())) await remove(kept.splice(-Math.floor(kept.length / 4)));
+      await until('writes to resume', resumes, 30_000);
+    };
     await free(small.filter((_, at) => at % 2 === 0));
     await free(await fill('large', 450_000));
     expect(cluster.nodes[0]?.log).not.toContain('its reserve is used up');

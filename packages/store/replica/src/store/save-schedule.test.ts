@@ -21,6 +21,24 @@ it('a save of the applied state becomes due at a limit on unsaved records, on un
   expect(writesUntilDue(() => 'k', 2 ** 20)).toBe(16);
 });
 
+it.each([
+  [false, 4],
+  [true, 1],
+])(
+  'with isReserveLow %s, history that is stored early makes a save due at %i MiB of a reserve of 16',
+  (isReserveLow, due) => {
+    const store = new StagedStore(Object.assign(new MemoryStorage(), { reserveBytes: 16 * 2 ** 20, isReserveLow }));
+    const schedule = new SaveSchedule(options, 0);
+    let count = 0;
+    while (count < 100 && !schedule.shouldSave(0, store, [])) {
+      store.deferEarly(`s/H/${count++}`, new Uint8Array(2 ** 20));
+      store.put('l/1', new Uint8Array(1));
+      store.takeBatch();
+    }
+    expect(count).toBe(due);
+  },
+);
+
 it('a quiet partition is saved although another one is busy', () => {
   const schedule = new SaveSchedule(options, 0);
   const unsaved = { deferredCount: 1, deferredBytes: 1, changedBytes: 1 };

@@ -20,7 +20,9 @@ export interface UnsavedState {
   readonly deferredBytes: number;
   /** This includes overwritten values, so it measures what a restart would replay. */
   readonly changedBytes: number;
-  readonly durableSource?: { readonly reserveBytes?: number | undefined };
+  /** The history that was stored ahead of the save. The deleted values and trimmed chunks that make room for it go only with the save. */
+  readonly earlyBytes?: number;
+  readonly durableSource?: { readonly reserveBytes?: number | undefined; readonly isReserveLow?: boolean };
 }
 
 /** These two bound the pause that a save causes. Log appends wait for it, and for a new journal file if it fills most of one. */
@@ -28,6 +30,8 @@ const recordsMax = 16_384;
 const bytesMax = 4 * 1_024 * 1_024;
 /** The storage does not count unsaved state, so that must fit into this share of its reserve. */
 const reserveShare = 1 / 4;
+/** The share once half of the reserve is used up. The database file can grow by this much, and it never shrinks. */
+const lowReserveShare = 1 / 16;
 /** These two bound the replay at a restart. */
 const changedBytesMax = 16 * 1_024 * 1_024;
 const ageMsMax = 2_000;
@@ -59,11 +63,13 @@ export class SaveSchedule {
   }
 
   shouldSave(nowMs: number, unsaved: UnsavedState, partitions: readonly PartitionProgress[]): boolean {
-    const { deferredCount, deferredBytes, changedBytes } = unsaved;
+    const { deferredCount, deferredBytes, changedBytes, earlyBytes = 0 } = unsaved;
     if (deferredCount === 0) return false;
-    const saveBytes = Math.min(bytesMax, reserveShare * (unsaved.durableSource?.reserveBytes ?? Infinity));
-    const fill = Math.max(deferredCount / recordsMax, deferredBytes / saveBytes, changedBytes / changedBytesMax);
-    if (fill >= this.#scale) return true;
+    const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
+    const storage = unsaved.durableSource;
+    const roomBytes =
+      (storage?.isReserveLow === true ? lowReserveShare : reserveShare) * (storage?.reserveBytes ?? Infinity);
+    if (fill >= this.#scale || deferredBytes + earlyBytes >= this.#scale * roomBytes) return true;
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;
     const isOld = nowMs - this.#savedMs >= this.#scale * ageMsMax;

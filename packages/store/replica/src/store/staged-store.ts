@@ -68,6 +68,7 @@ export class StagedStore implements StorageReader {
   #isSaving = false;
   #deferredBytes = 0;
   #changedBytes = 0;
+  #earlyBytes = 0;
   /** The batches that were taken and are not yet durable, oldest first. */
   readonly #inFlight: { readonly id: number; readonly writes: readonly (StagedWrite | StorageWrite)[] }[] = [];
   #nextBatchId = 1;
@@ -146,7 +147,7 @@ export class StagedStore implements StorageReader {
 
   /**
    * Like {@link defer}, for a new record that joins the next batch, whatever triggers that batch. A stream of such
-   * records therefore makes saves neither larger nor more frequent. After a crash or in a snapshot, they can be ahead
+   * records therefore makes saves no larger, and rarely more frequent. After a crash or in a snapshot, they can be ahead
    * of the applied index, and their owner must then drop them.
    */
   deferEarly(key: string, value: Uint8Array): void {
@@ -180,6 +181,11 @@ export class StagedStore implements StorageReader {
     return this.#changedBytes;
   }
 
+  /** The bytes of {@link deferEarly} that have entered a batch since the last save. */
+  get earlyBytes(): number {
+    return this.#earlyBytes;
+  }
+
   /** Puts all deferred writes into the next batch. */
   saveDeferred(): void {
     for (const staged of this.#deferred) {
@@ -194,6 +200,7 @@ export class StagedStore implements StorageReader {
     this.#deferred = [];
     this.#deferredBytes = 0;
     this.#changedBytes = 0;
+    this.#earlyBytes = 0;
   }
 
   /** Drops the deferred writes in the range, so that it reads as it would after the next batch and a restart. */
@@ -288,6 +295,7 @@ export class StagedStore implements StorageReader {
       if (staged.isOvertaken || !staged.isDeferred) continue;
       staged.isDeferred = false;
       this.#deferredBytes -= staged.bytes;
+      this.#earlyBytes += staged.bytes;
       this.#nextWrites.push(staged);
     }
     this.#early = [];

@@ -14,6 +14,8 @@ export class HistoryUpkeep {
   #nextMs = Number.NEGATIVE_INFINITY;
   /** The generation of the last proposed `historySwitch`. A newer switch does not wait for `#nextMs`. */
   #generation = 0;
+  /** The limit in the last proposed command. A lower one does not wait either, because a full disk depends on it. */
+  #proposedBytesMax = Number.POSITIVE_INFINITY;
 
   constructor(partition: PartitionCore, propose: (command: Command) => boolean) {
     this.#partition = partition;
@@ -26,11 +28,13 @@ export class HistoryUpkeep {
     const command = this.#nextCommand();
     if (command === null) return this.#backoff.reset();
     const generation = command.kind === 'historySwitch' ? command.generation : this.#generation;
-    if (monoMs < this.#nextMs && generation === this.#generation) return;
+    const isUrgent = generation !== this.#generation || command.bytesMax < this.#proposedBytesMax;
+    if (monoMs < this.#nextMs && !isUrgent) return;
     const work = JSON.stringify([command, firstDue.history(this.#partition, this.#partition.proposals.clusterMs())]);
     if (!this.#backoff.tryAttempt(work, monoMs) || !this.#propose(command)) return;
     this.#nextMs = monoMs + retryMs;
     this.#generation = generation;
+    this.#proposedBytesMax = command.bytesMax;
   }
 
   /**
@@ -55,7 +59,7 @@ export class HistoryUpkeep {
     return history.bytesMax < configured ? history.bytesMax : Math.min(configured, history.bytes);
   }
 
-  #nextCommand(): Command | null {
+  #nextCommand(): Extract<Command, { kind: 'historySwitch' | 'historyUpkeep' }> | null {
     const { state, turn, proposals, regionState } = this.#partition;
     const current = state.header.history;
     const wanted = regionState.history;

@@ -132,10 +132,10 @@ describe('a region on its reserve', () => {
     const cluster = await start({ regions: { eu: 1 }, history: true }, []);
     const db = await cluster.connect();
     const storage = machinesOf(cluster, 'eu')[0]!.storage;
-    for (let at = 0; at < 60; at++) await db.set(`junk/${at}`, junk);
-    const bytesAfterDeleting = async (from: number, isReserveLow: boolean): Promise<number> => {
+    for (let at = 0; at < 80; at++) await db.set(`junk/${at}`, junk);
+    const bytesAfterDeleting = async (from: number, isReserveLow: boolean, afterMs = 3_000): Promise<number> => {
       storage.isReserveLow = isReserveLow;
-      await cluster.advance(3_000);
+      await cluster.advance(afterMs);
       for (let at = from; at < from + 20; at++) await db.delete(`junk/${at}`);
       return (await db.historyStatus()).partitions[0]?.bytes ?? 0;
     };
@@ -143,7 +143,10 @@ describe('a region on its reserve', () => {
     const capped = await bytesAfterDeleting(20, true);
     expect(capped).toBeLessThanOrEqual(before);
     expect(capped).toBeGreaterThan(before * 0.8);
-    expect(await bytesAfterDeleting(40, false)).toBeGreaterThan(before * 1.5);
+    const lifted = await bytesAfterDeleting(40, false, 200);
+    expect(lifted).toBeGreaterThan(before * 1.5);
+    // The limit has only just been lifted, and must return without the usual pause between two changes.
+    expect(await bytesAfterDeleting(60, true, 200)).toBeLessThanOrEqual(lifted);
     await cluster.close();
   });
 
