@@ -172,7 +172,7 @@ export class Membership {
       const role = this.#roleOf(member);
       if (role === null || this.#isReplaced(member)) continue;
       if (!members.includes(id)) change.push({ kind: 'addLearner', id });
-      else if (config.learners.includes(id) && role === 'voter' && this.#isCaughtUp(id))
+      else if (config.learners.includes(id) && role === 'voter' && this.#mayAddVoters && this.#isCaughtUp(id))
         change.push({ kind: 'addVoter', id });
       else if (config.voters.includes(id) && role === 'learner') change.push({ kind: 'addLearner', id });
     }
@@ -198,6 +198,15 @@ export class Membership {
     const reachable = desiredVoters.filter(({ node }) => node === turn.options.node || activePeers.includes(node));
     if (2 * reachable.length <= desiredVoters.length) return [];
     return voters.filter((id) => this.desiredRoleOf(id) === null).map((id) => ({ kind: 'addLearner', id }));
+  }
+
+  /**
+   * Only a sole survivor knows that its region log must end. If a rebuilt node became the leader before that, it would continue
+   * the log, and other regions would take its new entries for duplicates.
+   */
+  get #mayAddVoters(): boolean {
+    const { turn, proposals } = this.#partition;
+    return !(proposals.isLogRestored && turn.restored.isSurvivor);
   }
 
   #isCaughtUp(id: NodeId): boolean {
