@@ -159,8 +159,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/regions/returning-regions.ts',
-        find: 'if (!evicted || !equalStamps(evictedAt, changedAt) ||',
-        replace: 'if (!evicted ||',
+        find: 'if (!evicted || !equalStamps(evictedAt, changedAt)) return;',
+        replace: 'if (!evicted) return;',
       },
     ],
     caughtBy: test(returns, 'is not readmitted by late frames, even those of an earlier return'),

@@ -48,7 +48,13 @@ export const slowLinkBugs: readonly PlantedBug[] = [
   {
     name: 'join-resumes-with-restored-region',
     what: 'A join resumes with any leader of the other region, which may have been restored from a backup.',
-    edits: [{ file: exchange, find: 'this.isJoin && fields?.sentDigests === true;', replace: 'this.isJoin;' }],
+    edits: [
+      {
+        file: exchange,
+        find: 'this.#isResumable = fields?.sentDigests === true;',
+        replace: 'this.#isResumable = true;',
+      },
+    ],
     caughtBy: test(resumeTests, 'I9: it has every write of an r1 that was %s, and has passed its earlier position'),
   },
 ];

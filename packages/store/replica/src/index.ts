@@ -10,7 +10,7 @@ export {
   type Release,
 } from './state/cluster-version.ts';
 export { handshakeFeatures, releaseField, releaseOf } from './messages/announcement.ts';
-export { features, causalMergeFeature } from './state/features.ts';
+export { features } from './state/features.ts';
 export { decodeCommand } from './state/command.ts';
 export { StateMachine } from './state/state-machine.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';

@@ -456,7 +456,6 @@ export class Replica {
   peerUp(node: NodeId, now: Now, features: ReadonlySet<string>): void {
     this.#turn.now = now;
     this.#turn.connected.add(node);
-    this.#turn.featuresOf.set(node, features);
     this.#turn.versions.peerUp(node, releaseOf(features));
     this.#historyGuard.peerUp(node);
     this.#restoreWait.peerUp(node);
@@ -480,7 +479,6 @@ export class Replica {
   peerDown(node: NodeId, wasClosedByPeer: boolean, now: Now): void {
     this.#turn.now = now;
     if (!this.#turn.connected.delete(node)) return;
-    this.#turn.featuresOf.delete(node);
     this.#turn.outOfService.record(node, []);
     this.#historyGuard.forget(node);
     this.#turn.versions.peerDown(node);

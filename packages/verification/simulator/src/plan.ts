@@ -82,11 +82,6 @@ export interface Plan extends RegionsPlan {
   /** From `atMs` on, an operator requests a split into `count` partitions. If absent, no partition is split. */
   readonly splits?: { readonly count: number; readonly atMs: number };
   /**
-   * The fraction of `safetyMs` during which nodes do not announce causal-context merge, so that regions of several
-   * nodes start on the legacy rule and switch under load. If absent, the cluster is new.
-   */
-  readonly legacyRuleShare?: number;
-  /**
    * The fraction of `safetyMs` after which an operator finalizes the upgrade. If absent, the cluster is new and
    * finalizes by itself.
    */

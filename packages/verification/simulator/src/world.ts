@@ -98,14 +98,14 @@ export class World extends Region {
 
   constructor(options: WorldOptions) {
     const { plan, shared, region, index, regions, random } = options;
-    const { nodeCount, spareCount, syncMs, turnMsMax, legacyRuleShare } = plan;
+    const { nodeCount, spareCount, syncMs, turnMsMax } = plan;
     const names = Array.from({ length: nodeCount + spareCount }, (_, at) => nodeName(index, at + 1));
     super({
       ...options,
       founders: names.slice(0, nodeCount),
       spares: names.slice(nodeCount),
       hardware: { syncMs, turnMsMax, cpuCosts: plan.load?.costs, mayFailReads: plan.faults.has('readError') },
-      network: { ...plan, legacyRuleUntilMs: legacyRuleShare && legacyRuleShare * plan.safetyMs },
+      network: plan,
       settingsOf: (machine) => machineSettingsOf(plan, machine, regions),
     });
     this.plan = plan;

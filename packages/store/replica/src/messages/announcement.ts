@@ -24,6 +24,7 @@ export interface Announcement {
   readonly clusterVersion?: ClusterVersion | undefined;
   /** See `Versions.lineage`. Absent while it is unknown. */
   readonly lineage?: Release | undefined;
+  /** A leader always sets this for other regions. Releases up to 0.7 do not let a region rejoin without it. */
   readonly hasCausalMerge?: true | undefined;
   /** Only the leader of partition 0 sends this field and the next. */
   readonly members?: readonly MemberRelease[] | undefined;

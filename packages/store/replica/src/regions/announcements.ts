@@ -1,7 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import { usesCausalMerge } from '../state/features.ts';
 import { featuresPull } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../messages/announcement.ts';
 import type { Beats } from './beats.ts';
@@ -27,8 +26,8 @@ interface SentAnnouncement {
 export class Announcements {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  /** Regions that have announced that they use causal-context merge. */
-  readonly #causalMergeRegions: Set<RegionId> = new Set();
+  /** The regions whose leader has announced that it is on the current merge rule. One of 0.7 also announces itself before that. */
+  readonly switched: Set<RegionId> = new Set();
   readonly #sent: Map<RegionId, SentAnnouncement> = new Map();
 
   constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
@@ -36,17 +35,12 @@ export class Announcements {
     this.#send = send;
   }
 
-  usesCausalMerge(region: RegionId): boolean {
-    return this.#causalMergeRegions.has(region);
-  }
-
   receive(from: RegionId, message: AnnouncementMessage): void {
     const { regionVersions, now } = this.#partition.turn;
-    // At cluster version 0.3, a region first sends its features in a special `pull`, where `again` means causal-context merge.
+    // At cluster version 0.3, a region first sends its features in a special `pull`, where `again` stands for `hasCausalMerge`.
     if (message.kind === 'announcement') regionVersions.recordAnnouncement(from, message.fields, now.monoMs);
     else regionVersions.recordFeatures(from, now.monoMs);
-    if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again)
-      this.#causalMergeRegions.add(from);
+    if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again) this.switched.add(from);
   }
 
   tick(beats: Beats): void {
@@ -65,21 +59,21 @@ export class Announcements {
 
   /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
   announce(region: RegionId, fields: Announcement = this.own()): void {
-    const { turn, state, regionState } = this.#partition;
+    const { turn, regionState } = this.#partition;
     const other = turn.regionVersions.of(region);
     const isKnown = other !== null;
     this.#sent.set(region, { fingerprint: this.#fingerprint(), isKnown, atMs: turn.now.monoMs });
     const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
     if (isFinal || isKnown) this.#send(region, { kind: 'announcement', fields });
-    if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));
+    if (!isFinal && !isCurrent) this.#send(region, featuresPull(true));
   }
 
   own(): Announcement {
-    const { id, turn, state, regionState } = this.#partition;
+    const { id, turn, regionState } = this.#partition;
     const { clusterVersion, config } = regionState.header;
     const lineage = turn.versions.lineageOfRegion(config.voters);
-    const common = { clusterVersion, lineage, hasCausalMerge: usesCausalMerge(state.header) || undefined };
+    const common = { clusterVersion, lineage, hasCausalMerge: true } as const;
     if (id !== 0) return common;
     return {
       ...common,

@@ -1,10 +1,9 @@
-import { compareText, type RegionId } from '@skerry/base';
+import { assertPresent, compareText, type RegionId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, stampZero, valueStamp, type Digest, type Value } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes } from '../state/command.ts';
-import { usesCausalMerge } from '../state/features.ts';
-import { takenPositions, type OriginPosition } from '../state/regions/region-log.ts';
+import type { OriginPosition } from '../state/regions/region-log.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { decodeAttributedValue } from '../state/values/attributes.ts';
 import { bucketOf } from '../state/values/digests.ts';
@@ -12,7 +11,6 @@ import { laterPositions } from '../state/values/tombstones.ts';
 import { listedDigest, ownKeys, type KeysPage } from './anti-entropy-keys.ts';
 import { OpenRequest, type ExchangeResponse } from './anti-entropy-requests.ts';
 import type { LinkMessage } from './link-message.ts';
-import { needsCausalMergeSwitch } from './merge-rule.ts';
 
 /** The size of the values in one command. Decoding all of them takes about ten milliseconds. */
 const commandBytesMax = 128 * 1_024;
@@ -66,12 +64,12 @@ interface ExchangeOptions {
  * causal context. An exchange only pulls, and the other region runs its own. Tombstones are listed from all buckets,
  * because digests do not cover them and the log entries that created them are skipped.
  *
- * A *join* is an exchange with causal-context merge. It also examines the keys that the other region lacks. A write of x
+ * Values are merged by causal context, so an exchange also examines the keys that the other region lacks. A write of x
  * that the other region has applied must not arrive after the page for x, because that region may have deleted x and
- * collected the tombstone. Such log entries are therefore held back while the join runs. If one arrives while it is
+ * collected the tombstone. Such log entries are therefore held back while the exchange runs. If one arrives while it is
  * suspended, x is *stale*, and is fetched again before the adoption.
  *
- * A *comparison* is a join that only looks for values which the other region has discarded. The logs keep flowing, each
+ * A *comparison* is an exchange that only looks for values which the other region has discarded. The logs keep flowing, each
  * page waits for the entries that it reflects, and nothing is adopted. It therefore reveals no write early, and no part
  * of a transaction.
  */
@@ -79,8 +77,6 @@ export class Exchange {
   readonly peer: RegionId;
   /** Null if the exchange replaces missing log entries or repairs a digest mismatch. */
   readonly comparison: Comparison | null;
-  /** False for the legacy merge, which assumes that each region has applied every delete whose tombstone the other has collected. */
-  readonly isJoin: boolean;
   readonly request: OpenRequest;
   outcome: 'open' | 'completed' | 'discarded' = 'open';
   /** The other region's positions at its digests. Null until they arrive. */
@@ -111,14 +107,13 @@ export class Exchange {
   /** True from an interruption until the next page. */
   #isInterrupted = false;
   /** False if the next page could not pass {@link #acceptPage} after an interruption. */
-  #isResumable: boolean;
+  #isResumable = true;
 
   constructor(partition: PartitionCore, options: ExchangeOptions) {
     this.#partition = partition;
     this.#options = options;
     this.peer = options.peer;
     this.comparison = options.comparison;
-    this.isJoin = this.#isResumable = usesCausalMerge(partition.state.header);
     this.request = new OpenRequest(partition.turn, options.send);
     this.progressMs = partition.turn.now.monoMs;
   }
@@ -241,10 +236,10 @@ export class Exchange {
     if (digests === null || !covers(positionMap(positions), positionMap(digests.positions))) return this.#discard();
     // During an interruption, a restored region can also reach those positions again, with other writes. Only the leader
     // that sent the digests can rule that out.
-    this.#isResumable = this.isJoin && fields?.sentDigests === true;
+    this.#isResumable = fields?.sentDigests === true;
     if (this.#isInterrupted && !this.#isResumable) return this.#discard();
     this.#isInterrupted = false;
-    // The other region may have evicted this one meanwhile, and collected tombstones that it had at the digests. The join
+    // The other region may have evicted this one meanwhile, and collected tombstones that it had at the digests. The merge
     // removes a value that a page lacks only if `collected` covers it (I11).
     this.#digests = { ...digests, collected: stampMax(digests.collected, fields?.collected ?? stampZero) };
     return true;
@@ -261,7 +256,7 @@ export class Exchange {
 
   #compareKeys(page: KeysPage, buckets: ReadonlySet<number>): void {
     const { after, keys, next } = page;
-    const own = this.isJoin ? ownKeys(this.#partition, { after, until: next, buckets }) : { keys: [], until: next };
+    const own = ownKeys(this.#partition, { after, until: next, buckets });
     this.#keysPage = null;
     // If this region has far more keys in the page's range, the rest of the page is requested again.
     this.#after = own.until;
@@ -278,18 +273,13 @@ export class Exchange {
   }
 
   #acceptValues(page: ValuesPage): boolean {
-    const { values, positions, fields } = page;
-    const { header, regions } = this.#partition.state;
+    const { values, fields } = page;
+    const { header } = this.#partition.state;
     // The page may have attributes that this partition cannot store yet. It repeats the request, and has usually been finalized by
     // then.
     if ((fields?.release ?? 0) > header.clusterVersion.release) return false;
     if (values.length === 0 || values.some(({ key }, index) => key !== this.#toFetch[index])) return false;
     if (!this.#acceptPage(page)) return false;
-    // The page predates that region's latest report, on which this region may have collected tombstones. The request is
-    // repeated.
-    if (!this.isJoin && !regions.coversReportOf(this.peer, takenPositions(positions))) return false;
-    // The legacy merge could bring back a key whose tombstone was collected. A join follows the switch.
-    if (!this.isJoin && needsCausalMergeSwitch(this.#partition)) return this.#discard();
     // The keys that do not fit into a response are requested again, so a request names few more than will fit.
     if (values.length < this.#nextKeys().length) this.#fetchCount = Math.ceil(1.25 * values.length);
     else this.#fetchCount = Math.max(this.#fetchCount, 2 * values.length);
@@ -322,7 +312,6 @@ export class Exchange {
     let part: PageValues[number][] = [];
     let bytes = 0;
     for (const one of given) {
-      if (one.value === null && !this.isJoin) continue;
       const size =
         (one.value?.length ?? records.bytesToDecode(one.key) + lookupCostBytes) + this.#historyBytesOf(one.key);
       if (part.length > 0 && bytes + size > bytesMax) {
@@ -345,15 +334,10 @@ export class Exchange {
   #queueMerge(values: PageValues, positions: Positions): void {
     const { peer: region } = this;
     const merged = values.map(({ key, value }) => ({ key, isPresent: value !== null }));
-    if (this.isJoin && this.#digests !== null) {
-      const { context, takenAway, collected } = this.#digests;
-      const historyBytes = values.reduce((sum, { key }) => sum + this.#historyBytesOf(key), 0);
-      const bytes = commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });
-      return void this.#queued.push({ bytes, historyBytes, values: merged });
-    }
-    const present = values.flatMap(({ key, value }) => (value === null ? [] : [{ key, value }]));
-    const bytes = commandBytes({ kind: 'mergeValues', region, positions, values: present });
-    this.#queued.push({ bytes, values: merged });
+    const { context, takenAway, collected } = assertPresent(this.#digests, 'the digests that precede a page');
+    const historyBytes = values.reduce((sum, { key }) => sum + this.#historyBytesOf(key), 0);
+    const bytes = commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });
+    this.#queued.push({ bytes, historyBytes, values: merged });
   }
 
   /** The last command follows the merges in the Raft log, so a replica that applies it has applied them too. */

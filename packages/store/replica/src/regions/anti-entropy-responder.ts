@@ -49,7 +49,6 @@ export class AntiEntropyResponder {
   answer(from: RegionId, message: ExchangeRequest): void {
     const { state, turn } = this.#partition;
     const { exchange } = message;
-    if (state.regions.refusesStateExchange()) return;
     switch (message.kind) {
       case 'digestsAsk': {
         this.#exchanges.set(from, exchange);

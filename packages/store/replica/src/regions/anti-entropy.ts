@@ -2,7 +2,6 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import type { Command } from '../state/command.ts';
-import { usesCausalMerge } from '../state/features.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
@@ -114,8 +113,7 @@ export class AntiEntropy {
 
   /** Starts a comparison. Returns false if it cannot start yet. */
   beginComparison(region: RegionId, comparison: Comparison): boolean {
-    if (this.#isRemovalsOnly) return false;
-    if (this.isRunning || this.#slots.has(region) || !usesCausalMerge(this.#partition.state.header)) return false;
+    if (this.#isRemovalsOnly || this.isRunning || this.#slots.has(region)) return false;
     this.#start(region, comparison);
     return true;
   }
@@ -167,7 +165,7 @@ export class AntiEntropy {
       if (reachableSinceMs !== null) exchange.request.probeIfDue();
     }
     const running = (this.#running = this.#choose());
-    this.#parts.logReceiver.holdBack(running !== null && isAdoptingJoin(running) ? running.positions : null);
+    this.#parts.logReceiver.holdBack(running !== null && isAdopting(running) ? running.positions : null);
     if (running === null) return;
     running.advance(this.#isSettledFor(running));
     if (running.outcome === 'open') return;
@@ -222,7 +220,7 @@ export class AntiEntropy {
   }
 
   #isObsolete(slot: Slot): boolean {
-    const { peer, isJoin, comparison } = slot.exchange;
+    const { peer, comparison } = slot.exchange;
     const { regions, header } = this.#partition.state;
     const life = this.#parts.heartbeats.of(peer)?.heartbeat.origin;
     slot.life ??= life;
@@ -230,7 +228,7 @@ export class AntiEntropy {
     if (life !== undefined && life !== slot.life) return true;
     if (comparison !== null && header.uncompared?.has(peer) !== true) return true;
     // Tombstone collection no longer waits for an evicted region, and could overtake the merge of its pages.
-    return regions.isEvicted(peer) || isJoin !== usesCausalMerge(header);
+    return regions.isEvicted(peer);
   }
 
   #isSuspended({ exchange, reachableSinceMs, waitedMs }: Slot): boolean {
@@ -257,7 +255,6 @@ export class AntiEntropy {
   /** True if the state has every write that an earlier leader, a log or another exchange has proposed and `exchange` must see. */
   #isSettledFor(exchange: Exchange): boolean {
     const { state, currentTerm } = this.#partition;
-    if (!exchange.isJoin) return true;
     if (state.header.term !== currentTerm || !this.#parts.logReceiver.isHoldBackComplete) return false;
     return this.#unapplied.every((other) => other.exchange === exchange);
   }
@@ -266,10 +263,10 @@ export class AntiEntropy {
     const unappliedBytes = this.#unapplied.reduce((sum, merge) => sum + merge.bytes, 0);
     if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#partition.turn)) return false;
     if (!this.#partition.proposals.add(bytes, null, { decodeBytes: bytes.length })) return false;
-    if (values === null || !exchange.isJoin) return true;
+    if (values === null) return true;
     this.#unapplied.push({ exchange, bytes: bytes.length + historyBytes });
     for (const { exchange: other } of this.#slots.values())
-      if (other !== exchange && isAdoptingJoin(other))
+      if (other !== exchange && isAdopting(other))
         for (const { key, isPresent } of values) if (isPresent) other.markStale(key);
     return true;
   }
@@ -277,7 +274,7 @@ export class AntiEntropy {
   /** Reports the entries that a suspended exchange would have held back. */
   #onEntriesProposed(origin: ReplicaId, first: number, entries: readonly Uint8Array[]): void {
     for (const { exchange } of this.#slots.values()) {
-      const count = isAdoptingJoin(exchange) ? (exchange.positions?.get(origin) ?? 0) - first + 1 : 0;
+      const count = isAdopting(exchange) ? (exchange.positions?.get(origin) ?? 0) - first + 1 : 0;
       for (const entry of entries.slice(0, Math.max(0, count)))
         for (const { key } of decodeRegionEntry(entry).effects) exchange.markStale(key);
     }
@@ -290,7 +287,7 @@ export class AntiEntropy {
     if (slot !== undefined) this.#completed.set(peer, this.#describe(slot));
     const reached = laterPositions(state.regions.positions(), positions ?? new Map());
     for (const [region, { exchange }] of this.#slots)
-      if (!isAdoptingJoin(exchange) || covers(reached, exchange.positions ?? new Map())) this.#slots.delete(region);
+      if (!isAdopting(exchange) || covers(reached, exchange.positions ?? new Map())) this.#slots.delete(region);
     linkCounters.exchanges++;
     linkCounters.exchangedValues += mergedCount;
     this.#finishedMs = turn.now.monoMs;
@@ -298,6 +295,6 @@ export class AntiEntropy {
   }
 }
 
-function isAdoptingJoin({ isJoin, comparison }: Exchange): boolean {
-  return isJoin && comparison === null;
+function isAdopting({ comparison }: Exchange): boolean {
+  return comparison === null;
 }

@@ -34,7 +34,7 @@ export function heartbeatOf({ id, state, turn }: PartitionCore): Heartbeat {
   const records = id === 0 ? [...state.header.regions.values()] : [];
   return {
     kind: 'heartbeat',
-    origin: state.regions.advertisedOrigin(),
+    origin: state.header.origin,
     positions: state.regions.list(),
     digest: state.values.digests.root,
     wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),

@@ -1,7 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isPartitionFull } from '../group/space.ts';
-import { usesCausalMerge } from '../state/features.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import type { AntiEntropy } from './anti-entropy.ts';
 import type { LogReceiver } from './log-receiver.ts';
@@ -48,12 +47,11 @@ export class FullRegion {
 
   /** Followers keep track of the state too, because they may be elected. */
   tick(): void {
-    const { isLeader, turn, state } = this.#partition;
+    const { isLeader, turn } = this.#partition;
     // Nothing can be stored, so nothing is decided. The entries in flight are limited anyway.
     if (turn.storageStalled) return;
     this.#setIntake(this.#nextIntake());
     if (this.intake === 'pulling' || !isLeader) return;
-    if (!usesCausalMerge(state.header) || state.header.reseeding !== null) return;
     if (this.intake === 'full') return this.#searchIfDue();
     const [source] = this.#regionsToCatchUpFrom();
     if (source !== undefined) this.#parts.antiEntropy.begin(source);

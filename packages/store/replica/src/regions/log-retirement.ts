@@ -1,7 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import { usesCausalMerge } from '../state/features.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 import { isRemoved } from '../state/regions/removals.ts';
@@ -60,7 +59,7 @@ export class LogRetirement {
     const { monoMs } = turn.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
-    if (!isAtLeast(state.header.clusterVersion, 5) || !usesCausalMerge(state.header)) return;
+    if (!isAtLeast(state.header.clusterVersion, 5)) return;
     this.#parts.logReceiver.closeUnusedSources();
     const ready = proposals.isLogRestored ? [] : this.#endedLogs().filter((log) => this.#isHeldByAll(log));
     const sinceMsOf = ({ origin, applied }: OriginPosition): number => {

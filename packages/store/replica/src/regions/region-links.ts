@@ -28,7 +28,6 @@ import {
   type Heartbeat,
   type LinkMessage,
 } from './link-message.ts';
-import { needsCausalMergeSwitch, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
 import { PageTransfers } from './page-transfers.ts';
@@ -40,6 +39,7 @@ import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { idleBeatMs } from '../traffic/region-timing.ts';
+import { usesLegacyMerge } from '../state/legacy/merge-rule.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
 const reconcileEveryMs = 200;
@@ -129,20 +129,34 @@ export class RegionLinks {
     });
     this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, beats: this.beats, send });
     this.#lostLogs = new LostLogs(partition, heartbeats, logReceiver);
-    this.#returning = new ReturningRegions(partition, this.announcements, send);
+    this.#returning = new ReturningRegions(partition, this.announcements.switched, send);
     this.#publisher = new LogPublisher(partition, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(partition);
   }
 
   onElected(): void {
-    if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'enableCausalMerge' });
+    this.#proposeSwitchIfNeeded();
     // A write made before its partition knows the other regions reaches them only by anti-entropy, without its author.
     // A guarded write would be accepted as in a cluster of one region.
     const { turn, state } = this.#partition;
     if (turn.historyDefault.wantsHistory || state.header.history.isEnabled) this.#addConfigured();
     this.#publisher.onElected();
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
-    this.logReceiver.openSources();
+    if (!this.#awaitsSwitch) this.logReceiver.openSources();
+  }
+
+  /**
+   * True while this node leads a partition whose data is still on the merge rule of 0.1. The leader then exchanges nothing with other
+   * regions, which repeat what it misses. A new partition does not wait: it learns of other regions only after the switch.
+   */
+  get #awaitsSwitch(): boolean {
+    const { isLeader, state } = this.#partition;
+    return isLeader && usesLegacyMerge(state.header) && state.header.regions.size > 0;
+  }
+
+  #proposeSwitchIfNeeded(): void {
+    const { proposals, state } = this.#partition;
+    if (usesLegacyMerge(state.header)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
   }
 
   onResigned(): void {
@@ -164,7 +178,7 @@ export class RegionLinks {
 
   /** A snapshot or anti-entropy has changed the positions. */
   positionsChanged(): void {
-    if (!this.#partition.isLeader) return;
+    if (!this.#partition.isLeader || this.#awaitsSwitch) return;
     this.logReceiver.restart();
     this.logReceiver.openSources();
   }
@@ -177,6 +191,7 @@ export class RegionLinks {
   regionUp(region: RegionId): void {
     this.logReceiver.regionChanged(region);
     if (!this.#partition.isLeader || this.#partition.state.header.regions.get(region)?.outSince !== null) return;
+    if (this.#awaitsSwitch) return;
     this.announcements.announce(region);
     if (this.beats.isUsedFor(region)) this.beats.sendNow(region);
     else this.#sendHeartbeats([region]);
@@ -197,6 +212,7 @@ export class RegionLinks {
    * announcements.
    */
   receive(from: RegionId, frame: Uint8Array): void {
+    if (this.#awaitsSwitch) return;
     const message = tryDecodeLinkFrame(frame);
     // An idle beat creates no work, unless it starts anti-entropy or leads to a proposal. Both wake the partition.
     if (message?.kind !== 'beat' || message.base < message.version) this.#wake();
@@ -240,7 +256,7 @@ export class RegionLinks {
       case 'pageAck':
         return this.#transfers.onAck(from, message);
       case 'trimmed':
-        if (this.logReceiver.onTrimmed(from, message.origin, message.first)) this.#beginExchange(from);
+        if (this.logReceiver.onTrimmed(from, message.origin, message.first)) this.antiEntropy.begin(from);
         return;
       case 'ended':
         return this.#returning.endLog(message.origin);
@@ -248,7 +264,7 @@ export class RegionLinks {
       case 'clock':
         return this.outbound.receive(from, message);
       case 'digestsAsk':
-        if (this.#returning.hasRegressed(from) || this.#partition.proposals.isLogRestored) return;
+        if (this.#partition.proposals.isLogRestored) return;
         if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
         return;
       case 'purgesAsk':
@@ -279,7 +295,7 @@ export class RegionLinks {
 
   onLogBatch(batch: LogBatch): void {
     this.#wake();
-    if (!this.#partition.turn.regionVersions.isLinked(batch.region)) return;
+    if (this.#awaitsSwitch || !this.#partition.turn.regionVersions.isLinked(batch.region)) return;
     if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition))
       this.logReceiver.onLogBatch(batch);
   }
@@ -292,6 +308,7 @@ export class RegionLinks {
 
   tick(): void {
     const { isLeader, turn } = this.#partition;
+    if (this.#awaitsSwitch) return this.#reconcileIfDue();
     this.outbound.tick();
     this.#removed.tick();
     this.fullRegion.tick();
@@ -312,10 +329,7 @@ export class RegionLinks {
       // Evicted regions get heartbeats too, so that they learn of the eviction and can reply `back`.
       this.#sendHeartbeats(this.#partition.state.header.regions.keys());
     }
-    if (monoMs - this.#reconciledMs >= reconcileEveryMs) {
-      this.#reconciledMs = monoMs;
-      this.#reconcileRegions();
-    }
+    this.#reconcileIfDue();
     this.reports.tick({ isPulling: this.fullRegion.intake === 'pulling' });
     this.#publisher.tick();
   }
@@ -377,16 +391,17 @@ export class RegionLinks {
   /** Proposes the entries received from other regions. */
   proposeReceived(): void {
     const { isLeader, proposals } = this.#partition;
+    if (!isLeader || this.#awaitsSwitch) return;
     // The next tick may be several commands away.
-    if (isLeader) this.fullRegion.stopIfFull();
-    if (isLeader) this.#earlierIncarnations.proposeSkipIfNeeded();
+    this.fullRegion.stopIfFull();
+    this.#earlierIncarnations.proposeSkipIfNeeded();
     // Applying a remote entry can make a value type write, which a restored log must not record.
-    if (isLeader && !proposals.isLogRestored) this.logReceiver.flush(this.#isAwaited);
+    if (!proposals.isLogRestored) this.logReceiver.flush(this.#isAwaited);
   }
 
   /** Sends newly applied entries to the other regions. */
   sendApplied(): void {
-    if (!this.#partition.isLeader) return;
+    if (!this.#partition.isLeader || this.#awaitsSwitch) return;
     this.#returning.tick();
     this.#transfers.flush();
     // The last entries of a restored log may never have been committed.
@@ -503,11 +518,6 @@ export class RegionLinks {
     if (this.antiEntropy.isRunning) this.#wake();
   }
 
-  #beginExchange(region: RegionId): void {
-    if (this.#partition.state.header.reseeding === null && !needsCausalMergeSwitch(this.#partition))
-      this.antiEntropy.begin(region);
-  }
-
   /** Relays the frame to the followers, because they also report the status of other regions and may become the leader. */
   #relayToFollowers(region: RegionId, frame: Uint8Array): void {
     const { turn, id } = this.#partition;
@@ -551,7 +561,7 @@ export class RegionLinks {
     const { root } = state.values.digests;
     // An entry that has overtaken a held-back entry is in the state, but not reflected in the position.
     const hasNoHeldEntries = state.regions.arrivals.isEmpty;
-    const isComparable = hasEqualPositions && hasNoHeldEntries && state.header.reseeding === null;
+    const isComparable = hasEqualPositions && hasNoHeldEntries;
     const isEqual = root.high === digest.high && root.low === digest.low;
     if (isComparable && isEqual) this.#comparisons.onEqualDigest(from);
     else if (!isComparable && state.header.uncompared !== undefined) this.#comparisons.onPositions(from, taken);
@@ -564,14 +574,16 @@ export class RegionLinks {
     if (mismatchCount < 2) return;
     this.#partition.linkCounters.mismatches++;
     this.#mismatchCounts.delete(from);
-    this.#beginExchange(from);
+    this.antiEntropy.begin(from);
   }
 
   /** Updates this partition's list of regions from partition 0, and partition 0's list from the configuration. */
-  #reconcileRegions(): void {
-    const { state, id, proposals, regionState } = this.#partition;
+  #reconcileIfDue(): void {
+    const { state, id, proposals, regionState, turn } = this.#partition;
+    if (turn.now.monoMs - this.#reconciledMs < reconcileEveryMs) return;
+    this.#reconciledMs = turn.now.monoMs;
     const { regions } = state.header;
-    if (needsCausalMergeSwitch(this.#partition)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
+    this.#proposeSwitchIfNeeded();
     if (id === 0) return this.#addConfigured();
     this.#removed.adopt({ removals: regionState.header.removals });
     for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {

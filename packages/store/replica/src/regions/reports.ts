@@ -1,7 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import { usesCausalMerge } from '../state/features.ts';
 import type { Reports, StablePositions } from '../state/regions/region-changes.ts';
 import { withPositionIn, type Positions, type RegionReport } from '../state/regions/region-record.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
@@ -63,7 +62,7 @@ export class ReportCollector {
     if (turn.now.monoMs - this.#committedMs < commitEveryMs) return;
     this.#committedMs = turn.now.monoMs;
     const { header, regions } = state;
-    const isCompact = isAtLeast(header.clusterVersion, 5) && usesCausalMerge(header);
+    const isCompact = isAtLeast(header.clusterVersion, 5);
     const reports = this.#takeReady().flatMap(({ region, report }) => {
       const known = header.regions.get(region)?.report ?? null;
       const wanted = isCompact ? withPositionIn(report, header.origin) : report;

@@ -2,23 +2,14 @@ import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import { usesCausalMerge } from '../state/features.ts';
-import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import type { Announcements } from './announcements.ts';
 import type { Heartbeat, LinkMessage } from './link-message.ts';
-import { needsCausalMergeSwitch } from './merge-rule.ts';
 
 /**
  * A live region stays evicted for at least this long, so that the caller of the eviction gets its response and all
  * partitions follow.
  */
 const evictedMsMin = 1_000;
-/**
- * A region whose positions stay below its last report for this many retry intervals may run anti-entropy, whatever its
- * merge rule.
- */
-const regressedRetriesMax = 15;
 /** A sole survivor that cannot keep its leases waits for those with at most this TTL. It accepts no writes meanwhile. */
 const leaseWaitMsMax = 60_000;
 
@@ -29,14 +20,13 @@ const leaseWaitMsMax = 60_000;
  */
 export class ReturningRegions {
   readonly #partition: PartitionCore;
-  readonly #announcements: Announcements;
+  /** Only these regions can act on `back` and `ended`; see `Announcements.switched`. */
+  readonly #switched: ReadonlySet<RegionId>;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** When each evicted region first sent `back`. */
   readonly #readmitRequests: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
   /** Since when each region has reported only a log other than the one on record. */
   readonly #newLogs: Map<RegionId, { readonly origin: ReplicaId; readonly sinceMs: number }> = new Map();
-  /** Since when each region's positions have been below its recorded report. */
-  readonly #regressedSinceMs: Map<RegionId, number> = new Map();
   /**
    * The highest entry of this region's log that another region can have. Null until this leader has applied all entries
    * of earlier terms.
@@ -52,18 +42,17 @@ export class ReturningRegions {
 
   constructor(
     partition: PartitionCore,
-    announcements: Announcements,
+    switched: ReadonlySet<RegionId>,
     send: (to: RegionId, message: LinkMessage) => void,
   ) {
     this.#partition = partition;
-    this.#announcements = announcements;
+    this.#switched = switched;
     this.#send = send;
   }
 
   clear(): void {
     this.#readmitRequests.clear();
     this.#newLogs.clear();
-    this.#regressedSinceMs.clear();
     this.#sentUpTo = null;
     this.#endingLog = null;
     this.#leasesExpiredMs = null;
@@ -85,31 +74,11 @@ export class ReturningRegions {
     if (this.#sentUpTo !== null && proposals.isLogRestored) this.endLog(state.header.origin);
   }
 
-  /**
-   * True if the region has recently fallen behind its own earlier report, and must not get digests yet. Its leader may
-   * be catching up. It may also have been restored from a backup, and must then not merge a state before it uses
-   * causal-context merge.
-   */
-  hasRegressed(region: RegionId): boolean {
-    const { now, options } = this.#partition.turn;
-    const sinceMs = this.#regressedSinceMs.get(region);
-    if (sinceMs === undefined || this.#announcements.usesCausalMerge(region)) return false;
-    return now.monoMs - sinceMs < regressedRetriesMax * options.timing.linkRetryMs;
-  }
-
-  #trackRegression(region: RegionId, { positions }: Heartbeat): void {
-    const { state, turn } = this.#partition;
-    if (this.#announcements.usesCausalMerge(region) || state.regions.coversReportOf(region, takenPositions(positions)))
-      return void this.#regressedSinceMs.delete(region);
-    if (!this.#regressedSinceMs.has(region)) this.#regressedSinceMs.set(region, turn.now.monoMs);
-  }
-
   /** Replies `back` if the heartbeat of another region's partition 0 lists this region as evicted. */
   replyIfEvicted(from: RegionId, { regions }: Heartbeat): void {
-    const { state, turn } = this.#partition;
+    const { turn } = this.#partition;
     const own = regions.find(({ region }) => region === turn.options.region);
-    if (own?.evicted === true && usesCausalMerge(state.header) && this.#announcements.usesCausalMerge(from))
-      this.#send(from, { kind: 'back', evictedAt: own.changedAt });
+    if (own?.evicted === true && this.#switched.has(from)) this.#send(from, { kind: 'back', evictedAt: own.changedAt });
   }
 
   /**
@@ -117,8 +86,8 @@ export class ReturningRegions {
    * message from a region that is permanently lost.
    */
   readmit({ region, urls, evicted, changedAt }: RegionRecord, evictedAt: Stamp): void {
-    const { state, proposals, turn } = this.#partition;
-    if (!evicted || !equalStamps(evictedAt, changedAt) || !usesCausalMerge(state.header)) return;
+    const { proposals, turn } = this.#partition;
+    if (!evicted || !equalStamps(evictedAt, changedAt)) return;
     const { monoMs } = turn.now;
     const before = this.#readmitRequests.get(region);
     if (before === undefined || !equalStamps(before.evictedAt, evictedAt))
@@ -135,21 +104,18 @@ export class ReturningRegions {
    * delayed, or its region was restored from an earlier backup. Only that region knows which, so it is sent `ended`. A
    * new log is trusted once the region has reported no other for `linkRetryMs`.
    */
-  checkCurrentLog({ region, report }: RegionRecord, heartbeat: Heartbeat): boolean {
+  checkCurrentLog({ region, report }: RegionRecord, { origin }: Heartbeat): boolean {
     const { state, turn } = this.#partition;
-    const { origin } = heartbeat;
-    if (report?.origin === origin) this.#trackRegression(region, heartbeat);
-    const usesCausalContext = usesCausalMerge(state.header);
     const isEnded = state.header.origins.get(origin)?.ended === true;
-    if (isEnded || report?.origin === origin || (report === null && !usesCausalContext)) {
+    if (isEnded || report?.origin === origin) {
       this.#newLogs.delete(region);
-      if (isEnded && this.#announcements.usesCausalMerge(region)) this.#send(region, { kind: 'ended', origin });
+      if (isEnded && this.#switched.has(region)) this.#send(region, { kind: 'ended', origin });
       return !isEnded;
     }
     const { monoMs } = turn.now;
     const reported = this.#newLogs.get(region);
     if (reported?.origin !== origin) this.#newLogs.set(region, { origin, sinceMs: monoMs });
-    else if (monoMs - reported.sinceMs >= turn.options.timing.linkRetryMs) return usesCausalContext;
+    else if (monoMs - reported.sinceMs >= turn.options.timing.linkRetryMs) return true;
     return false;
   }
 
@@ -168,12 +134,6 @@ export class ReturningRegions {
   endLog(origin: ReplicaId): void {
     const { state, proposals, turn } = this.#partition;
     if (origin !== state.header.origin || origin === this.#endingLog) return;
-    // Only 0.2 and later have --restored, and the operator passes it to every node, so the switch waits for no member.
-    const shouldSwitch = proposals.isLogRestored
-      ? !usesCausalMerge(state.header)
-      : needsCausalMergeSwitch(this.#partition);
-    const commands = shouldSwitch ? [{ kind: 'enableCausalMerge' } as const] : [];
-    if (commands.length === 0 && !usesCausalMerge(state.header)) return;
     const kind = this.#nextLogKind();
     if (kind === null) return;
     this.#partition.linkCounters.logRestarts++;
@@ -181,7 +141,7 @@ export class ReturningRegions {
     const keptDots = turn.restored.lastSafeDot(this.#partition.id, origin);
     // If history was ever enabled, skip the revisions that the lost history may have used.
     const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
-    if (!proposals.proposeTogether([...commands, ...skip, { kind, ended: origin, at, keptDots }])) return;
+    if (!proposals.proposeTogether([...skip, { kind, ended: origin, at, keptDots }])) return;
     this.#endingLog = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
     if (!proposals.isLogRestored) turn.epoch.begin();

@@ -2,7 +2,7 @@ import type { Part } from '@skerry/crdt';
 
 /**
  * The features up to 0.3, in the order of their introduction. The list is closed: later features need a cluster version instead. Nodes
- * still announce these names, because a node uses causal-context merge only if its peers do. A state header lists the ones in use.
+ * still announce these names, because earlier releases use causal-context merge only if their peers do. A state header lists the ones in use.
  */
 export const features: readonly string[] = [
   'boundedCounter',
@@ -86,9 +86,4 @@ export function recordFeaturesOf({ parts }: { readonly parts: readonly Part[] },
       recordFeature(revisionsFeature, header);
     }
   }
-}
-
-/** True if the partition uses causal-context merge. */
-export function usesCausalMerge({ features: used }: FeaturesInUse): boolean {
-  return used.has(causalMergeFeature);
 }

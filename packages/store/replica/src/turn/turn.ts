@@ -87,8 +87,6 @@ export class Turn {
   hasSentSnapshotChunk = false;
   /** The peers to which this node is connected. */
   readonly connected: Set<NodeId> = new Set();
-  /** The features that each connected peer announced in its handshake. */
-  readonly featuresOf: Map<NodeId, ReadonlySet<string>> = new Map();
   /** The members that gossip considers dead, even if they are connected. Null if the region does not need gossip. */
   dead: ReadonlySet<NodeId> | null = null;
   /** The peers that have reported a full disk. */

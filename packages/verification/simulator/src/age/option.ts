@@ -46,7 +46,7 @@ function shape(drawn: Plan, { random }: Drawing): Plan {
   const seasons = Array.from({ length: seasonsMax }, (_, season) => drawSeason(random, character, season));
   if (character.busyPartition !== null && !keepsLeaders && randomChance(random, 0.7))
     seasons[1]?.unshift(gapCycle(character.busyPartition));
-  const { legacyRuleShare: _, finalizeShare, ...rest } = drawn;
+  const { finalizeShare, ...rest } = drawn;
   return {
     ...rest,
     ...layout,

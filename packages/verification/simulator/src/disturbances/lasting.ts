@@ -59,7 +59,7 @@ export const lasting: Option = {
 };
 
 /** One region with production settings, and no other faults. */
-function shape({ legacyRuleShare: _, ...plan }: Plan, { random }: Drawing): Plan {
+function shape(plan: Plan, { random }: Drawing): Plan {
   const nodeCount = randomPick(random, [3, 3, 3, 4, 5]);
   return {
     ...plan,

@@ -122,11 +122,8 @@ function drawTypes(random: SeededRandom): Plan['types'] {
 }
 
 /** Some runs start at cluster version 0.3, like a cluster whose nodes have just been upgraded. */
-function drawUpgrade(random: SeededRandom): Pick<Plan, 'legacyRuleShare' | 'finalizeShare'> {
-  return {
-    ...(randomChance(random, 0.25) && { legacyRuleShare: randomPick(random, [0.2, 0.5, 0.9]) }),
-    ...(randomChance(random, 0.4) && { finalizeShare: randomInt(random, 0, 90) / 100 }),
-  };
+function drawUpgrade(random: SeededRandom): Pick<Plan, 'finalizeShare'> {
+  return randomChance(random, 0.4) ? { finalizeShare: randomInt(random, 0, 90) / 100 } : {};
 }
 
 function drawTiming(random: SeededRandom): Partial<ReplicaTiming> {

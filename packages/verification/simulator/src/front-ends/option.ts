@@ -32,7 +32,7 @@ export const frontEnds: Option = {
   // The operator that these two share adds only regions that know the founders.
   accepts: ['voters', 'front-ends'],
   shape,
-  fit: ({ legacyRuleShare: _, ...plan }) => ({
+  fit: (plan) => ({
     ...atLeast(plan, { regions: 2, safetyMs: 4_000 }),
     partitionCount: 1,
     history: { enableAtMs: null, purgeEveryMs: null },

@@ -48,15 +48,14 @@ function shape(plan: Plan): Plan {
 }
 
 /**
- * Adds history to a plan, with limits that often trim it. In an upgraded cluster, an operator enables history under
+ * Adds history to a plan, with limits that often trim it. In some runs, an operator enables history under
  * load.
  */
 function draw(plan: Plan, { random }: Drawing): Plan {
-  const isUpgraded = plan.legacyRuleShare !== undefined;
   return {
     ...plan,
     history: {
-      enableAtMs: isUpgraded ? randomInt(random, 0, plan.safetyMs) : null,
+      enableAtMs: randomChance(random, 0.25) ? randomInt(random, 0, plan.safetyMs) : null,
       purgeEveryMs: randomChance(random, 0.3) ? 1_000 : null,
     },
     limits: {

@@ -38,9 +38,8 @@ function shape(plan: Plan, { random }: Drawing): Plan {
   const drawNodes = (): number => (randomChance(random, 0.1) ? 3 : 1);
   const safetyMs = randomInt(random, 5_000, 8_000);
   const partitionCount = randomPick(random, [1, 1, 2]);
-  const { legacyRuleShare: _, ...rest } = plan;
   return {
-    ...rest,
+    ...plan,
     calmMs: randomPick(random, [0, 1_200, 1_200]),
     safetyMs,
     nodeCount: drawNodes(),

@@ -1,11 +1,5 @@
 import { assertPresent, replicaId, randomChance, type NodeId, type SeededRandom } from '@skerry/base';
-import {
-  decodePeerFrame,
-  encodePeerFrame,
-  handshakeFeatures,
-  causalMergeFeature,
-  type PeerMessage,
-} from '@skerry/replica';
+import { decodePeerFrame, encodePeerFrame, handshakeFeatures, type PeerMessage } from '@skerry/replica';
 import type { Machine } from '../machines/machine.ts';
 import { draw, type Range } from '../time/range.ts';
 import type { Environment } from '../environment.ts';
@@ -39,8 +33,6 @@ export interface NetworkShape {
   readonly delayMs: Range;
   /** The chance that one message is lost, repeated or late while that fault is on. */
   readonly messageFaultChance: number;
-  /** Until this time, nodes do not announce causal-context merge. If absent, they always do. */
-  readonly legacyRuleUntilMs?: number | undefined;
 }
 
 interface NetworkOptions extends Environment {
@@ -67,16 +59,11 @@ export class Network {
   readonly #believed: Map<string, number> = new Map();
   #nextConnection = 1;
   /** The features that every node announces. */
-  #features: ReadonlySet<string> = new Set(handshakeFeatures);
+  readonly #features: ReadonlySet<string> = new Set(handshakeFeatures);
 
   constructor(options: NetworkOptions) {
     this.#options = options;
     this.delayMs = options.shape.delayMs;
-    const { legacyRuleUntilMs } = options.shape;
-    if (legacyRuleUntilMs !== undefined) {
-      this.#features = new Set(handshakeFeatures.filter((feature) => feature !== causalMergeFeature));
-      options.queue.at(legacyRuleUntilMs, () => this.#upgrade());
-    }
     const names = [...options.machines.keys()];
     for (const [i, a] of names.entries()) {
       for (const b of names.slice(i + 1)) {
@@ -258,17 +245,6 @@ export class Network {
       pair.dialling = false;
       this.#connect(pair);
     });
-  }
-
-  /** Every node announces all features from now on, without losing its connections. */
-  #upgrade(): void {
-    this.#features = new Set(handshakeFeatures);
-    for (const [node, machine] of this.#options.machines) {
-      machine.receive(machine.life, () => {
-        for (const peer of this.#options.machines.keys())
-          if (this.#believed.has(`${node}|${peer}`)) machine.loop.peerUp(peer, this.#features);
-      });
-    }
   }
 
   #connect(pair: Pair): void {

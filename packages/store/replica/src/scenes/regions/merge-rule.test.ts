@@ -1,21 +1,17 @@
-import { regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { usesCausalMerge, causalMergeFeature } from '../../state/features.ts';
-import { del, evict, hasRecord, header, healed, connectOnly, started } from '../../testing/evictions.ts';
+import { usesLegacyMerge } from '../../state/legacy/merge-rule.ts';
+import { del, evict, hasRecord, healed, connectOnly, started } from '../../testing/evictions.ts';
+import { markAsLegacy, withholdSwitch } from '../../testing/legacy-merge.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
-import { handshakeFeatures } from '../../messages/announcement.ts';
-
-/** A region stays on the legacy rule while its nodes announce only these features. */
-const withoutCausalMerge = handshakeFeatures.filter((feature) => feature !== causalMergeFeature);
 
 /** The rule of every replica on the running nodes. */
 function rules(world: World): ('causal' | 'legacy')[] {
   return world.names
     .filter((name) => world.isUp(name))
     .flatMap((name) => world.replica(name).partitionsForTests)
-    .map(({ state }) => (usesCausalMerge(state.header) ? 'causal' : 'legacy'));
+    .map(({ state }) => (usesLegacyMerge(state.header) ? 'legacy' : 'causal'));
 }
 
 const distinctRules = (world: World): string[] => [...new Set(rules(world))];
@@ -27,7 +23,7 @@ describe('a new cluster', () => {
     const calls = Array.from({ length: 20 }, (_, i) => world.call('n1', set(`k${i}`, 'v'), { client: `c${i}` }));
     world.until(() => {
       for (const { state } of world.replica('n1').partitionsForTests)
-        if (state.header.origin !== 0) expect(usesCausalMerge(state.header)).toBe(true);
+        if (state.header.origin !== 0) expect(usesLegacyMerge(state.header)).toBe(false);
       return calls.every(({ answer }) => answer !== undefined);
     });
     world.run(500);
@@ -59,40 +55,48 @@ describe('a new cluster', () => {
 });
 
 describe('a cluster whose data was written under the legacy merge rule', () => {
-  function legacyRegion(): { world: World; upgrade: (name: string) => void } {
-    const upgraded = new Set<string>();
-    const world = new World({
-      partitionCount: 2,
-      featuresOf: (name) => (upgraded.has(name) ? handshakeFeatures : withoutCausalMerge),
-    });
+  it('switches with the first entry of its new leader, although a node is down', () => {
+    const release = withholdSwitch();
+    const world = new World({ partitionCount: 2 });
     world.awaitLeader();
     for (const key of [stays, goes]) world.settle(world.call('n1', set(key, 'x')));
-    const upgrade = (name: string): void => {
-      world.crash(name);
-      upgraded.add(name);
-      world.start(name);
-      world.run(3_000);
-    };
-    return { world, upgrade };
-  }
-
-  it('switches to causal-context merge without an eviction once its last node is upgraded', () => {
-    const { world, upgrade } = legacyRegion();
-    upgrade('n1');
     expect(distinctRules(world)).toEqual(['legacy']);
-    for (const name of ['n2', 'n3']) upgrade(name);
-    expect([distinctRules(world), valueOf(world.settle(world.call('n1', get(stays))))]).toEqual([['causal'], 'x']);
+    for (const name of world.names) world.crash(name);
+    release();
+    for (const name of ['n1', 'n2']) world.start(name);
+    for (const key of [stays, goes]) world.settle(world.call('n1', set(key, 'y')));
+    expect(rules(world).slice(0, 2)).toEqual(['causal', 'causal']);
+    world.start('n3');
+    world.run(1_000);
+    expect([distinctRules(world), valueOf(world.settle(world.call('n3', get(stays))))]).toEqual([['causal'], 'y']);
   });
 
-  it('switches in one region without waiting for another region, and the two still converge', () => {
-    const world = started(2, {
-      nodes: [2, 2],
-      featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : handshakeFeatures),
-    });
-    expect(world.regions.map((region) => usesCausalMerge(header(world, region)))).toEqual([true, false]);
-    world.ask('r1', del('by-r2'));
-    world.ask('r2', del('by-r1'));
-    const isCollected = (region: string): boolean => ['by-r1', 'by-r2'].every((key) => !hasRecord(world, region, key));
-    world.until(() => world.regions.every(isCollected), 10_000, 'the tombstones are collected');
-  });
+  it.each([false, true])(
+    'exchanges nothing with other regions before the switch (link with a log: %s)',
+    (linkHasLog) => {
+      const world = started(2, { linkHasLog });
+      const release = withholdSwitch();
+      markAsLegacy(world.world('r2'));
+      const sentByR2: string[] = [];
+      world.passes = (from, _to, { kind }) => {
+        if (from === 'r2' && kind !== 'voters') sentByR2.push(kind);
+        return true;
+      };
+      for (const region of world.regions) world.ask(region, set(`new-in-${region}`, '1'));
+      world.run(3_000);
+      connectOnly(world);
+      world.stopRegion('r2');
+      world.heal();
+      world.startRegion('r2');
+      world.run(3_000);
+      expect(sentByR2).toEqual([]);
+      expect([hasRecord(world, 'r1', 'new-in-r2'), hasRecord(world, 'r2', 'new-in-r1')]).toEqual([false, false]);
+
+      release();
+      world.ask('r1', del('by-r2'));
+      healed(world);
+      expect([hasRecord(world, 'r1', 'new-in-r2'), hasRecord(world, 'r2', 'new-in-r1')]).toEqual([true, true]);
+      world.until(() => !hasRecord(world, 'r2', 'by-r2'), 10_000, 'the tombstone is collected');
+    },
+  );
 });

@@ -2,7 +2,6 @@ import { partitionId, regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange, ValueType } from '@skerry/api';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
-import { usesCausalMerge, causalMergeFeature } from '../../state/features.ts';
 import {
   addElement,
   del,
@@ -16,9 +15,9 @@ import {
   started,
   update,
 } from '../../testing/evictions.ts';
+import { markAsLegacy, withholdSwitch } from '../../testing/legacy-merge.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, versionIn } from '../../testing/world.ts';
-import { handshakeFeatures } from '../../messages/announcement.ts';
 
 // A returning region uses causal-context merge: dots determine which writes were deleted, and timestamps choose among
 // the rest.
@@ -273,33 +272,16 @@ describe('a region that is permanently lost and evicted', () => {
 });
 
 describe('regions on the legacy merge rule', () => {
-  const earlier = handshakeFeatures.filter((feature) => feature !== causalMergeFeature);
-
-  it('converge by anti-entropy while nodes of an earlier version keep them from switching to causal-context merge', () => {
-    const world = started(2, { ...noLogs, nodes: [2, 2], featuresOf: () => earlier });
-    connectOnly(world);
-    for (const region of world.regions) world.ask(region, set(`apart-${region}`, '1'));
-    world.run(1_000);
-    healed(world);
-    const r1 = world.world('r1');
-    expect(r1.replica(r1.leader()!).partitionsForTests[0]!.linkCounters.exchanges).toBeGreaterThan(0);
-    expect(world.regions.map((region) => usesCausalMerge(header(world, region)))).toEqual([false, false]);
-  });
-
-  it.each(['r1', 'r2'])('an evicted region comes back once all nodes of %s are upgraded', (late) => {
-    let isUpgraded = false;
-    const world = started(2, {
-      nodes: [2, 2],
-      featuresOf: (region) => (region === late && !isUpgraded ? earlier : handshakeFeatures),
-    });
+  it.each(['r1', 'r2'])('an evicted region comes back once %s has switched', (late) => {
+    const world = started(2, { nodes: [2, 2] });
     world.ask('r1', set('k', 'x'));
     deleteWhileEvicted(world, [set('mine', 'y')]);
+    const release = withholdSwitch();
+    markAsLegacy(world.world(late));
     world.heal();
     world.run(5_000);
-    expect([usesCausalMerge(header(world, late)), shown(world, 'mine')]).toEqual([false, [null, 'y']]);
-    isUpgraded = true;
-    world.stopRegion(late);
-    world.startRegion(late);
+    expect(shown(world, 'mine')).toEqual([null, 'y']);
+    release();
     healed(world);
     expect([shown(world), shown(world, 'mine')]).toEqual([
       [null, null],
@@ -310,8 +292,7 @@ describe('regions on the legacy merge rule', () => {
   it.each(['waits', 'replaces'] as const)(
     'a region that was stopped in stage "%s" of a version 0.1 re-seeding rejoins after its upgrade',
     (stage) => {
-      let isUpgraded = false;
-      const world = started(3, { nodes: [1, 2, 1], featuresOf: () => (isUpgraded ? handshakeFeatures : earlier) });
+      const world = started(3, { nodes: [1, 2, 1] });
       const r2 = world.world('r2');
       world.ask('r1', set('k', 'x'));
       world.until(() => world.isConverged());
@@ -325,6 +306,8 @@ describe('regions on the legacy merge rule', () => {
       evict(world, 'r1', 'r2', 'r3');
       world.ask('r1', del('k'));
       world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
+      const release = withholdSwitch();
+      markAsLegacy(r2);
       const { origin, context, clock } = header(world, 'r2');
       const values = [{ key: 'third', value: null }];
       // Simulate that r2 has merged a page of r1's state, which lacks r3's write, and has collected later tombstones.
@@ -339,7 +322,7 @@ describe('regions on the legacy merge rule', () => {
       world.run(1_000);
       expect(header(world, 'r2').reseeding?.stage).toBe(stage);
       world.stopRegion('r2');
-      isUpgraded = true;
+      release();
       world.startRegion('r2');
       healed(world);
       expect(['k', 'mine', 'third'].map((key) => shown(world, key)[0])).toEqual([null, 'y', 'z']);

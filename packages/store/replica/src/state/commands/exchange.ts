@@ -1,18 +1,17 @@
 import type { RegionId } from '@skerry/base';
 import type { ChangeDefinitions } from '../machine.ts';
-import { bool, bytes, context, count, list, optional, record, region, stamp, text, valuesLayout } from '../record.ts';
-import type { AdoptedState, JoinedValues, MergedValues } from '../regions/region-changes.ts';
+import { bool, bytes, context, count, list, optional, record, region, stamp, text } from '../record.ts';
+import type { AdoptedState, JoinedValues } from '../regions/region-changes.ts';
 import { positionListLayout } from '../regions/region-log.ts';
 import { outLayout, positionsLayout } from '../regions/region-record.ts';
 import { endComparison } from '../regions/uncompared.ts';
 import { unseenRemovalsLayout } from '../values/unseen-removals.ts';
-import { join, merge } from '../values/exchanged.ts';
+import { join } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 
 /** The commands that apply the results of anti-entropy with another region. */
 export type AntiEntropyCommand =
   | ({ readonly kind: 'joinValues' } & JoinedValues)
-  | ({ readonly kind: 'mergeValues' } & MergedValues)
   | ({ readonly kind: 'adopt' } & AdoptedState)
   /** Marks as done the comparison with `region` that was requested at the Raft index `index`. */
   | { readonly kind: 'compared'; readonly region: RegionId; readonly index: number }
@@ -33,15 +32,6 @@ export const antiEntropyCommands: ChangeDefinitions<AntiEntropyCommand> = {
       values: optionalValuesLayout,
     },
     apply: join,
-  },
-  mergeValues: {
-    code: 18,
-    fields: { region, positions: positionsLayout, values: valuesLayout },
-    apply(machine, merged) {
-      // Ignore a page that was requested before this region learned of its eviction. Re-seeding compares the values
-      // that it receives with the local ones.
-      if (!machine.regions.isReplacing()) merge(machine, merged);
-    },
   },
   adopt: {
     code: 19,

@@ -1,5 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { recordFeature, safeEvictionFeature } from '../features.ts';
+import { enableCausalMerge } from '../legacy/reseeding.ts';
 import type { ChangeDefinitions } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
 import type { LogSegment, NextLog, RegionChange, Reports, StablePositions } from '../regions/region-changes.ts';
@@ -93,9 +94,9 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
   enableCausalMerge: {
     code: 46,
     fields: {},
-    apply({ regions: replication, outcome }) {
-      replication.enableCausalMerge();
-      outcome.regionsChanged = true;
+    apply(machine) {
+      enableCausalMerge(machine);
+      machine.outcome.regionsChanged = true;
     },
   },
   safeEviction: { code: 70, fields: {}, apply: ({ header }) => recordFeature(safeEvictionFeature, header) },

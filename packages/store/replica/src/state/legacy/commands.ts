@@ -28,6 +28,7 @@ import {
 } from '../record.ts';
 import type { LogSegment, NewLog } from '../regions/region-changes.ts';
 import { positionsLayout } from '../regions/region-record.ts';
+import { mergePage, type MergedValues } from './merge-values.ts';
 import { replaceValues, type ReplacedValues } from './replace-values.ts';
 import {
   reseed,
@@ -40,6 +41,7 @@ import {
 } from './reseeding.ts';
 
 export type LegacyCommand =
+  | ({ readonly kind: 'mergeValues' } & MergedValues)
   | ({ readonly kind: 'reseed' } & OwnEviction)
   | ({ readonly kind: 'offer' } & LogSegment)
   | ({ readonly kind: 'reseeded' } & ReseededRegion)
@@ -54,6 +56,11 @@ const logOrNone: Field<ReplicaId | null> = {
 };
 
 export const legacy: ChangeDefinitions<LegacyCommand> = {
+  mergeValues: {
+    code: 18,
+    fields: { region, positions: positionsLayout, values: valuesLayout },
+    apply: mergePage,
+  },
   reseed: {
     code: 21,
     fields: { from: region, ended: replica, yields: bool, outSince: stamp },

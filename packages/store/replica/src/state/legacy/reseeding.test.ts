@@ -6,19 +6,18 @@ import { StagedStore } from '../../store/staged-store.ts';
 import { decodeBatch } from '../batch.ts';
 import { StateMachine, type StateOptions } from '../state-machine.ts';
 
-/**
- * The Raft entries that a node of 0.1 applied in a region that both evicted others and was evicted, and the resulting
- * records.
- */
-const recorded = JSON.parse(readFileSync(new URL('testdata/re-seeding.json', import.meta.url), 'utf8')) as {
+interface RecordedLog {
   region: RegionId;
   initial: StateOptions['initial'];
   entries: [term: number, data: string][];
+  /** The header, values, ledger, legacy tombstones, tombstones and region logs after the last entry. */
   records: string[];
-};
+}
 
-it('replaying the log of a region that version 0.1 re-seeded produces the same records as 0.1 did', () => {
-  const { region, initial, entries, records } = recorded;
+/** Replays the recorded Raft entries of one replica, and compares the resulting records. */
+function expectReplay(file: string, expectedKinds: readonly string[]): void {
+  const text = readFileSync(new URL(`testdata/${file}`, import.meta.url), 'utf8');
+  const { region, initial, entries, records } = JSON.parse(text) as RecordedLog;
   const store = new StagedStore(new MemoryStorage());
   const state = new StateMachine(store, { region, partition: partitionId(0), generation: 0, initial });
   const kinds = new Set<string>();
@@ -32,12 +31,19 @@ it('replaying the log of a region that version 0.1 re-seeded produces the same r
     for (const { kind } of batch.commands) kinds.add(kind);
     state.apply(state.applied + 1, term, batch);
   }
-  expect([...kinds]).toEqual(
-    expect.arrayContaining(['reseed', 'offer', 'seeding', 'replaceValues', 'adopt', 'reseeded']),
-  );
+  expect([...kinds]).toEqual(expect.arrayContaining([...expectedKinds]));
   state.save();
   const { from, to } = state.keys;
   const stored = Array.from(store.scan({ from, to }), ({ key, value }) => `${key.slice(from.length)} ${toHex(value)}`);
-  // Header, values, ledger, legacy tombstones, tombstones and region logs.
   expect(stored.filter((line) => /^[hkodvg]/.test(line))).toEqual(records);
+}
+
+// The region both evicted others and was evicted.
+it('replaying the log of a region that version 0.1 re-seeded produces the same records as 0.1 did', () => {
+  expectReplay('re-seeding.json', ['reseed', 'offer', 'seeding', 'replaceValues', 'adopt', 'reseeded']);
+});
+
+// The simulator recorded this log with leaders that still proposed under the legacy rule.
+it('replaying replication, anti-entropy and collection under the legacy merge rule produces the recorded state', () => {
+  expectReplay('anti-entropy.json', ['remote', 'mergeValues', 'adopt', 'regionSet', 'expire']);
 });

@@ -1,10 +1,12 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, stampAfter, stampMax, type Dot, type Stamp } from '@skerry/crdt';
+import { causalMergeFeature, recordFeature } from '../features.ts';
 import type { Machine } from '../machine.ts';
 import type { AdoptedState, LogSegment } from '../regions/region-changes.ts';
 import { decodeRegionEntry, type Effect } from '../regions/region-entry.ts';
 import { originState } from '../regions/region-log.ts';
 import { unknownOrigin, withoutPositions } from '../regions/region-record.ts';
+import { applyByLegacyRule, usesLegacyMerge } from './merge-rule.ts';
 import { applyOffer, discardIfDeleted } from './offers.ts';
 
 /* The steps of a re-seeding. `commands.ts` explains why this directory exists. */
@@ -37,6 +39,41 @@ export interface ReseededRegion {
   readonly region: RegionId;
   readonly outSince: Stamp;
   readonly origin: ReplicaId;
+}
+
+/** Leaves the legacy rule. A re-seeding stops at its current stage, and anti-entropy completes it. */
+export function enableCausalMerge(machine: Machine): void {
+  const { header, regions } = machine;
+  if (!usesLegacyMerge(header)) return;
+  recordFeature(causalMergeFeature, header);
+  const { reseeding } = header;
+  if (reseeding !== null && !regions.isReplacing()) regions.forgetDots(reseeding.ended);
+  else if (reseeding?.stage === 'replaces') forgetOtherRegions(machine);
+  header.reseeding = null;
+  for (const known of [...header.regions.values()]) {
+    if (known.outSince === null) continue;
+    const outSince = known.evicted ? known.outSince : null;
+    header.regions.set(known.region, { ...known, outSince, report: withoutPositions(known.report) });
+  }
+  // Offered writes are now tracked by their dots in the causal context, so `offered` is no longer needed.
+  for (const state of header.origins.values()) {
+    state.ended ||= state.offered > 0;
+    state.offered = 0;
+  }
+}
+
+/**
+ * Removes the dots and logs of other regions, so that their writes arrive again. An interrupted re-seeding has
+ * dropped some of their values, which must not count as deletes.
+ */
+function forgetOtherRegions({ header: { origins, replicaRegions }, regions, values }: Machine): void {
+  regions.arrivals.clear();
+  for (const [writer, region] of replicaRegions) if (region !== regions.own) regions.forgetDots(writer);
+  for (const [origin, { region }] of [...origins]) {
+    if (region === regions.own) continue;
+    values.log.clear(origin);
+    origins.delete(origin);
+  }
 }
 
 /** Completes a re-seeding: the source region's causal context and log positions replace the local ones. */
@@ -154,7 +191,9 @@ export function acceptOffer(
 ): { dot: Dot; key: string }[] {
   const { header, regions, values, owns } = machine;
   const state = header.origins.get(origin) ?? originState(region);
-  if (regions.refusesStateExchange() || state.region !== region || !regions.isEvicted(region)) return [];
+  // The state is incomplete, or about to be replaced.
+  const refusesOffers = regions.isReplacing() && header.reseeding?.stage !== 'yields';
+  if (refusesOffers || state.region !== region || !regions.isEvicted(region)) return [];
   header.origins.set(origin, state);
   const settled: { dot: Dot; key: string }[] = [];
   entries.forEach((bytes, index) => {
@@ -188,7 +227,7 @@ function reapplyOwnLog(machine: Machine, from: number): void {
     const at = { origin, sequence: first + index };
     const { effects, settled } = decodeRegionEntry(bytes);
     const remaining = effects.flatMap((effect) => missingEffects(machine, effect));
-    values.applyRemote({ effects: remaining, settled }, at, { region: regions.own, isEnded: false });
+    applyByLegacyRule(machine, { effects: remaining, settled }, { at, region: regions.own, isEnded: false });
   });
 }
 

@@ -2,6 +2,7 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import { isTombstone, valueStamp, type Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import { safeEvictionFeature } from '../features.ts';
+import { applyByLegacyRule, usesLegacyMerge } from '../legacy/merge-rule.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { EntryPosition } from './own-log.ts';
 import { decodeRegionEntry, type RegionEntry } from './region-entry.ts';
@@ -233,7 +234,10 @@ export class Arrivals {
     const region = header.origins.get(at.origin)?.region;
     if (region === undefined) return;
     this.applying = { region, entry };
-    for (const dot of values.applyRemote(entry, at, { region, isEnded })) this.#settled.push(dot);
+    const settled = usesLegacyMerge(header)
+      ? applyByLegacyRule(this.#parts, entry, { at, region, isEnded })
+      : values.applyRemote(entry, at, region);
+    for (const write of settled) this.#settled.push(write);
     this.applying = null;
   }
 

@@ -64,19 +64,12 @@ export interface AdoptedState {
 }
 
 /**
- * A page of another region's values for the legacy merge rule. That region had applied `positions` when it read them.
+ * A page of another region's values. A null value means that the region has no such key. It read
+ * the values at `positions`, and `context`, `takenAway` and `collected` are from before that read.
  */
-export interface MergedValues {
+export interface JoinedValues {
   readonly region: RegionId;
   readonly positions: Positions;
-  readonly values: readonly { readonly key: string; readonly value: Uint8Array }[];
-}
-
-/**
- * A page of another region's values for causal-context merge. A null value means that the region has no such key. It
- * read the values at `positions`, and `context`, `takenAway` and `collected` are from before that read.
- */
-export interface JoinedValues extends Omit<MergedValues, 'values'> {
   readonly context: CausalContext;
   readonly takenAway: UnseenRemovals;
   readonly collected: Stamp;

@@ -1,11 +1,12 @@
 import { type RegionId, type ReplicaId } from '@skerry/base';
 import { CausalContext, compareStamps, stampAfter, stampMax, stampZero, type Dot, type Stamp } from '@skerry/crdt';
 import { Arrivals } from './arrivals.ts';
-import { isGone, fullyReplicatedLogs } from './ended-logs.ts';
+import { isGone } from './ended-logs.ts';
 import { requestComparisons } from './uncompared.ts';
 import { isAtLeast } from '../cluster-version.ts';
-import { remoteTxnFeature, usesCausalMerge, causalMergeFeature, recordFeature } from '../features.ts';
+import { remoteTxnFeature, recordFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
+import { fullyReplicatedLogs, retainsForEvicted, usesLegacyMerge } from '../legacy/merge-rule.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { AdoptedState, LogSegment, NextLog, RegionChange, Reports, StablePositions } from './region-changes.ts';
 import { encodeEntryList } from './region-entry.ts';
@@ -189,12 +190,6 @@ export class Regions {
     return record !== undefined && record.outSince !== null && (record.report?.positions.size ?? 0) > 0;
   }
 
-  /** True if `positions` has reached all positions in the region's recorded report. */
-  coversReportOf(region: RegionId, positions: Positions): boolean {
-    const wanted = this.#header.regions.get(region)?.report?.positions ?? new Map<ReplicaId, number>();
-    return Array.from(wanted).every(([origin, sequence]) => (positions.get(origin) ?? 0) >= sequence);
-  }
-
   /**
    * True while a re-seeding after an eviction replaces this region's state. Only the writes that it has offered
    * survive.
@@ -202,19 +197,6 @@ export class Regions {
   isReplacing(): boolean {
     const { reseeding, reseededFor } = this.#header;
     return reseeding !== null && compareStamps(reseeding.outSince, reseededFor) > 0;
-  }
-
-  /**
-   * True if this region must neither accept offers nor serve anti-entropy, because its state is incomplete or about to
-   * be replaced.
-   */
-  refusesStateExchange(): boolean {
-    return this.isReplacing() && this.#header.reseeding?.stage !== 'yields';
-  }
-
-  /** The log ID by which other regions know this region. During a re-seeding, it is still that of the ended log. */
-  advertisedOrigin(): ReplicaId {
-    return this.#header.reseeding?.ended ?? this.#header.origin;
   }
 
   /** True if the region was evicted and has not been readmitted. It may also have been removed. */
@@ -285,7 +267,8 @@ export class Regions {
       nodes: nodes ?? known?.nodes ?? [],
       evicted,
       changedAt: at,
-      outSince: evicted ? at : usesCausalMerge(header) ? null : (known?.outSince ?? null),
+      // Under the legacy rule, a region stays out until it has been re-seeded.
+      outSince: evicted ? at : usesLegacyMerge(header) ? (known?.outSince ?? null) : null,
       report: evicted ? withoutPositions(known?.report ?? this.#impliedReport(region)) : (known?.report ?? null),
     });
     this.#releaseEndedLogs();
@@ -299,7 +282,7 @@ export class Regions {
    */
   #impliedReport(region: RegionId): RegionReport | null {
     const header = this.#header;
-    if (!isAtLeast(header.clusterVersion, 6) || !usesCausalMerge(header)) return null;
+    if (!isAtLeast(header.clusterVersion, 6) || usesLegacyMerge(header)) return null;
     const [log, ...others] = [...header.origins].filter(([, state]) => state.region === region && !state.ended);
     return log === undefined || others.length > 0 ? null : { origin: log[0], head: 0, positions: new Map() };
   }
@@ -344,7 +327,7 @@ export class Regions {
       if (known === undefined || known.outSince !== null || this.#isObsoleteLog(report.origin)) continue;
       if (known.report !== null && known.report.origin === report.origin && known.report.head > report.head) continue;
       this.#header.regions.set(region, { ...known, report: mergeReports(known.report, report) });
-      if (!usesCausalMerge(this.#header)) this.#endEarlierLogs(region, report);
+      if (usesLegacyMerge(this.#header)) this.#endEarlierLogs(region, report);
       else if (known.report?.origin !== report.origin) {
         // A region with a new log may have lost what it had reported.
         this.#header.stable = undefined;
@@ -407,27 +390,6 @@ export class Regions {
     header.legacyTombstones.floor = stampMax(header.legacyTombstones.floor, legacyFloor);
   }
 
-  /** Switches to causal-context merge. A re-seeding that 0.1 began stops at its current stage, and a join completes it. */
-  enableCausalMerge(): void {
-    const header = this.#header;
-    if (usesCausalMerge(header)) return;
-    recordFeature(causalMergeFeature, header);
-    const { reseeding } = header;
-    if (reseeding !== null && !this.isReplacing()) this.#forgetDots(reseeding.ended);
-    else if (reseeding?.stage === 'replaces') this.#forgetOtherRegions();
-    header.reseeding = null;
-    for (const known of [...header.regions.values()]) {
-      if (known.outSince === null) continue;
-      const outSince = known.evicted ? known.outSince : null;
-      header.regions.set(known.region, { ...known, outSince, report: withoutPositions(known.report) });
-    }
-    // Offered writes are now tracked by their dots in the causal context, so `offered` is no longer needed.
-    for (const state of header.origins.values()) {
-      state.ended ||= state.offered > 0;
-      state.offered = 0;
-    }
-  }
-
   /**
    * Ends this region's log and starts a new one. The region was restored from a backup, and may have reused sequence
    * numbers and dots of the old log.
@@ -439,7 +401,7 @@ export class Regions {
     this.#values.own.end();
     this.#values.log.clear(ended);
     header.origins.set(ended, originState(this.own, state.applied));
-    this.#forgetDots(ended, keptDots);
+    this.forgetDots(ended, keptDots);
     this.#values.startNewLog(at);
     this.#values.own.begin(header.origin);
   }
@@ -448,27 +410,12 @@ export class Regions {
    * Removes the writer's dots above `kept` from the causal context, because other regions may have different writes
    * under the same dots.
    */
-  #forgetDots(writer: ReplicaId, kept = 0): void {
+  forgetDots(writer: ReplicaId, kept = 0): void {
     const all = CausalContext.empty();
     all.addRange(writer, kept + 1, positionMax);
     const header = this.#header;
     header.context = header.context.minus(all);
     header.retired &&= { ...header.retired, dots: header.retired.dots.minus(all) };
-  }
-
-  /**
-   * Removes the dots and logs of other regions, so that their writes arrive again. An interrupted re-seeding has
-   * dropped some of their values, which must not count as deletes.
-   */
-  #forgetOtherRegions(): void {
-    const { origins, replicaRegions } = this.#header;
-    this.arrivals.clear();
-    for (const [writer, region] of replicaRegions) if (region !== this.own) this.#forgetDots(writer);
-    for (const [origin, { region }] of [...origins]) {
-      if (region === this.own) continue;
-      this.#values.log.clear(origin);
-      origins.delete(origin);
-    }
   }
 
   /**
@@ -484,19 +431,18 @@ export class Regions {
         ([origin, applied]) => [origin, Math.min(applied, this.#reachedByAll(origin, regions))] as const,
       ),
     );
-    if (usesCausalMerge(this.#header)) {
-      const known = { header: this.#header, region: this.own };
-      // Do not wait for a log from which nothing has arrived, or for the rest of a log that was replaced or whose
-      // region is evicted.
-      for (const origin of this.#values.tombstones.awaitedOrigins())
-        if (!stable.has(origin)) stable.set(origin, positionMax);
-      for (const [origin, sequence] of stable)
-        if (sequence === this.applied(origin) && isGone(origin, known)) stable.set(origin, positionMax);
+    if (usesLegacyMerge(this.#header)) {
+      if (retainsForEvicted(this.#header)) return stable;
+      for (const origin of fullyReplicatedLogs(origins, stable)) stable.set(origin, positionMax);
       return stable;
     }
-    // An evicted region may still have entries of the ended logs, and offer them later.
-    if (this.evictedRegions().length > 0) return stable;
-    for (const origin of fullyReplicatedLogs(origins, stable)) stable.set(origin, positionMax);
+    const known = { header: this.#header, region: this.own };
+    // Do not wait for a log from which nothing has arrived, or for the rest of a log that was replaced or whose
+    // region is evicted.
+    for (const origin of this.#values.tombstones.awaitedOrigins())
+      if (!stable.has(origin)) stable.set(origin, positionMax);
+    for (const [origin, sequence] of stable)
+      if (sequence === this.applied(origin) && isGone(origin, known)) stable.set(origin, positionMax);
     return stable;
   }
 
@@ -507,14 +453,14 @@ export class Regions {
     for (const [origin, state] of this.#header.origins)
       if (state.endedAt !== null && stable.get(origin) === positionMax) state.endedAt = new Map();
     const { legacyTombstones } = this.#values;
-    const retainsForEvicted = this.#retainsForEvicted();
-    if (!retainsForEvicted && legacyTombstones.canDrop) legacyTombstones.drop(limit);
+    const isRetaining = retainsForEvicted(this.#header);
+    if (!isRetaining && legacyTombstones.canDrop) legacyTombstones.drop(limit);
     const highest = this.#values.tombstones.collect(
       stable,
       { untilMs: this.#header.clusterMs - keepMs, limit },
       (key, record) => {
         this.#values.history.onCollected(key, record);
-        if (retainsForEvicted) legacyTombstones.add(key, record.value);
+        if (isRetaining) legacyTombstones.add(key, record.value);
       },
     );
     if (highest !== null) this.#header.collected = stampMax(this.#header.collected, highest);
@@ -523,7 +469,7 @@ export class Regions {
   /** Identifies the next work of {@link collectTombstones}; null if it has none. */
   firstCollectable(untilMs: number): string | number | null {
     const { tombstones, legacyTombstones } = this.#values;
-    if (legacyTombstones.canDrop && !this.#retainsForEvicted()) return this.#header.legacyTombstones.count;
+    if (legacyTombstones.canDrop && !retainsForEvicted(this.#header)) return this.#header.legacyTombstones.count;
     return tombstones.firstCollectable(this.stablePositions(), untilMs);
   }
 
@@ -534,11 +480,6 @@ export class Regions {
       if (state.bytes > 0 && this.#values.log.canTrim(origin, state, this.#firstUnacknowledged(origin, state, regions)))
         return `${origin}/${state.first}`;
     return null;
-  }
-
-  /** True if the legacy merge rule is in use and a region is evicted. Logs and legacy tombstones are then retained. */
-  #retainsForEvicted(): boolean {
-    return !usesCausalMerge(this.#header) && this.evictedRegions().length > 0;
   }
 
   /**
@@ -592,9 +533,7 @@ export class Regions {
 
   /** The first entry that must be retained, because some region has not applied it. */
   #firstUnacknowledged(origin: ReplicaId, { applied, first }: OriginState, regions: readonly RegionRecord[]): number {
-    // Keep all entries. An evicted region may itself have evicted this region and all others, and this region must then
-    // offer their later writes.
-    if (this.#retainsForEvicted()) return first;
+    if (retainsForEvicted(this.#header)) return first;
     return Math.min(applied, this.#reachedByAll(origin, regions)) + 1;
   }
 

@@ -27,7 +27,7 @@ class Machine {
   readonly state: StateMachine;
   #index = 1;
 
-  constructor() {
+  constructor(rule: 'causal' | 'legacy' = 'causal') {
     const initial = { config: simpleConfig([nodeId('n1')]), applied: 1, term: 1 };
     this.state = new StateMachine(new StagedStore(new MemoryStorage()), {
       region: regionId('r1'),
@@ -35,6 +35,7 @@ class Machine {
       generation: 0,
       initial,
     });
+    if (rule === 'causal') this.apply({ kind: 'enableCausalMerge' });
     this.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: false, changedAt: null });
   }
 
@@ -170,7 +171,7 @@ describe('applying region-log entries (I7, I10)', () => {
   });
 
   it('ignores an entry from an evicted region that another region has already relayed', () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     const third = regionId('r3');
     machine.apply({ kind: 'regionSet', region: third, urls: [], nodes: null, evicted: false, changedAt: null });
     const op: Operation = {
@@ -209,7 +210,7 @@ describe('applying region-log entries (I7, I10)', () => {
   });
 
   it("writes nothing while the region's state is being replaced by another region's: consistent calls are not applied, and quorum-less ones stay pending", () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     const id = { client: clientId('0'.repeat(32)), sequence: 1, answeredBelow: 0 };
     const { header } = machine.state;
     machine.apply({
@@ -304,7 +305,7 @@ describe('the region log of a region that has just learned of a second region', 
 
 describe('entries from an evicted region whose log was truncated at its size limit', () => {
   it('are accepted despite the gap before them, so that the region does not resend them forever', () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     machine.apply({ kind: 'offer', region: remote, origin, first: 5, entries: [5, 6].map(entry) });
     machine.apply({ kind: 'offer', region: remote, origin, first: 6, entries: [6, 7].map(entry) });
@@ -315,7 +316,7 @@ describe('entries from an evicted region whose log was truncated at its size lim
 
 describe('an entry from an evicted region whose clock was ahead', () => {
   it('keeps its original timestamp, which other regions may already have (I9, simulator, seed 85500339 with evictions)', () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     const stamp = { wallMs: 9_000, counter: 0, replica: origin };
     const body: Operation['body'] = { type: 'multiRegister', value: utf8Encode('v'), replaces: [], evicts: [] };
@@ -332,7 +333,7 @@ describe("the old log of a region that was re-seeded (given another region's sta
    * collected.
    */
   function readmitted(): Machine {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     machine.remote(1, 1);
     machine.apply(report(origin));
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
@@ -387,7 +388,7 @@ describe("the old log of a region that was re-seeded (given another region's sta
 
 describe("entries that arrive while the region's state is being replaced by another region's", () => {
   it('are not applied until the replacement ends, because the old causal context would cause false removals (I12, seed 1794783163)', () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     const { header } = machine.state;
     machine.remote(1, 1);
     header.reseeding = { stage: 'waits', from: remote, ended: replicaId(9), outSince: stampZero, until: 0 };
@@ -410,7 +411,7 @@ describe('an entry that was accepted from an evicted region', () => {
   };
 
   it('during a re-seeding is not applied again if the adopted state has already seen it (I11, seed 1016)', () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     machine.apply(out);
     const { header } = machine.state;
     const outSince = { wallMs: 900, counter: 0, replica: replicaId(5) };
@@ -439,7 +440,7 @@ describe('an entry that was accepted from an evicted region', () => {
   });
 
   it('during a re-seeding goes to the conflict ledger if the source of the state has collected a later delete (I11)', () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     machine.apply(out);
     const { header } = machine.state;
     const outSince = { wallMs: 900, counter: 0, replica: replicaId(5) };
@@ -478,7 +479,7 @@ describe('an entry that was accepted from an evicted region', () => {
   });
 
   it("stays accepted after merging a state that has less of that region's log, because other regions were told of the acceptance (I9, seed 1087)", () => {
-    const machine = new Machine();
+    const machine = new Machine('legacy');
     machine.remote(1, 1);
     machine.apply(out);
     machine.apply({ kind: 'offer', region: remote, origin, first: 2, entries: [2, 3, 4].map(entry) });

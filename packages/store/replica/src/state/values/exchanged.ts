@@ -3,14 +3,12 @@ import {
   compareStamps,
   isTombstone,
   joinValues,
-  mergeValues,
   partOf,
   stampAfter,
   stampMax,
   undoStaleWrites,
   valueStamp,
   withoutCollectedEdits,
-  withoutSeen,
   expiredForm,
   losesRenewedContent,
   visiblePart,
@@ -22,7 +20,7 @@ import { isAtLeast } from '../cluster-version.ts';
 import type { StateHeader } from '../header.ts';
 import { publishedValue, type KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
-import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
+import type { JoinedValues } from '../regions/region-changes.ts';
 import type { Positions } from '../regions/region-record.ts';
 import { predates, requestComparisons } from '../regions/uncompared.ts';
 import { sameParts, sameRegister } from './value-comparison.ts';
@@ -104,25 +102,6 @@ export function withoutStaleEffects(
   };
 }
 
-/**
- * Merges a page of another region's values by the legacy rule, which requires that each side has applied every delete
- * whose tombstone the other side has collected.
- */
-export function merge(machine: State, page: MergedValues): void {
-  const { header, values, owns } = machine;
-  for (const { key, value: bytes } of page.values) {
-    if (!owns(key)) continue;
-    const current = values.read(key);
-    const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
-    // A restored region may have made deletes that no other region will receive. It accepts those values again, because
-    // the regions would otherwise never converge.
-    const theirs = decodeAttributedValue(bytes);
-    const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
-    const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
-    storeMerged(machine, { key, current, theirs, joined }, page);
-  }
-}
-
 interface MergedKey {
   readonly key: string;
   readonly current: KeyRecord | null;
@@ -130,7 +109,7 @@ interface MergedKey {
   readonly joined: JoinResult;
 }
 
-function storeMerged(
+export function storeMerged(
   { header, values, regions }: State,
   { key, current, theirs, joined: { state, discarded } }: MergedKey,
   { region, positions }: { readonly region: RegionId; readonly positions: Positions },

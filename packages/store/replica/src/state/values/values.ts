@@ -42,7 +42,7 @@ import {
 import type { Promotion } from '../promotion/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
-import { usesCausalMerge, recordFeaturesOf, safeEvictionFeature } from '../features.ts';
+import { recordFeaturesOf, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
 import { isAtLeast } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
@@ -96,6 +96,22 @@ interface ApplyContext {
   readonly isLeased?: boolean;
   /** See {@link Run}. */
   readonly earlier?: readonly Operation[] | undefined;
+}
+
+/** An entry of another region's log while its writes are applied. */
+interface OpenRemoteEntry {
+  readonly entry: RegionEntry;
+  readonly at: EntryPosition;
+  readonly region: RegionId;
+  /** The sequence numbers of the writes that a lease will delete. */
+  readonly leasedDots: ReadonlySet<number> | null;
+  /** The index of the entry's first change among those of the batch. */
+  readonly firstChange: number;
+}
+
+export interface SettledWrite {
+  readonly dot: Dot;
+  readonly key: string;
 }
 
 interface ValuesParts extends MachineParts {
@@ -415,65 +431,75 @@ export class Values {
   }
 
   /** Applies the next entry of another region's log. Returns the dots that it settled. */
-  applyRemote(
-    entry: RegionEntry,
-    at: EntryPosition,
-    { region, isEnded }: { region: RegionId; isEnded: boolean },
-  ): readonly { dot: Operation['dot']; key: string }[] {
+  applyRemote(entry: RegionEntry, at: EntryPosition, region: RegionId): readonly SettledWrite[] {
     const { header } = this.#parts;
-    const usesCausalContext = usesCausalMerge(header);
-    const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
-    const skipped = entry.fields?.skipped;
-    if (skipped !== undefined) header.context.addRange(at.origin, skipped.from, skipped.to);
-    const leasedDots = leased === undefined ? null : new Set(leased);
-    this.publishExpiriesOf(entry.effects);
-    this.history.note = note;
-    if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
-    const changeCount = this.#changes.length;
-    for (const { key, op, earlier } of this.#runsOf(entry)) {
-      if (op.stamp.wallMs > this.#batch.clampMs) this.#stampsAhead++;
-      if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
+    const remote = this.beginRemote(entry, at, region);
+    for (const run of this.#runsOf(entry)) {
+      const { key, op } = run;
+      this.observeRemote(op, region);
       // The write already arrived by another route, and may have been deleted and collected since.
-      if ((isEnded || usesCausalContext) && header.context.has(op.dot)) continue;
+      if (header.context.has(op.dot)) continue;
       const current = this.read(key);
-      let remainder: Operation | null = op;
-      if (usesCausalContext) remainder = lateEffect({ key, op }, { current, known: header });
-      else if (isEnded) remainder = this.remainderOf(op, { key, current });
+      const remainder = lateEffect({ key, op }, { current, known: header });
       if (remainder === null) header.context.add(op.dot);
-      else if (
-        usesCausalContext &&
-        current !== null &&
-        (isOrphan(remainder, { value: current.value, seen: header.context }) ||
-          this.#editsCollectedDocument(remainder, current))
-      ) {
+      else if (current !== null && this.#editsDeletedDocument(remainder, current)) {
         header.context.add(op.dot);
         this.conflicts.recordLostWrite(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
-      } else if (
-        isEnded &&
-        !usesCausalContext &&
-        (current === null || isTombstone(current.value)) &&
-        this.#mayBeDeleted(remainder)
-      ) {
-        header.takenAway.record(key, op.body, header.context);
-        this.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: header.collected });
-      } else {
-        const isLeased = leasedDots?.has(op.dot.sequence) === true;
-        const { value } = this.#apply(key, remainder, { current, at, region, isLeased, earlier });
-        if (compareStamps(op.stamp, header.collected) <= 0 && !isTombstone(value)) requestComparisons(header);
-        if (region !== this.#parts.region) this.applyFollowUp(key, value);
-      }
+      } else this.mergeRemote(run, { remainder, current }, remote);
     }
-    if (entry.effects.length > 1 && isAtLeast(header.clusterVersion, 7)) dropIntermediate(this.#changes, changeCount);
-    this.history.endRevision();
-    for (const dot of entry.settled) header.context.add(dot);
-    return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
+    return this.endRemote(remote);
+  }
+
+  #editsDeletedDocument(op: Operation, current: KeyRecord): boolean {
+    const seen = this.#parts.header.context;
+    return isOrphan(op, { value: current.value, seen }) || this.#editsCollectedDocument(op, current);
   }
 
   /** Joins only the writes that need none of the checks for duplicate and late writes. */
   #runsOf({ effects }: RegionEntry): Iterable<Run> {
     const { header } = this.#parts;
-    if (effects.length < 2 || !isAtLeast(header.clusterVersion, 7) || !usesCausalMerge(header)) return effects;
+    if (effects.length < 2 || !isAtLeast(header.clusterVersion, 7)) return effects;
     return runsOf(effects, ({ dot, stamp }) => !header.context.has(dot) && compareStamps(stamp, header.collected) > 0);
+  }
+
+  /** Applies what precedes the entry's writes. This and the next three steps are public for the replay of old logs. */
+  beginRemote(entry: RegionEntry, at: EntryPosition, region: RegionId): OpenRemoteEntry {
+    const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
+    const skipped = entry.fields?.skipped;
+    if (skipped !== undefined) this.#parts.header.context.addRange(at.origin, skipped.from, skipped.to);
+    this.publishExpiriesOf(entry.effects);
+    this.history.note = note;
+    if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
+    const leasedDots = leased === undefined ? null : new Set(leased);
+    return { entry, at, region, leasedDots, firstChange: this.#changes.length };
+  }
+
+  /** Records what a write shows about its writer, whether or not it takes effect. */
+  observeRemote({ stamp, dot }: Operation, region: RegionId): void {
+    const { replicaRegions } = this.#parts.header;
+    if (stamp.wallMs > this.#batch.clampMs) this.#stampsAhead++;
+    if (!replicaRegions.has(dot.replica)) replicaRegions.set(dot.replica, region);
+  }
+
+  /** Merges `remainder`, the part of the write that still takes effect, into the key's `current` record. */
+  mergeRemote(
+    { key, op, earlier }: Run,
+    { remainder, current }: { readonly remainder: Operation; readonly current: KeyRecord | null },
+    { at, region, leasedDots }: OpenRemoteEntry,
+  ): void {
+    const { header } = this.#parts;
+    const isLeased = leasedDots?.has(op.dot.sequence) === true;
+    const { value } = this.#apply(key, remainder, { current, at, region, isLeased, earlier });
+    if (compareStamps(op.stamp, header.collected) <= 0 && !isTombstone(value)) requestComparisons(header);
+    if (region !== this.#parts.region) this.applyFollowUp(key, value);
+  }
+
+  endRemote({ entry, firstChange }: OpenRemoteEntry): readonly SettledWrite[] {
+    const { header } = this.#parts;
+    if (entry.effects.length > 1 && isAtLeast(header.clusterVersion, 7)) dropIntermediate(this.#changes, firstChange);
+    this.history.endRevision();
+    for (const dot of entry.settled) header.context.add(dot);
+    return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
   }
 
   /** Returns `op`, or if another write removed it before it arrived, the delete that remains of it (or null). */
@@ -647,16 +673,6 @@ export class Values {
     if (register?.type !== 'register' || register.value === null || header.context.has(register.dot)) return;
     if (isAtLeast(header.clusterVersion, 5) && !sameRegister(after, before))
       header.takenAway.recordDiscarded(register.dot);
-  }
-
-  /**
-   * True if a tombstone that beats this write from an ended log may have been collected, because collection no longer
-   * waited for that region. An existing tombstone may belong to an earlier delete in the same log. The region that
-   * applied the entry first still had the tombstone, so a write that survived there arrives through anti-entropy. Until
-   * then its dot must stay out of the causal context, or the merge would treat the write as removed.
-   */
-  #mayBeDeleted({ body, stamp }: Operation): boolean {
-    return body.type !== 'delete' && compareStamps(stamp, this.#parts.header.collected) <= 0;
   }
 
   #clamp(stamp: Stamp): Stamp {

@@ -1,6 +1,6 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { fullyReplicatedLogs } from './ended-logs.ts';
+import { fullyReplicatedLogs } from './merge-rule.ts';
 
 type Log = readonly [
   name: number,
