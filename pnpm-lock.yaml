@@ -220,7 +220,7 @@ importers:
         version: link:../../delivery/delivery
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../../store/delivery-records
       '@skerry/processes':
         specifier: workspace:*
         version: link:../../shared/processes
@@ -278,7 +278,7 @@ importers:
         version: link:../../delivery/delivery
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../../store/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -318,7 +318,7 @@ importers:
         version: link:../../shared/base
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../../store/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -352,7 +352,7 @@ importers:
         version: link:../../store/crdt
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../../store/delivery-records
       '@skerry/etcd':
         specifier: workspace:*
         version: link:../../store/etcd
@@ -422,7 +422,7 @@ importers:
         version: link:../delivery
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../delivery-records
+        version: link:../../store/delivery-records
       '@skerry/directory-lock':
         specifier: workspace:*
         version: link:../../shared/directory-lock
@@ -452,7 +452,7 @@ importers:
         version: link:../../store/client
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../delivery-records
+        version: link:../../store/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -480,7 +480,7 @@ importers:
         version: link:../../store/client
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../delivery-records
+        version: link:../../store/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -495,15 +495,6 @@ importers:
         specifier: workspace:*
         version: link:../../verification/testing
 
-  packages/delivery/delivery-records:
-    dependencies:
-      '@skerry/api':
-        specifier: workspace:*
-        version: link:../../store/api
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-
   packages/delivery/schemas:
     dependencies:
       '@skerry/base':
@@ -511,7 +502,7 @@ importers:
         version: link:../../shared/base
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../delivery-records
+        version: link:../../store/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -573,7 +564,7 @@ importers:
         version: link:../crdt
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../protocol
@@ -594,7 +585,7 @@ importers:
         version: link:../../shared/base
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../delivery-records
       '@skerry/sockets':
         specifier: workspace:*
         version: link:../../shared/sockets
@@ -611,6 +602,15 @@ importers:
         specifier: workspace:*
         version: link:../../shared/base
 
+  packages/store/delivery-records:
+    dependencies:
+      '@skerry/api':
+        specifier: workspace:*
+        version: link:../api
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+
   packages/store/etcd:
     dependencies:
       '@skerry/api':
@@ -621,7 +621,7 @@ importers:
         version: link:../../shared/base
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../delivery-records
       '@skerry/sockets':
         specifier: workspace:*
         version: link:../../shared/sockets
@@ -673,7 +673,7 @@ importers:
         version: link:../../shared/base
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../delivery-records
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
@@ -711,9 +711,6 @@ importers:
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
-      '@skerry/delivery-records':
-        specifier: workspace:*
-        version: link:../../delivery/delivery-records
       '@skerry/raft':
         specifier: workspace:*
         version: link:../raft
@@ -761,7 +758,7 @@ importers:
         version: link:../../delivery/delivery
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../../delivery/delivery-records
+        version: link:../../store/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -786,6 +783,9 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../../store/client
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../store/delivery-records
       '@skerry/node':
         specifier: workspace:*
         version: link:../../apps/node
@@ -824,7 +824,7 @@ importers:
         version: link:../packages/store/client
       '@skerry/delivery-records':
         specifier: workspace:*
-        version: link:../packages/delivery/delivery-records
+        version: link:../packages/store/delivery-records
       '@skerry/link-nats':
         specifier: workspace:*
         version: link:../packages/store/link-nats

@@ -2,11 +2,11 @@ import { settingsBytesMax } from '../../packages/apps/cli/src/base/text-file.ts'
 import { patternsMax, schemasMax } from '../../packages/apps/server/src/delivery/services/http/schema-routes.ts';
 import { heapBytesPerKey, rollbackHeapShare } from '../../packages/apps/server/src/runtime/heap.ts';
 import { filterBytesMax } from '../../packages/delivery/agent/src/hooks.ts';
-import { changeRuleLimits } from '../../packages/delivery/delivery-records/src/change-rules.ts';
-import { patternBytesMax, wildcardsMax } from '../../packages/delivery/delivery-records/src/key-patterns.ts';
-import { candidateLimits } from '../../packages/delivery/delivery-records/src/rollouts.ts';
-import { schemaRecordLimits } from '../../packages/delivery/delivery-records/src/schema-records.ts';
-import { stagesMax } from '../../packages/delivery/delivery-records/src/stages.ts';
+import { changeRuleLimits } from '../../packages/store/delivery-records/src/change-rules.ts';
+import { patternBytesMax, wildcardsMax } from '../../packages/store/delivery-records/src/key-patterns.ts';
+import { candidateLimits } from '../../packages/store/delivery-records/src/rollouts.ts';
+import { schemaRecordLimits } from '../../packages/store/delivery-records/src/schema-records.ts';
+import { stagesMax } from '../../packages/store/delivery-records/src/stages.ts';
 import { manifestBytesMax } from '../../packages/delivery/delivery/src/manifest/manifest-file.ts';
 import { variablesMax } from '../../packages/delivery/delivery/src/manifest/templates.ts';
 import { replacedBytesMax } from '../../packages/delivery/delivery/src/rollout/starting/start.ts';

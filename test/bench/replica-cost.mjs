@@ -120,6 +120,7 @@ function startMachines() {
         region: regionId('r'),
         regions: [],
         linkHasLog: false,
+        isPurgeable: () => false,
         replica: replicaId(i + 1),
         partitionCount: 1,
         bootstrap: names,

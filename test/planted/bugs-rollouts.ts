@@ -103,7 +103,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'A change counts as run by every instance that reads its key, even if an override hides it.',
     edits: [
       {
-        file: 'packages/delivery/delivery-records/src/rollout-effect.ts',
+        file: 'packages/store/delivery-records/src/rollout-effect.ts',
         find: '.some((stack) => takesEffect(key, stack))',
         replace: '.some((stack) => takesEffect(key, stack) || stack.length > 0)',
       },

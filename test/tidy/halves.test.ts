@@ -2,10 +2,7 @@ import { expect, test } from 'vitest';
 import { halfFindings } from './halves.ts';
 
 const layers = { server: { packages: [], externals: [], wiring: ['node/wiring.ts'] } };
-const delivery = ['schemas', 'delivery-records'].map((name) => ({
-  path: `packages/delivery/${name}/src/index.ts`,
-  text: '',
-}));
+const delivery = [{ path: 'packages/delivery/schemas/src/index.ts', text: '' }];
 const messagesOf = (path: string, specifier: string) =>
   halfFindings([...delivery, { path: `packages/${path}`, text: `import '${specifier}';` }], layers).map(
     ({ message }) => message,
@@ -21,7 +18,7 @@ test.each([
 });
 
 test.each([
-  ['store/client/src/a.ts', '@skerry/delivery-records'],
+  ['store/client/src/a.ts', '@skerry/protocol'],
   ['apps/server/src/node/wiring.ts', '../delivery/checks/a.ts'],
   ['apps/server/src/delivery/checks/a.ts', '@skerry/schemas'],
   ['apps/server/src/http/a.test.ts', '@skerry/schemas'],

@@ -7,7 +7,6 @@ export function halfFindings(files: readonly SourceFile[], layers: Layers): Find
   const deliveryPackages = new Set(
     files.filter(({ path }) => path.startsWith('packages/delivery/')).map(({ path }) => packageOf(path)),
   );
-  deliveryPackages.delete('delivery-records');
   return files.flatMap(({ path, text }) => {
     const wiring = layers[packageOf(path) ?? '']?.wiring;
     const isOfStore = wiring === undefined ? /^packages\/(?:store|shared)\//.test(path) : !isInDelivery(path);

@@ -56,6 +56,7 @@ class Machine {
         region: regionId('r'),
         regions: [],
         linkHasLog: false,
+        isPurgeable: () => false,
         replica: replicaId(number),
         partitionCount: partitions,
         bootstrap: region.names,

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { nodeId, regionId, replicaId } from '@skerry/base';
+import { isPurgeable } from '@skerry/delivery-records';
 import {
   Replica,
   storedOutdatedBy,
@@ -365,6 +366,7 @@ function replicaOptions(config: ServerConfig, storage: NodeStorage, urls: Urls):
     ...(config.replication === 0 ? {} : { replication: config.replication }),
     zone: config.zone ?? '',
     weight: config.weight,
+    isPurgeable,
     random: cryptoRandom(),
     timing: config.timing,
     limits: config.limits,

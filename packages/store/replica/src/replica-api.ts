@@ -138,6 +138,11 @@ export interface ReplicaOptions {
   readonly weight?: number;
   /** The most keys that this node holds for the response to one read of an interval. Default: no limit besides the one in bytes. */
   readonly intervalKeysMax?: number;
+  /**
+   * True for a key whose value can reveal the values of other keys. A watch replays no past state of such a key, because those
+   * values may have been purged since, and a purge cannot find the states that are gone.
+   */
+  readonly isPurgeable: (key: string) => boolean;
   readonly random: Random;
   readonly timing: ReplicaTiming;
   readonly limits: ReplicaLimits;

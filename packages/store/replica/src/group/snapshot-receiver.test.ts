@@ -22,6 +22,7 @@ it('a snapshot contains no records from an earlier, interrupted transfer', () =>
     bootstrap: null,
     regions: [],
     linkHasLog: false,
+    isPurgeable: () => false,
     urls: { peerUrl: '', clientUrl: '', adminUrl: '' },
     random: new SeededRandom(1),
     timing: defaultTiming,

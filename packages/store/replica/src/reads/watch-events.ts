@@ -1,4 +1,3 @@
-import { isPurgeable } from '@skerry/delivery-records';
 import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
 import { compareStamps, stampToText, valueVersion, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
@@ -45,12 +44,9 @@ export function belongsTo({ id, turn: { slices } }: Partition, key: string): boo
   return !slices.isSplit || slices.partitionOf(key) === id;
 }
 
-/**
- * True for a past state of a rollout record that can reveal values of keys. A watch does not replay it, because those
- * values may have been purged since, and a purge cannot find the records that are gone.
- */
-export function isOutdatedRecord({ state }: Partition, { key, value, stamp }: Change): boolean {
-  if (value === null || !isPurgeable(key)) return false;
+/** True for a past state of a record that `isPurgeable` names, which a watch must not replay. */
+export function isOutdatedRecord({ state, turn }: Partition, { key, value, stamp }: Change): boolean {
+  if (value === null || !turn.options.isPurgeable(key)) return false;
   const current = state.read(key)?.value ?? null;
   return current === null || compareStamps(valueVersion(current), stamp) !== 0;
 }

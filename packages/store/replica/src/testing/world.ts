@@ -213,6 +213,7 @@ export class World {
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),
         ...this.#options.traitsOf?.(machine.name),
         urls: { peerUrl: `ws://${name}/peer`, clientUrl: `ws://${name}/client`, adminUrl: `http://${name}/admin` },
+        isPurgeable: () => false,
         random: this.#random.fork(),
         timing: { ...defaultTiming, ...this.#options.timing },
         limits: { ...defaultLimits, ...this.#options.limits },

@@ -1,4 +1,5 @@
 import { assertPresent, replicaId, type NodeId, type RegionId, type SeededRandom } from '@skerry/base';
+import { isPurgeable } from '@skerry/delivery-records';
 import {
   readClocks,
   SkerryNode,
@@ -280,6 +281,7 @@ export class Machine {
       ...(this.isRestored && { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) }),
       regions: settings.regions.map((region) => ({ region, urls: [`ws://${region}`] })),
       urls: urlsOf(this.name),
+      isPurgeable,
       random: this.#options.random.fork(),
       timing,
       limits,
