@@ -306,7 +306,7 @@ export class Partition implements OfflineCore {
   }
 
   /**
-   * `reset` is true if the peer closed the connection, so its process has probably exited. It is false after a timeout.
+   * `wasClosedByPeer` is true if the peer closed the connection, so its process has probably exited. It is false after a timeout.
    */
   peerDown(node: NodeId, wasClosedByPeer: boolean): void {
     if (this.isLeader) this.raft.reportUnreachable(node);

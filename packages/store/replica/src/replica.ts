@@ -330,7 +330,7 @@ export class Replica {
 
   /**
    * The connection of a watch has room for the next page. The watch waits for this call after a page with `more` or
-   * `wasClosedByPeer: 'more'`, and after a page of `changes` that has events.
+   * `reset: 'more'`, and after a page of `changes` that has events.
    */
   watchReady(handle: RequestHandle, now: Now): void {
     this.#turn.now = now;
