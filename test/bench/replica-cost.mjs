@@ -91,7 +91,7 @@ function ask() {
 }
 
 function pendingCount() {
-  return asked.replica.status().partitions[0].pending;
+  return asked.replica.status.node().partitions[0].pending;
 }
 
 function isolate(isCut) {
@@ -140,7 +140,7 @@ function startMachines() {
 }
 
 function awaitLeader() {
-  const find = () => machines.find(({ replica }) => replica.status().partitions[0].role === 'leader');
+  const find = () => machines.find(({ replica }) => replica.status.node().partitions[0].role === 'leader');
   while (find() === undefined) step(true);
   for (let i = 0; i < 300; i++) step(true);
   return find();

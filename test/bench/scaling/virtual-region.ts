@@ -190,7 +190,7 @@ export class VirtualRegion {
     return this.names.map(
       (name) =>
         this.machine(name)
-          .replica.status()
+          .replica.status.node()
           .partitions.filter(({ leader, quorum }) => leader === name && quorum).length,
     );
   }
@@ -201,7 +201,7 @@ export class VirtualRegion {
     return first === undefined
       ? []
       : this.machine(first)
-          .replica.status()
+          .replica.status.node()
           .partitions.map(({ leader }) => leader);
   }
 

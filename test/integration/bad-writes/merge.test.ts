@@ -34,7 +34,7 @@ async function backupsOf(cluster: VirtualCluster, initialPartitions: number): Pr
       if (replica === null || running === null) continue;
       const origin = { cluster: 'test', region, node };
       const applied = (): (number | null)[] =>
-        replica.status().partitions.map((one) => (one.role === 'elsewhere' ? null : one.applied));
+        replica.status.node().partitions.map((one) => (one.role === 'elsewhere' ? null : one.applied));
       const { requests } = running;
       const parts = { requests, applied, save: () => {}, replica: () => replica, initialPartitions, origin };
       const snapshot = new BackupSnapshot(parts, 'hosted');

@@ -26,7 +26,7 @@ function record(): Recorded {
   const write = (value: string): After['partitions'] => {
     world.ask('r1', txn([put(k1, value), put(k2, value)]));
     world.run(500);
-    const { partitions } = world.world('r1').replica('n1').seen();
+    const { partitions } = world.world('r1').replica('n1').status.seen();
     return partitions.map(({ partition, positions }) => ({ partition, positions, dots: [] }));
   };
   const before = write('old');

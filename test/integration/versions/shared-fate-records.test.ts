@@ -50,7 +50,7 @@ test('a replica that starts with the record of a divergence stays out of service
   world.crash('n1');
   world.restore('n1', [...world.backup('n1'), { key: 'r/0000/diverged', value: recorded('r/0000/diverged') }]);
   world.start('n1');
-  expect(world.replica('n1').outOfService()).toEqual([{ kind: 'diverged', partition: 0, index: 300 }]);
+  expect(world.replica('n1').status.outOfService()).toEqual([{ kind: 'diverged', partition: 0, index: 300 }]);
 });
 
 test('the record of a key with a renewed deadline keeps its bytes', () => {

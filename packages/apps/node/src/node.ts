@@ -79,7 +79,7 @@ export class SkerryNode {
     const { runtime, log } = parts;
     const { partitions: partitionCount, timing, limits } = settings;
     const common = { runtime, region: regionId(settings.region), partitionCount, clusterNowMs: this.clusterNowMs };
-    const access = (this.access = new NodeAccess(settings, parts, () => this.#replica));
+    const access = (this.access = new NodeAccess(settings, parts, () => this.#replica?.status ?? null));
     this.#ruleFreshness = this.#newRuleFreshness();
     const requests = (this.requests = new OpenRequests(this.#requestTarget(), {
       ...timersOf(runtime),
@@ -93,14 +93,15 @@ export class SkerryNode {
       limits,
     }));
     const records = { ...common, requests, timing, log };
-    this.#reportSweep = new ReportSweep({ ...records, replica: () => this.#replica });
+    this.#reportSweep = new ReportSweep({ ...records, status: () => this.#replica?.status ?? null });
     this.#departures = new DepartureTracker({ ...records, role: () => this.#departureRole() });
     this.#ruleLog = new RuleLogWriter({ ...records, isEnabled: () => access.clusterVersion() >= 7 });
     this.#purges = new RecordPurges({
       ...records,
       hasRecords: () => access.clusterVersion() >= 4,
       isLeader: () =>
-        this.#replica?.status().partitions.some(({ partition, role }) => partition === 0 && role === 'leader') === true,
+        this.#replica?.status.node().partitions.some(({ partition, role }) => partition === 0 && role === 'leader') ===
+        true,
     });
     this.gateway = new ClientGateway({
       ...common,
@@ -141,7 +142,7 @@ export class SkerryNode {
 
   /** Why the node is not ready, or null if it is. */
   get notReadyReason(): NotReadyReason | null {
-    const awaited = this.#replica?.restoreAwaits ?? [];
+    const awaited = this.#replica?.status.restoreAwaits ?? [];
     if (awaited.length > 0 && this.#exclusion() === null) return awaitsCopies(awaited);
     return this.readiness.notReadyReason ?? this.#regionRemoval;
   }
@@ -151,10 +152,10 @@ export class SkerryNode {
     const { gateway, requests } = this;
     const { runtime, storage } = this.#parts;
     this.#replica = replica;
-    this.#setRegionRemoved(replica.isRegionRemoved);
-    if (replica.historyConflict !== null)
-      this.readiness.setNotReady(standsAside(this.#settings.node, replica.historyConflict));
-    gateway.setSeen(replica.seen());
+    this.#setRegionRemoved(replica.status.isRegionRemoved);
+    if (replica.status.historyConflict !== null)
+      this.readiness.setNotReady(standsAside(this.#settings.node, replica.status.historyConflict));
+    gateway.setSeen(replica.status.seen());
     this.#loop = new TurnLoop({
       ...network,
       replica,
@@ -166,7 +167,7 @@ export class SkerryNode {
         network.onFlushed?.(effects);
       },
       answer: (answers, parked) => {
-        gateway.setSeen(replica.seen());
+        gateway.setSeen(replica.status.seen());
         requests.park(parked);
         this.#ruleLog.onAnswers(answers);
         requests.deliver(this.#purges.withhold(answers, parked));
@@ -176,7 +177,7 @@ export class SkerryNode {
         this.#directory = entries;
         this.readiness.setRemovalReason(this.#exclusion());
         network.onDirectory(entries);
-        gateway.setDirectory(entries, replica.status());
+        gateway.setDirectory(entries, replica.status.node());
       },
       onRegions: (entries) => {
         network.onRegions(entries);
@@ -201,7 +202,7 @@ export class SkerryNode {
   async serve(): Promise<void> {
     await this.access.load(this.requests, this.#parts.storage, (change) => this.#ruleLog.onChange(change));
     // The rules are all that a backup of a node that stands aside needs.
-    if ((this.#replica?.historyConflict ?? null) !== null) return;
+    if ((this.#replica?.status.historyConflict ?? null) !== null) return;
     this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
     this.#purges.start();
     this.#reportSweep.start();
@@ -227,16 +228,16 @@ export class SkerryNode {
   /** The records of vanished instances need cluster version 0.7. */
   #departureRole(): DepartureRole {
     if (this.access.clusterVersion() < 7 || this.isRegionRemoved) return 'none';
-    const role = this.#replica?.status().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
+    const role = this.#replica?.status.node().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
     return role === 'leader' ? 'writer' : role === 'elsewhere' || this.#exclusion() !== null ? 'none' : 'standby';
   }
 
   /** Why the node takes no part in its region, or null if it does. */
   #exclusion(): NotReadyReason | null {
     const { node } = this.#settings;
-    const conflict = this.#replica?.historyConflict ?? null;
+    const conflict = this.#replica?.status.historyConflict ?? null;
     if (conflict !== null) return standsAside(node, conflict);
-    return this.#replica?.isRemoved === true ? removed(node) : null;
+    return this.#replica?.status.isRemoved === true ? removed(node) : null;
   }
 
   #newRuleFreshness(): RuleFreshness {
@@ -249,7 +250,7 @@ export class SkerryNode {
           this.requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
         ),
       hasPeers: () => this.#directory.length > 1,
-      stalenessMs: () => this.#replica?.stalenessMs,
+      stalenessMs: () => this.#replica?.status.stalenessMs,
       // An ordinary election is no interruption.
       gapMs: 2_000 + timing.tickMs * timing.electionTicksMax,
       listLimitMax: () => limits.listLimitMax,
@@ -276,7 +277,7 @@ export class SkerryNode {
       watchReady: (handle) => this.#loop?.watchReady(handle),
       watchProgress: (handle) => this.#loop?.watchProgress(handle),
       localLeaseKeys: (request) => this.#replica?.localLeaseKeys(request) ?? null,
-      msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
+      msSinceOtherWriter: (partition) => this.#replica?.status.msSinceOtherWriter(partition) ?? Infinity,
     };
   }
 

@@ -71,6 +71,7 @@ export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';
 export { refusalOfTxnSize } from './validation/refusals.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
+export type { CoreStatus } from './core-status.ts';
 export { Replica } from './replica.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
 export { storedClusterVersion } from './downgrade.ts';

@@ -1,4 +1,4 @@
-import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
+import { assert, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
 import { HistoryGuard } from './admin/history-guard.ts';
@@ -6,10 +6,9 @@ import { RestoreWait } from './admin/restore-wait.ts';
 import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
 import { SplitPolicy } from './admin/split-policy.ts';
-import { seenByInitialPartition } from './admin/seen-by-initial-partition.ts';
+import { CoreStatus } from './core-status.ts';
 import { GossipMembership } from './placement/gossip-membership.ts';
 import { Splits } from './placement/splits.ts';
-import { countConflict, type ConflictTotal } from './reads/conflicts.ts';
 import { hasNoEffects, onlyStoring } from './turn/effects.ts';
 import { HistoryReads } from './reads/history-reads.ts';
 import { KeyReads } from './reads/key-reads.ts';
@@ -18,32 +17,21 @@ import { Partition } from './partition.ts';
 import { isRaftGroupMessage, type PeerMessage } from './messages/peer-message.ts';
 import type { StorageSource } from './ports/storage.ts';
 import { LeaderBalancer } from './placement/leader-balancer.ts';
-import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
 import { PlacementReconciler } from './placement/placement-reconciler.ts';
 import { Places } from './placement/places.ts';
 import { IssuedDots } from './offline/issued-dots.ts';
 import { QuorumlessWrites } from './offline/quorumless.ts';
-import { spaceStatus, type SpaceStatus } from './admin/space-status.ts';
-import { isPartitionFull } from './group/space.ts';
-import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
 import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
 import { RegionLives } from './lives/region-lives.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
-import type { Effects, Now, ReplicaOptions, RequestHandle, Seen, TimeSlice } from './replica-api.ts';
-import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
-import { leasedKeys } from './admin/eviction-preview.ts';
-import { lastingKeys, type LastingKey, type LastingKeysQuery } from './admin/lasting-keys.ts';
-import { unsettledWrites, type UnsettledWrites } from './backups/local-state.ts';
+import type { Effects, Now, ReplicaOptions, RequestHandle, TimeSlice } from './replica-api.ts';
+import type { ClientRequest } from '@skerry/api';
 import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
 import { Transactions } from './transactions/transactions.ts';
-import type { HistoryConflict } from './node-records/history-conflict.ts';
 import { randomWriter } from './node-records/restored.ts';
-import type { OutOfServiceReplica } from './turn/out-of-service.ts';
 import { Turn } from './turn/turn.ts';
-import { mismatchesOf, mismatchMetrics, type Mismatch } from './admin/mismatches.ts';
-import { partitionMetrics } from './admin/metrics.ts';
 import { ReadCache } from './reads/read-cache.ts';
 import { Watches } from './reads/watches.ts';
 import { SaveSchedule } from './store/save-schedule.ts';
@@ -54,9 +42,6 @@ import { RegionState } from './group/region-state.ts';
 import { isParcelsFrame } from './messages/parcel.ts';
 import { PeerRequests } from './turn/peer-requests.ts';
 import { releaseOf } from './messages/announcement.ts';
-import type { CatchUp } from './regions/anti-entropy.ts';
-import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
-import type { Release } from './state/cluster-version.ts';
 
 /**
  * How long a leader with a full disk waits before it transfers leadership. This exceeds the time that other nodes need
@@ -67,9 +52,11 @@ const fullHandOverMs = 3_000;
 /**
  * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
  * flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn
- * (one iteration of the event loop). The caller invokes `flush` once at the end of the turn.
+ * (one iteration of the event loop). The caller invokes `flush` once at the end of the turn. {@link status} has all that the
+ * node only reports.
  */
 export class Replica {
+  readonly status: CoreStatus;
   readonly #turn: Turn;
   readonly #clock: HybridClock;
   readonly #partitions: Partition[] = [];
@@ -83,7 +70,6 @@ export class Replica {
   readonly #historyReads: HistoryReads;
   readonly #admin: Admin;
   readonly #regions: RegionDirectory;
-  readonly #conflicts: Map<string, ConflictTotal> = new Map();
   readonly #transactions: Transactions;
   readonly #places: Places;
   readonly #placementReconciler: PlacementReconciler;
@@ -97,8 +83,6 @@ export class Replica {
   readonly #lives: RegionLives;
   readonly #historyGuard: HistoryGuard;
   readonly #restoreWait: RestoreWait;
-  #stampsAhead = 0;
-  #conflictsDropped = 0;
   /** True if a disk write was waiting at the last tick. */
   #wasWriting = false;
   /** How often the disk has filled up or got space again. */
@@ -163,6 +147,7 @@ export class Replica {
     });
     this.#upgrade = new Upgrade(this.#turn, { ...hosted, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
+    this.status = this.#newStatus();
     this.#resume();
   }
 
@@ -208,6 +193,25 @@ export class Replica {
     });
   }
 
+  #newStatus(): CoreStatus {
+    return new CoreStatus(this.#turn, {
+      partitions: this.#partitions,
+      places: this.#places,
+      regionState: this.#host.regionState,
+      admin: this.#admin,
+      regions: this.#regions,
+      voters: this.#voters,
+      lives: this.#lives,
+      upgrade: this.#upgrade,
+      historyGuard: this.#historyGuard,
+      restoreWait: this.#restoreWait,
+      router: this.#router,
+      quorumless: this.#quorumless,
+      readCache: this.#readCache,
+      watches: this.#watches,
+    });
+  }
+
   #openAll(): void {
     const { slices, restored, options } = this.#turn;
     const partitions = this.#partitions;
@@ -238,9 +242,7 @@ export class Replica {
           this.#upgrade.applied();
         }
         this.#regions.applied();
-        this.#stampsAhead += batch.stampsAhead;
-        for (const conflict of batch.conflicts) countConflict(this.#conflicts, conflict);
-        this.#conflictsDropped += batch.conflictsDropped;
+        this.#turn.counters.recordApplied(batch);
       },
       onLocalChange: (key) => this.#watches.local.touch(key),
       onInstalled: (partition) => {
@@ -279,7 +281,7 @@ export class Replica {
 
   #onServiceChanged(): void {
     const { outOfService, options, connected } = this.#turn;
-    const replicas = this.outOfService().map(({ partition, kind }) => ({ partition, kind }));
+    const replicas = this.status.outOfService().map(({ partition, kind }) => ({ partition, kind }));
     outOfService.record(options.node, replicas);
     this.#places.reviewBypasses();
     for (const peer of connected) this.#turn.send(peer, { kind: 'outOfService', replicas });
@@ -349,7 +351,8 @@ export class Replica {
 
   receive(from: NodeId, message: PeerMessage, now: Now): void {
     this.#turn.now = now;
-    if (this.outdatedBy !== null || this.historyConflict !== null || this.#turn.versions.isTooOld(from)) return;
+    if (this.status.outdatedBy !== null || this.status.historyConflict !== null || this.#turn.versions.isTooOld(from))
+      return;
     if (this.#historyGuard.admits(from, message)) this.#dispatch(from, message);
   }
 
@@ -549,32 +552,6 @@ export class Replica {
     return this.#lives.admit(caller);
   }
 
-  /** The positions that this node has applied, for its clients' session tokens. */
-  seen(): Seen {
-    const seen = this.#regions.seen();
-    if (!this.#turn.slices.isSplit) return seen;
-    return seenByInitialPartition(seen, {
-      turn: this.#turn,
-      partitions: this.#partitions,
-      places: this.#places,
-      quorumless: this.#quorumless,
-    });
-  }
-
-  regions(): RegionStatus[] {
-    return this.#regions.status();
-  }
-
-  /** The keys that the region's eviction would delete, a few milliseconds of work per step. */
-  leasedKeys(region: RegionId): Iterable<readonly string[]> {
-    return leasedKeys(this.#places.hosted, region);
-  }
-
-  /** The keys under a prefix that no lease will delete in time, in the partitions that this node leads. */
-  lastingKeys(query: LastingKeysQuery): Iterable<readonly LastingKey[]> {
-    return lastingKeys(this.#places.hosted, query);
-  }
-
   /** An operator declares that no other region has data that this one lacks. */
   declareFirstRegion(now: Now): void {
     this.#turn.now = now;
@@ -587,70 +564,9 @@ export class Replica {
     skipEarlierRevisions(this.#partitions[0] as Partition, this.#admin, restore);
   }
 
-  /** The voting regions as this node has applied them. Unlike the `voters` operation, this needs no quorum and may be stale. */
-  votingRegions(): ReturnType<VotingRegions['localStatus']> {
-    return this.#voters.localStatus();
-  }
-
-  placementWarnings(): PlacementWarning[] {
-    return placementWarnings(this.#places.table, this.#admin.members);
-  }
-
-  spaceStatus(): SpaceStatus {
-    return spaceStatus(this.#turn, this.#places.hosted);
-  }
-
-  clockStatus(): ClockStatus {
-    return clockStatus(this.#turn.clocks, this.#partitions);
-  }
-
-  /** The background work that is due but makes no progress, in the partitions that this node leads. */
-  housekeepingStalls(): HousekeepingStall[] {
-    return this.#partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
-  }
-
-  /** True until a region that started empty or was restored has caught up with another. A key that it lacks may then exist. */
-  get awaitsOtherRegions(): boolean {
-    return this.#regions.synchronization.awaitsOtherRegions;
-  }
-
-  /** This node's replicas that are halted, have diverged or have a conflicting history. */
-  outOfService(): OutOfServiceReplica[] {
-    return this.#partitions.flatMap(({ id, outOfService }) =>
-      outOfService ? [{ ...outOfService, partition: id }] : [],
-    );
-  }
-
-  /** The partitions whose majority is halted, or whose replica on this node is out of service. Waiting does not bring them back. */
-  stoppedPartitions(): PartitionId[] {
-    return this.#turn.slices
-      .all()
-      .filter((id) => this.#partitions[id]?.outOfService != null || this.#places.isMajorityHalted(id));
-  }
-
-  /** The differences that the hashes of this node's replicas currently show. */
-  mismatches(): Mismatch[] {
-    return this.#places.hosted.flatMap(mismatchesOf);
-  }
-
-  /** How often such a difference has appeared since the node started. */
-  get mismatchCount(): number {
-    return this.#turn.mismatchCount;
-  }
-
   /** Recomputes the hashes of all values from storage, in the background. A replica does that by itself when it opens. */
   scrubValues(): void {
     this.#host.regionState.hashes.restartScrub();
-  }
-
-  /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */
-  catchUps(): CatchUp[] {
-    return this.#partitions.flatMap(({ links }) => links.antiEntropy.catchUps);
-  }
-
-  /** The conflicts recorded since the node started, by reason and pair of regions. */
-  conflictCounts(): readonly ConflictTotal[] {
-    return Array.from(this.#conflicts.values(), (total) => ({ ...total }));
   }
 
   /** Lets tests corrupt state in ways that no operation can. */
@@ -830,8 +746,8 @@ export class Replica {
     const lives = this.#lives.takeIfChanged({ hasNewRegions: regions !== null });
     schedule.endTurn(this.#idleTicksOf);
     const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions, lives };
-    if (this.outdatedBy !== null) return onlyStoring(batch);
-    if (this.historyConflict !== null) Object.assign(effects, { messages: new Map(), link: null });
+    if (this.status.outdatedBy !== null) return onlyStoring(batch);
+    if (this.status.historyConflict !== null) Object.assign(effects, { messages: new Map(), link: null });
     return hasNoEffects(effects) ? null : effects;
   }
 
@@ -846,127 +762,9 @@ export class Replica {
     return this.#host.regionState.time.nowMs();
   }
 
-  /** The time since this node applied a consistent write of another node's client in an initial partition, or in any if null. */
-  msSinceOtherWriter(partition: number | null): number {
-    return this.#turn.otherWriters.msSince(partition);
-  }
-
-  /** The oldest release that may connect to this node. */
-  get clusterVersion(): Release {
-    return this.#turn.versions.cluster.release;
-  }
-
-  /** True if the cluster version is at least `release`, or a new cluster may still get there by itself. */
-  mayReachVersion(release: Release): boolean {
-    return this.#turn.versions.mayReach(release);
-  }
-
-  upgradeStatus(): UpgradeStatus {
-    return this.#upgrade.status();
-  }
-
-  /**
-   * The peer that has shown that the data directory is an older copy, or null. From then on, the node sends no message and
-   * no response. Stop it once the next flush has stored that fact.
-   */
-  get outdatedBy(): NodeId | null {
-    return this.#turn.outdated.by;
-  }
-
-  /**
-   * The conflict for which this node stands aside, or null. From then on, it exchanges nothing with peers or regions. Restart it
-   * without a network once the next flush has stored that fact.
-   */
-  get historyConflict(): HistoryConflict | null {
-    return this.#turn.historyConflict.value;
-  }
-
-  /** The peers that this node ignores, because their histories conflict with its own and neither side stands aside yet. */
-  get differingPeers(): readonly NodeId[] {
-    return this.#historyGuard.differingPeers;
-  }
-
-  /** The nodes for which this restored node waits before it takes part in elections. */
-  get restoreAwaits(): readonly NodeId[] {
-    return this.#restoreWait.awaitedNodes;
-  }
-
-  get isRemoved(): boolean {
-    return this.#admin.isRemoved;
-  }
-
-  /** True if a removal has ended the life of this node's region. */
-  get isRegionRemoved(): boolean {
-    return this.#lives.isRemoved;
-  }
-
-  /** How long before the latest turn the node had last heard from the leader of partition 0. */
-  get stalenessMs(): number | undefined {
-    return this.#partitions[0]?.staleness.contactMs;
-  }
-
-  status(): NodeStatus {
-    return this.#admin.status();
-  }
-
-  /** The time from proposing an entry as leader to applying it. */
-  get commitLatency(): Latency {
-    return this.#turn.commitLatency;
-  }
-
-  /**
-   * A flat map of counters (whose names end in `_total`) and gauges. The server exports them with the prefix `skerry_`.
-   */
-  metrics(): Readonly<Record<string, number>> {
-    const ofPartitions = partitionMetrics(this.#places.hosted);
-    return {
-      ...ofPartitions,
-      ...this.#router.metrics(),
-      ...this.#readCache.metrics(),
-      ...this.#voters.metrics(),
-      ...mismatchMetrics(this.mismatches()),
-      hash_mismatches_total: this.mismatchCount,
-      // Includes the hints for partitions that this node does not host.
-      pending_writes: this.#partitions.reduce((sum, { pending }) => sum + pending.count, 0),
-      watches_open: this.#watches.count,
-      region_frames_malformed_total:
-        this.#regions.malformedCount +
-        this.#voters.messenger.malformedCount +
-        ofPartitions.region_frames_malformed_total,
-      conflicts_dropped_total: this.#conflictsDropped,
-      cluster_version: this.#host.regionState.header.clusterVersion.release,
-      region_synchronized: this.#turn.isSynchronized ? 1 : 0,
-      region_stamps_ahead_total: this.#stampsAhead,
-      clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
-      clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
-      timestamps_ahead_seconds: this.clockStatus().stampsAheadMs / 1_000,
-      storage_slow_sync_seconds: this.#turn.disks.slowSyncMs / 1_000,
-      storage_full: this.#turn.storageFull ? 1 : 0,
-      storage_stalled: this.#turn.storageStalled ? 1 : 0,
-      partitions_full: this.#places.hosted.filter(isPartitionFull).length,
-      peers_connected: this.#turn.connected.size,
-      peers_conflicting: this.differingPeers.length,
-      restore_awaited_nodes: this.restoreAwaits.length,
-      members_dead: this.#turn.dead?.size ?? 0,
-      partitions_elsewhere: this.#places.remoteCount,
-      snapshot_sent_bytes_total: this.#turn.snapshotBytesSent,
-      elections_won_total: this.#turn.electionsWon,
-    };
-  }
-
   /** Records what a partition applies from now on, until the recording is stopped. */
   startRecording(partition: number): OpenRecording {
     return startRecording(() => (this.#partitions[partition] as Partition).state);
-  }
-
-  /** By partition, including the partitions that this node does not host, for which it may hold pending writes. */
-  unsettledWrites(): UnsettledWrites[] {
-    return this.#partitions.map(unsettledWrites);
-  }
-
-  /** The node's durable storage, for code that reads it directly instead of through requests. */
-  get stored(): StorageSource {
-    return this.#turn.store.durableSource;
   }
 
   /**

@@ -84,7 +84,7 @@ export function unsettledIn(world: World, count: number): string | null {
     }
     const states = [...machines.values()].flatMap((machine) => {
       if (!members.has(machine.name) || !holders.includes(machine.name)) return [];
-      const found = machine.replica?.status().partitions[partition];
+      const found = machine.replica?.status.node().partitions[partition];
       return found === undefined ? [] : [found];
     });
     const leader = states.find(({ role }) => role === 'leader');
@@ -104,7 +104,7 @@ function unknownRegion(all: readonly World[]): string | null {
   const gone = new Set(all.filter(({ isGone }) => isGone).map(({ region }) => region));
   for (const { region, machines, members } of worlds) {
     for (const name of members) {
-      const status = machines.get(name)?.replica?.regions() ?? [];
+      const status = machines.get(name)?.replica?.status.regions() ?? [];
       const others = status.filter((one) => one.state !== 'self' && !gone.has(one.region));
       if (others.length !== worlds.length - 1) return `${name} of ${region} knows of ${others.length} other regions`;
       const wrong = others.find(({ state }) => state !== 'up');
@@ -145,7 +145,7 @@ function describeNodes({ machines }: System): string {
   return machines
     .map(
       (machine) =>
-        `${machine.label} ${JSON.stringify(machine.replica?.status().partitions)} ${JSON.stringify(machine.replica?.metrics())}`,
+        `${machine.label} ${JSON.stringify(machine.replica?.status.node().partitions)} ${JSON.stringify(machine.replica?.status.metrics())}`,
     )
     .join('\n');
 }

@@ -65,5 +65,5 @@ export class Finalizer {
 }
 
 export function isFinalized({ replica }: Machine): boolean {
-  return replica?.upgradeStatus().state === 'finalized';
+  return replica?.status.upgradeStatus().state === 'finalized';
 }

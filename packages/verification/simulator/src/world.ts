@@ -243,7 +243,7 @@ export class World extends Region {
       return;
     }
     const label = machine.hasOlderDisk ? `${machine.label} (older disk)` : machine.label;
-    const seen = this.plan.others.length > 0 ? (machine.replica?.seen() ?? null) : null;
+    const seen = this.plan.others.length > 0 ? (machine.replica?.status.seen() ?? null) : null;
     // Streamed responses use a fixed delay, so that they arrive in order, as on a real connection.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>
       open.caller.onAnswer(answer, label, seen),

@@ -277,12 +277,12 @@ export class TurnLoop {
       if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
       this.#performEffects(effects);
     }
-    const { outdatedBy } = this.#replica;
+    const { outdatedBy } = this.#replica.status;
     if (outdatedBy !== null) {
       this.stop();
       return this.#options.onOutdated?.(outdatedBy);
     }
-    if (this.#replica.historyConflict !== null) this.#options.onHistoryConflict?.();
+    if (this.#replica.status.historyConflict !== null) this.#options.onHistoryConflict?.();
     if (this.#stopped) return;
     // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
     if (this.#replica.isBehind) this.#scheduleFlush();

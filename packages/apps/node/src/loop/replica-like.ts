@@ -1,4 +1,8 @@
-import type { Replica } from '@skerry/replica';
+import type { CoreStatus, Replica } from '@skerry/replica';
+
+export type CoreStatusLike = Pick<CoreStatus, keyof CoreStatus>;
 
 /** The part of `Replica` that the server uses. Tests substitute a scripted implementation. */
-export type ReplicaLike = Omit<Replica, 'partitionsForTests' | 'assertNoMissedWakeUp'>;
+export interface ReplicaLike extends Omit<Replica, 'status' | 'partitionsForTests' | 'assertNoMissedWakeUp'> {
+  readonly status: CoreStatusLike;
+}

@@ -1,7 +1,7 @@
 import { isJwt } from '@skerry/base';
 import { isChangeRuleKey } from '@skerry/delivery-records';
 import type { LoginOptions } from '@skerry/protocol';
-import { unversionedRelease, type Release, type Replica } from '@skerry/replica';
+import { unversionedRelease, type Release, type CoreStatus } from '@skerry/replica';
 import { RuleTable } from '../delivery/checks/change-rules/rule-table.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import { SchemaTable } from '../delivery/checks/schemas/schema-table.ts';
@@ -68,11 +68,11 @@ export class NodeAccess implements RequestAccess {
   constructor(
     config: AccessSettings,
     { runtime, log, validator, fetchKeys }: AccessParts,
-    replica: () => Pick<Replica, 'clusterVersion' | 'mayReachVersion' | 'awaitsOtherRegions'> | null,
+    status: () => Pick<CoreStatus, 'clusterVersion' | 'mayReachVersion' | 'awaitsOtherRegions'> | null,
   ) {
-    this.clusterVersion = () => replica()?.clusterVersion ?? unversionedRelease;
-    this.mayReachVersion = (release) => replica()?.mayReachVersion(release) ?? true;
-    this.#awaitsOtherRegions = () => replica()?.awaitsOtherRegions ?? false;
+    this.clusterVersion = () => status()?.clusterVersion ?? unversionedRelease;
+    this.mayReachVersion = (release) => status()?.mayReachVersion(release) ?? true;
+    this.#awaitsOtherRegions = () => status()?.awaitsOtherRegions ?? false;
     this.#cluster = config.cluster;
     this.#runtime = runtime;
     const nowMs = (this.nowMs = runtime.wallMs);

@@ -14,12 +14,11 @@ import type {
   RegionStatus,
   RequestHandle,
   Seen,
-  StorageSource,
   StorageWrite,
 } from '@skerry/replica';
 import { isSystemKey } from '../callers/rights.ts';
-import type { ReplicaLike } from '../loop/replica-like.ts';
-import { currentRelease, type UpgradeStatus } from '@skerry/replica';
+import type { CoreStatusLike, ReplicaLike } from '../loop/replica-like.ts';
+import { currentRelease } from '@skerry/replica';
 
 export type FakeEvent =
   | { readonly kind: 'request'; readonly handle: RequestHandle; readonly request: ClientRequest }
@@ -47,10 +46,6 @@ export type FakeEvent =
 /** A replica that records its calls and responds as scripted. Ticks and flushes are only counted. */
 export class FakeReplica implements ReplicaLike {
   readonly events: FakeEvent[] = [];
-  outdatedBy: NodeId | null = null;
-  readonly historyConflict = null;
-  readonly differingPeers: readonly NodeId[] = [];
-  readonly restoreAwaits: readonly NodeId[] = [];
   ticks = 0;
   rest = 0;
   flushes = 0;
@@ -66,8 +61,58 @@ export class FakeReplica implements ReplicaLike {
   numbers: Record<string, number> = {};
   clusterMs = 1_700_000_000_000;
   regionStatus: RegionStatus[] = [];
-  conflicts: ReturnType<ReplicaLike['conflictCounts']> = [];
+  conflicts: ReturnType<CoreStatusLike['conflictCounts']> = [];
   applied: Seen = { version: 0, partitions: [] };
+  readonly status: { -readonly [Name in keyof CoreStatusLike]: CoreStatusLike[Name] } = {
+    node: () => this.nodeStatus,
+    metrics: () => this.numbers,
+    seen: () => this.applied,
+    regions: () => this.regionStatus,
+    conflictCounts: () => this.conflicts,
+    outdatedBy: null,
+    historyConflict: null,
+    differingPeers: [],
+    restoreAwaits: [],
+    isRemoved: false,
+    isRegionRemoved: false,
+    awaitsOtherRegions: false,
+    clusterVersion: currentRelease,
+    mismatchCount: 0,
+    stalenessMs: 0,
+    commitLatency: new Latency(),
+    stored: new MemoryStorage(),
+    mayReachVersion: () => true,
+    msSinceOtherWriter: () => Infinity,
+    unsettledWrites: () => [],
+    lastingKeys: () => [],
+    leasedKeys: () => [['skerry/lock/a', '\0internal'], ['service']],
+    housekeepingStalls: () => [],
+    outOfService: () => [],
+    stoppedPartitions: () => [],
+    mismatches: () => [],
+    catchUps: () => [],
+    placementWarnings: () => [],
+    clockStatus: () => ({ nowMs: 0, stampsAheadMs: 0, jump: null }),
+    upgradeStatus: () => ({ release: '0.8', clusterVersion: '0.8', state: 'finalized', obstacles: [], regions: [] }),
+    votingRegions: () => ({
+      kind: 'voters',
+      version: 0,
+      voters: [],
+      mayVote: false,
+      incarnation: 0,
+      lockTtlMsMax: 0,
+      pending: null,
+    }),
+    spaceStatus: () => ({
+      disk: 'ok',
+      fullPartitions: [],
+      fullNodes: [],
+      catchingUp: [],
+      retained: null,
+      laggingRegions: [],
+      hasPeers: false,
+    }),
+  };
   /** Produces the response to `watchReady` in the same turn, or null for none. */
   onWatchReady: (handle: RequestHandle) => Answer | null = () => null;
   #batches: Effects['batch'][] = [];
@@ -143,9 +188,6 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'regionUp', region });
   }
 
-  readonly isRegionRemoved = false;
-  readonly awaitsOtherRegions = false;
-
   introduce(): Uint8Array {
     return Uint8Array.of(0);
   }
@@ -179,24 +221,8 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'storageFull', full });
   }
 
-  get stored(): StorageSource {
-    return new MemoryStorage();
-  }
-
-  unsettledWrites(): never[] {
-    return [];
-  }
-
   startRecording(): never {
     throw new Error('a fake replica has no partitions to record');
-  }
-
-  lastingKeys(): Iterable<never> {
-    return [];
-  }
-
-  leasedKeys(): Iterable<readonly string[]> {
-    return [['skerry/lock/a', '\0internal'], ['service']];
   }
 
   prepareRestore({ answer }: Parameters<ReplicaLike['prepareRestore']>[0]): void {
@@ -239,102 +265,15 @@ export class FakeReplica implements ReplicaLike {
     return idle ? null : { batch, messages, answers, parked: [], directory, link, regions };
   }
 
-  readonly clusterVersion: number = currentRelease;
-
-  mayReachVersion(): boolean {
-    return true;
-  }
-
-  upgradeStatus(): UpgradeStatus {
-    return { release: '0.8', clusterVersion: '0.8', state: 'finalized', obstacles: [], regions: [] };
-  }
-
   localLeaseKeys(): null {
     return null;
-  }
-
-  msSinceOtherWriter(): number {
-    return Infinity;
-  }
-
-  get stalenessMs(): number {
-    return 0;
   }
 
   clusterNowMs(): number {
     return this.clusterMs;
   }
 
-  seen(): Seen {
-    return this.applied;
-  }
-
-  regions(): RegionStatus[] {
-    return this.regionStatus;
-  }
-
-  conflictCounts(): ReturnType<ReplicaLike['conflictCounts']> {
-    return this.conflicts;
-  }
-
-  votingRegions(): ReturnType<ReplicaLike['votingRegions']> {
-    return { kind: 'voters', version: 0, voters: [], mayVote: false, incarnation: 0, lockTtlMsMax: 0, pending: null };
-  }
-
-  clockStatus(): ReturnType<ReplicaLike['clockStatus']> {
-    return { nowMs: 0, stampsAheadMs: 0, jump: null };
-  }
-
-  housekeepingStalls(): ReturnType<ReplicaLike['housekeepingStalls']> {
-    return [];
-  }
-
-  outOfService(): ReturnType<ReplicaLike['outOfService']> {
-    return [];
-  }
-
-  stoppedPartitions(): PartitionId[] {
-    return [];
-  }
-
-  mismatches(): ReturnType<ReplicaLike['mismatches']> {
-    return [];
-  }
-
-  readonly mismatchCount = 0;
-
   scrubValues(): void {}
-
-  catchUps(): ReturnType<ReplicaLike['catchUps']> {
-    return [];
-  }
-
-  spaceStatus(): ReturnType<ReplicaLike['spaceStatus']> {
-    return {
-      disk: 'ok',
-      fullPartitions: [],
-      fullNodes: [],
-      catchingUp: [],
-      retained: null,
-      laggingRegions: [],
-      hasPeers: false,
-    };
-  }
-
-  placementWarnings(): ReturnType<ReplicaLike['placementWarnings']> {
-    return [];
-  }
-
-  status(): NodeStatus {
-    return this.nodeStatus;
-  }
-
-  readonly isRemoved: boolean = false;
-  readonly commitLatency: Latency = new Latency();
-
-  metrics(): Readonly<Record<string, number>> {
-    return this.numbers;
-  }
 
   // The following methods queue effects for the next flush.
 

@@ -169,7 +169,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     regions: options.regions().map(withLagKnown),
     votingRegions:
       started()
-        ?.replica.votingRegions()
+        ?.replica.status.votingRegions()
         .voters.map(({ region }) => region) ?? [],
     isNatsConnected: started()?.links.carrier.nats?.().connected ?? null,
     storagePendingMs: options.storagePendingMs(),
@@ -188,7 +188,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
       regions,
       synchronized,
       notSynchronized: why,
-      votingRegions: started()?.replica.votingRegions() ?? null,
+      votingRegions: started()?.replica.status.votingRegions() ?? null,
       nats: started()?.links.carrier.nats?.() ?? null,
       storagePendingMs: options.storagePendingMs(),
       lastEvent: lastEvent(),
@@ -212,7 +212,7 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const rollingReason = mode === 'rolling' ? options.rollingNotReadyReason() : null;
     if (rollingReason !== null) throw new HttpError('NO_LEADER', rollingReason);
     const needsQuorum = mode === 'consistent' || mode === 'synced';
-    const space = started()?.replica.spaceStatus();
+    const space = started()?.replica.status.spaceStatus();
     const noSpace = space === undefined ? null : spaceProblem(config, space);
     // The other modes pass, because deletes and renewals must still reach the node through a load balancer.
     if (needsQuorum && noSpace !== null) throw new HttpError('STORAGE_FULL', noSpace);
@@ -293,7 +293,7 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const known = regions().find(({ region }) => region === params.region);
     if (known === undefined) throw new HttpError('REGION_UNKNOWN', `region ${params.region} is unknown`);
     const hostsAll = status().partitions.every(({ role }) => role !== 'elsewhere');
-    return collectLeasedKeys(started()?.replica.leasedKeys(known.region) ?? [], hostsAll);
+    return collectLeasedKeys(started()?.replica.status.leasedKeys(known.region) ?? [], hostsAll);
   });
   app.post('/admin/regions', async (request) => {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
@@ -346,7 +346,7 @@ function addUpgradeRoutes(app: FastifyInstance, { requests, access, started, not
   const status = (): UpgradeStatus => {
     const replica = started()?.replica;
     if (replica === undefined) throw new HttpError('NO_LEADER', notReadyReason()?.detail ?? 'the node is starting');
-    return replica.upgradeStatus();
+    return replica.status.upgradeStatus();
   };
   app.get('/admin/upgrade', async () => status());
   app.post('/admin/upgrade', async (request) => {

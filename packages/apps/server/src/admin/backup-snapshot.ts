@@ -20,10 +20,7 @@ export interface BackupParts {
   /** Submits all applied state to the disk. */
   readonly save: () => void;
   /** Null until the node has started. */
-  readonly replica: () => Pick<
-    ReplicaLike,
-    'stored' | 'startRecording' | 'unsettledWrites' | 'outOfService' | 'regions'
-  > | null;
+  readonly replica: () => Pick<ReplicaLike, 'status' | 'startRecording'> | null;
   readonly initialPartitions: number;
   readonly origin: Pick<BackupHeader, 'cluster' | 'region' | 'node'>;
 }
@@ -99,10 +96,10 @@ export class BackupSnapshot {
     readonly facts: LocalFacts;
     readonly header: Pick<BackupHeader, 'nodes' | 'isUnsaved' | 'diverged'>;
   }> {
-    const replica = this.#replica();
+    const { status } = this.#replica();
     const { initialPartitions } = this.#parts;
-    const facts = { unsettled: replica.unsettledWrites(), outOfService: replica.outOfService(), initialPartitions };
-    const nodes = replica
+    const facts = { unsettled: status.unsettledWrites(), outOfService: status.outOfService(), initialPartitions };
+    const nodes = status
       .regions()
       .flatMap(({ region, state, nodes: members }) =>
         state === 'evicted' ? [] : members.map(({ node }) => `${region}/${node}`),
@@ -176,7 +173,7 @@ export class BackupSnapshot {
 
   #divergedPartitions(): number[] {
     return this.#replica()
-      .outOfService()
+      .status.outOfService()
       .filter(({ kind, partition }) => kind === 'diverged' && this.#partitionIds.includes(partition))
       .map(({ partition }) => partition);
   }
@@ -193,7 +190,7 @@ export class BackupSnapshot {
     const targetIndexes = this.#parts.applied();
     this.#parts.save();
     for (const untilMs = performance.now() + timeoutMs; performance.now() < untilMs; await pause(10)) {
-      const durable = storedPartitions(this.#replica().stored);
+      const durable = storedPartitions(this.#replica().status.stored);
       if (
         this.#partitionIds.every((partition) => (durable[partition]?.applied ?? 0) >= (targetIndexes[partition] ?? 0))
       )
@@ -205,7 +202,7 @@ export class BackupSnapshot {
   #openView(): void {
     if (this.#isReleased || this.#opened !== null)
       throw new HttpError('BAD_REQUEST', 'the backup has ended or is already open; retry the backup');
-    const view = this.#replica().stored.view();
+    const view = this.#replica().status.stored.view();
     const all = storedPartitions(view);
     const partitions = all.filter(({ partition }) => this.#partitionIds.includes(partition));
     this.#opened = { view, partitions };

@@ -2,7 +2,7 @@ import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import { timerMsMax } from '@skerry/base';
 import { EventLoopLag } from './event-loop-lag.ts';
-import type { NodeStatus, OutOfServiceReplica, RegionStatus, Replica } from '@skerry/replica';
+import type { NodeStatus, OutOfServiceReplica, RegionStatus, CoreStatus } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
 import type { Rights } from '@skerry/node';
 import { histogramOf, type LatencySource } from './histograms.ts';
@@ -23,7 +23,7 @@ export interface MetricSources {
   readonly status: () => NodeStatus;
   readonly outOfService: () => readonly OutOfServiceReplica[];
   readonly regions: () => readonly RegionStatus[];
-  readonly conflicts: () => ReturnType<Replica['conflictCounts']>;
+  readonly conflicts: () => ReturnType<CoreStatus['conflictCounts']>;
   readonly storage: () => Promise<StorageStats>;
   readonly census: () => Promise<readonly PrefixCensus[]>;
   /** By name, without the prefix. */

@@ -7,25 +7,25 @@ const everyMs = 1_000;
 
 /** `replica` is null until the node has started. */
 export function statusSnapshotOf(status: StatusSnapshot['status'], replica: ReplicaLike | null): StatusSnapshot {
-  const metrics = replica?.metrics() ?? {};
+  const metrics = replica?.status.metrics() ?? {};
   const conflictsDropped = metrics['conflicts_dropped_total'] ?? 0;
   // The age of the oldest write would include the pauses of this process, and fall to 0 between two slow syncs.
   const diskWaitsMs = 1_000 * (metrics['storage_slow_sync_seconds'] ?? 0);
-  const stalls = replica?.housekeepingStalls() ?? [];
-  const mismatches = replica?.mismatches() ?? [];
-  const catchUps = replica?.catchUps() ?? [];
-  const outOfService = replica?.outOfService() ?? [];
+  const stalls = replica?.status.housekeepingStalls() ?? [];
+  const mismatches = replica?.status.mismatches() ?? [];
+  const catchUps = replica?.status.catchUps() ?? [];
+  const outOfService = replica?.status.outOfService() ?? [];
   return {
     status,
     outOfService,
     mismatches,
-    regions: replica?.regions() ?? [],
+    regions: replica?.status.regions() ?? [],
     diskWaitsMs,
     conflictsDropped,
     stalls,
     catchUps,
-    differingPeers: replica?.differingPeers ?? [],
-    restoreAwaits: replica?.restoreAwaits ?? [],
+    differingPeers: replica?.status.differingPeers ?? [],
+    restoreAwaits: replica?.status.restoreAwaits ?? [],
   };
 }
 

@@ -42,15 +42,15 @@ export interface MetricSources {
 export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Metrics {
   const { config, storage } = parts;
   const { requests, gateway, started } = sources;
-  const regions = (): readonly RegionStatus[] => started().replica?.regions() ?? [];
+  const regions = (): readonly RegionStatus[] => started().replica?.status.regions() ?? [];
   const stated: StatedInstances = new Map();
   const freshness = new CensusFreshness({ status: sources.status, isQuiet: () => started().replica?.isQuiet === true });
   return new Metrics({
     labels: { region: config.region, node: config.node },
     status: sources.status,
     regions,
-    outOfService: () => started().replica?.outOfService() ?? [],
-    conflicts: () => started().replica?.conflictCounts() ?? [],
+    outOfService: () => started().replica?.status.outOfService() ?? [],
+    conflicts: () => started().replica?.status.conflictCounts() ?? [],
     storage: () => storage.stats(),
     census: () =>
       takeCensus({
@@ -71,18 +71,18 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
       request_duration_seconds: () => requests.latencies,
       admission_queue_seconds: () => requests.queueTime,
       storage_sync_duration_seconds: () => started().loop?.syncLatency,
-      commit_duration_seconds: () => started().replica?.commitLatency,
+      commit_duration_seconds: () => started().replica?.status.commitLatency,
     },
     numbers: () => {
       const { replica, loop, mesh, links } = started();
       if (loop !== null) replica?.observeAt(loop.now);
       return {
-        ...replica?.metrics(),
+        ...replica?.status.metrics(),
         ...mesh?.metrics(),
         ...sources.maintenance.metrics(),
         ...links?.metrics(),
         ...certificateMetrics(parts.certificates),
-        clock_time_seconds: (replica?.clockStatus().nowMs ?? Date.now()) / 1_000,
+        clock_time_seconds: (replica?.status.clockStatus().nowMs ?? Date.now()) / 1_000,
         issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
         protections: sources.access.changeRules.countInForce('protection'),
         freezes_in_force: sources.access.changeRules.countInForce('freeze'),

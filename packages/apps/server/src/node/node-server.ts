@@ -98,7 +98,7 @@ export class NodeServer {
     const { partitions: partitionCount, clientLimits } = config;
     const origins = new Origins(config.allowedOrigins, {
       onForeign: (why) => log.warn(`rejected a request: ${why}`),
-      consoles: () => consoleOrigins(core.replica?.regions() ?? []),
+      consoles: () => consoleOrigins(core.replica?.status.regions() ?? []),
       trustsMachine: isUnsecured(config),
     });
     this.origins = origins;
@@ -121,14 +121,14 @@ export class NodeServer {
       limits: clientLimits,
       valueBytesMax: config.limits.valueBytesMax,
       rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
-      seen: () => core.replica?.seen() ?? { version: -1, partitions: [] },
+      seen: () => core.replica?.status.seen() ?? { version: -1, partitions: [] },
       log,
     });
     this.#frontEnds = new FrontEnds(parts, {
       ...forApis,
       status: () => this.status(),
       isRegionRemoved: () => core.isRegionRemoved,
-      stalenessMs: () => core.observeReplica()?.stalenessMs,
+      stalenessMs: () => core.observeReplica()?.status.stalenessMs,
       directory: () => core.directory,
       regions: () => this.#regions(),
     });
@@ -140,7 +140,7 @@ export class NodeServer {
       mesh: () => this.#mesh,
       isServing: () => core.readiness.notReadyReason === null,
       isRemoved: () => this.#isRemoved,
-      stoppedPartitions: () => core.replica?.stoppedPartitions() ?? [],
+      stoppedPartitions: () => core.replica?.status.stoppedPartitions() ?? [],
     });
     this.#admin = makeAdminApi({
       config,
@@ -206,7 +206,7 @@ export class NodeServer {
 
   /** The feature words that this node currently sends in its peer handshake. */
   get features(): readonly string[] {
-    const version = `cluster-version=${releaseText(this.#core.replica?.clusterVersion ?? unversionedRelease)}`;
+    const version = `cluster-version=${releaseText(this.#core.replica?.status.clusterVersion ?? unversionedRelease)}`;
     const words = [
       ...handshakeFeatures,
       version,
@@ -278,16 +278,16 @@ export class NodeServer {
       onFlushed: (effects) => this.#polls.onTurn(effects),
       onFatal: (fatal) => this.#abort(fatal),
     });
-    if (replica.historyConflict !== null) return this.#standAside(loop);
+    if (replica.status.historyConflict !== null) return this.#standAside(loop);
     this.#mesh = new PeerMesh({
       own: helloOf(this.#parts),
       certificates,
       features: () => this.features,
       contacts: contactsOf(config),
       incarnations: new Incarnations(storage),
-      isMember: (node) => mayBeMember(node, replica.status(), this.#core.directory),
+      isMember: (node) => mayBeMember(node, replica.status.node(), this.#core.directory),
       isReplacement: (hello, theirs) => replica.acceptsReplacement(hello, theirs),
-      clusterVersion: () => replica.clusterVersion,
+      clusterVersion: () => replica.status.clusterVersion,
       limits: config.peerLimits,
       events: {
         peerUp: (node, theirs) => {
@@ -328,7 +328,12 @@ export class NodeServer {
 
   status(): NodeStatus {
     return (
-      this.#core.replica?.status() ?? { node: this.#node, partitions: [], storageFull: this.#storageFull, peers: [] }
+      this.#core.replica?.status.node() ?? {
+        node: this.#node,
+        partitions: [],
+        storageFull: this.#storageFull,
+        peers: [],
+      }
     );
   }
 
@@ -415,7 +420,7 @@ export class NodeServer {
     });
     const apis = [this.#webSockets, this.#http, this.#frontEnds];
     // A call that waits for a halted partition never finishes, and a long outage would make clients fail over.
-    const isHalted = (this.#core.replica?.stoppedPartitions().length ?? 0) > 0;
+    const isHalted = (this.#core.replica?.status.stoppedPartitions().length ?? 0) > 0;
     const drainMs = isHalted ? Math.min(haltedDrainMsMax, leftMs()) : leftMs();
     await Promise.all(apis.map((api) => api.stop(drainMs, () => this.#isRemoved)));
     this.#stopBackground();
@@ -456,7 +461,7 @@ export class NodeServer {
   }
 
   get #isRemoved(): boolean {
-    return this.#core.replica?.isRemoved === true;
+    return this.#core.replica?.status.isRemoved === true;
   }
 
   #logUnconfiguredRegions(): void {
@@ -473,8 +478,8 @@ export class NodeServer {
   #describe(rights: Rights): object {
     const { config, version, storage, openFiles, memoryLimitBytes } = this.#parts;
     const { replica, incarnation } = storage.identity;
-    const upgrade = this.#core.replica?.upgradeStatus() ?? null;
-    const outOfService = this.#core.replica?.outOfService().map((one) => visibleTo(rights, one)) ?? [];
+    const upgrade = this.#core.replica?.status.upgradeStatus() ?? null;
+    const outOfService = this.#core.replica?.status.outOfService().map((one) => visibleTo(rights, one)) ?? [];
     const started = { outOfService, replica: this.#core.replica, links: this.#links, mesh: this.#mesh };
     return {
       version,
@@ -502,7 +507,7 @@ export class NodeServer {
     };
   }
 
-  #regions(): ReturnType<ReplicaLike['regions']> {
-    return this.#core.replica?.regions() ?? [];
+  #regions(): ReturnType<ReplicaLike['status']['regions']> {
+    return this.#core.replica?.status.regions() ?? [];
   }
 }

@@ -32,15 +32,15 @@ export function nodeWarnings(
   config: ServerConfig,
   { access, outOfService, replica, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
 ): Warning[] {
-  const regions = replica?.regions() ?? [];
+  const regions = replica?.status.regions() ?? [];
   return [
     ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
-    ...(replica === null ? [] : spaceWarnings(config, replica.spaceStatus())),
-    ...mismatchWarnings(config.node, replica?.mismatches() ?? []),
-    ...differingPeersWarnings(config.node, replica?.differingPeers ?? []),
-    ...(replica?.placementWarnings() ?? []),
-    ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
-    ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),
+    ...(replica === null ? [] : spaceWarnings(config, replica.status.spaceStatus())),
+    ...mismatchWarnings(config.node, replica?.status.mismatches() ?? []),
+    ...differingPeersWarnings(config.node, replica?.status.differingPeers ?? []),
+    ...(replica?.status.placementWarnings() ?? []),
+    ...(replica?.status.housekeepingStalls().map(housekeepingWarning) ?? []),
+    ...(replica === null ? [] : clockWarnings(config.node, replica.status.clockStatus())),
     ...regionClockWarnings(config.region, regions),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),

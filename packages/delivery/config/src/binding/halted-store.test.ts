@@ -26,7 +26,7 @@ test.for([1, 3])(
     for (const region of cluster.regions) for (const machine of region.machines.values()) region.start(machine);
     await cluster.advance(5_000);
     for (const { replica } of cluster.regions[0]?.machines.values() ?? [])
-      expect(replica?.outOfService()).toMatchObject([{ kind: 'halted', partition: 0 }]);
+      expect(replica?.status.outOfService()).toMatchObject([{ kind: 'halted', partition: 0 }]);
 
     await expect(cluster.connect('north', { accessToken: `${accessToken.slice(0, -4)}AAAA` })).rejects.toMatchObject({
       code: 'UNAUTHENTICATED',

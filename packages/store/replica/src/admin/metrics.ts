@@ -1,6 +1,6 @@
 import type { Partition } from '../partition.ts';
 
-/** Sums the metrics of a node's partitions. See `Replica.metrics`. */
+/** Sums the metrics of a node's partitions. See `CoreStatus.metrics`. */
 export function partitionMetrics(
   partitions: readonly Partition[],
 ): Readonly<Record<string, number>> & { readonly region_frames_malformed_total: number } {

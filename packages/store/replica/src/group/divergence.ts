@@ -128,7 +128,7 @@ export class Divergence {
     if (report?.modulus !== slice.modulus || !this.replicas.includes(from)) this.#peers.delete(from);
     else {
       const mismatches = this.#mismatchesWith(report);
-      if (mismatches.length > 0 && (this.#peers.get(from)?.mismatches.length ?? 0) === 0) turn.mismatchCount++;
+      if (mismatches.length > 0 && (this.#peers.get(from)?.mismatches.length ?? 0) === 0) turn.counters.mismatches++;
       this.#peers.set(from, { report, mismatches, isFresh: this.#isSuspect });
     }
     if (!this.#isStopped) this.#judge();

@@ -144,7 +144,7 @@ export class SnapshotSender {
         records.push({ key, value: record.value.slice() });
         bytes += key.length + record.value.length;
       }
-      this.#turn.snapshotBytesSent += bytes;
+      this.#turn.counters.snapshotBytesSent += bytes;
       this.#turn.send(to, {
         kind: 'chunk',
         partition: this.#partition,

@@ -139,7 +139,7 @@ describe('the read quorum `r`', () => {
     const world = stale();
     divide(world, ['n1', 'n4']);
     valueAt(world, 'n4', 2);
-    const after = { positions: world.replica('n4').seen().partitions[0]!.positions, dots: [] };
+    const after = { positions: world.replica('n4').status.seen().partitions[0]!.positions, dots: [] };
     const readAt = (name: string, r = 1): Answer =>
       world.settle(world.callAfter(name, read(r), { after, timeoutMs: 300 }));
     expect(['n1', 'n4', 'n5'].map((name) => 'behind' in readAt(name))).toEqual([false, false, true]);

@@ -40,7 +40,7 @@ beforeAll(() => {
       world
         .world('r1')
         .replica('n1')
-        .conflictCounts()
+        .status.conflictCounts()
         .reduce((sum, { count }) => sum + count, 0) === keyCount,
     60_000,
     'the conflicts',

@@ -1,7 +1,6 @@
 import type { Partition } from '../partition.ts';
 import type { Answer, ConflictEntry, ReadOperation } from '@skerry/api';
 import { conflictEntry, conflictKey, decodeConflict } from '../state/values/ledger.ts';
-import type { ConflictCount } from '../state/values/conflict-recorder.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeConflicts, positionOf } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
@@ -9,27 +8,6 @@ import { isWithin, type Narrowed } from './narrowed.ts';
 type ConflictsOperation = Extract<ReadOperation, { kind: 'conflicts' }> & Narrowed;
 
 const positionText = /^\d{1,5}:\d{1,15}$/;
-
-/** How many conflicts had this reason and pair of regions. A region is '' if it is unknown. */
-export interface ConflictTotal {
-  readonly reason: string;
-  readonly loserRegion: string;
-  readonly winnerRegion: string;
-  count: number;
-}
-
-export function countConflict(totals: Map<string, ConflictTotal>, conflict: ConflictCount): void {
-  const { reason, loserRegion, winnerRegion } = conflict;
-  const name = `${reason} ${loserRegion} ${winnerRegion}`;
-  const total = totals.get(name) ?? {
-    reason,
-    loserRegion: loserRegion ?? '',
-    winnerRegion: winnerRegion ?? '',
-    count: 0,
-  };
-  total.count++;
-  totals.set(name, total);
-}
 
 /** Reads one page from the conflict ledgers of the partitions. */
 export function conflictsPage(partitions: readonly Partition[], operation: ConflictsOperation): Answer {

@@ -36,6 +36,6 @@ export class PayloadComparison {
     if (!state.regions.isAt(positions)) return;
     const count = (this.#mismatchCounts.get(from) ?? 0) + 1;
     this.#mismatchCounts.set(from, count);
-    if (count === mismatchesMin) turn.mismatchCount++;
+    if (count === mismatchesMin) turn.counters.mismatches++;
   }
 }

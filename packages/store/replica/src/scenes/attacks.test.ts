@@ -19,7 +19,7 @@ describe('regressions found by adversarial testing', () => {
       world.settle(world.call(leader, { kind: 'resolve', ticket: `r:0:${world.clientIdOf('a')}:1` })),
     ).toMatchObject({ outcome: 'notApplied' });
     world.heal();
-    world.until(() => world.replica(other).status().partitions[0]?.pending === 0);
+    world.until(() => world.replica(other).status.node().partitions[0]?.pending === 0);
     expect(world.settle(world.call(leader, { kind: 'receipt', receipt: receiptOf(write), wait: true }))).toMatchObject({
       state: 'rejected',
       reason: 'FENCED',
@@ -38,7 +38,7 @@ describe('regressions found by adversarial testing', () => {
     world.settle(world.call(other, set('weak', 'v', false), { sequence: 2 }));
     world.run(6_000);
     world.heal();
-    world.until(() => world.replica(other).status().partitions[0]?.pending === 0);
+    world.until(() => world.replica(other).status.node().partitions[0]?.pending === 0);
     world.settle(world.call(leader, { kind: 'delete', key: 'k', consistent: true }, { client: 'b' }));
     expect(world.settle(world.call(leader, swap('k', 'a', null), { sequence: 1, retry: true }))).toMatchObject({
       code: 'SESSION_EXPIRED',
@@ -87,7 +87,9 @@ describe('regressions found by adversarial testing', () => {
     world.run(500);
     world.start('n3');
     world.until(
-      () => world.replica('n3').status().partitions[0]?.applied === world.replica('n1').status().partitions[0]?.applied,
+      () =>
+        world.replica('n3').status.node().partitions[0]?.applied ===
+        world.replica('n1').status.node().partitions[0]?.applied,
     );
     world.run(1_000);
     world.crash('n3');
@@ -131,7 +133,11 @@ describe('regressions found by adversarial testing', () => {
       world.call('n1', { kind: 'receipt', receipt: 'r:0:000000000009-1', wait: true }, { timeoutMs: 50 });
     }
     world.run(2_000);
-    expect(world.replica('n1').metrics()).toMatchObject({ reads_waiting: 0, writes_waiting: 0, requests_open: 0 });
+    expect(world.replica('n1').status.metrics()).toMatchObject({
+      reads_waiting: 0,
+      writes_waiting: 0,
+      requests_open: 0,
+    });
   });
 
   it('a watch refuses a cursor of another region', () => {
@@ -218,7 +224,7 @@ describe('regressions found by adversarial testing', () => {
       world.call('n1', update('m', { type: 'multiRegister', value: utf8Encode('mine'), context }), { client: 'c' }),
     );
     world.heal();
-    world.until(() => world.replica('n1').status().partitions[0]?.pending === 0);
+    world.until(() => world.replica('n1').status.node().partitions[0]?.pending === 0);
     const both = world.settle(world.call('n2', { kind: 'read', key: 'm', type: 'multiRegister', consistent: true }));
     expect(both).toMatchObject({ view: { values: [utf8Encode('acknowledged'), utf8Encode('mine')] } });
   });
@@ -260,7 +266,7 @@ describe('regressions found by adversarial testing', () => {
     world.crash('n1');
     for (const name of ['n3', 'n4', 'n5']) world.start(name);
     world.awaitLeader();
-    world.until(() => world.replica('n2').status().partitions[0]?.pending === 0, 60_000);
+    world.until(() => world.replica('n2').status.node().partitions[0]?.pending === 0, 60_000);
     expect(valueOf(world.settle(world.call('n3', get('k'))))).toBe('second');
   });
 

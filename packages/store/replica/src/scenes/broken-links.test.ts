@@ -37,7 +37,7 @@ describe('with a broken link between two leaders (I15)', () => {
     const terms = (): number[] =>
       world
         .replica('n3')
-        .status()
+        .status.node()
         .partitions.map(({ term }) => term);
     world.until(() => world.leader(0) === 'n3' && world.leader(1) === 'n3');
     const before = terms();

@@ -9,7 +9,7 @@ const stopped = (world: World): string[] =>
   world.names.flatMap((name) =>
     world
       .replica(name)
-      .outOfService()
+      .status.outOfService()
       .map(({ kind, partition }) => `${name} ${partition} ${kind}`),
   );
 
@@ -52,7 +52,7 @@ describe('I36: the scrub', () => {
     restartWith(world, 'n2', { key: keys.leaseKey('none', 'k0'), value: new Uint8Array() });
     // A scrub of the records waits for the log to rest.
     for (let round = 0; round < 3; round++) exchangeHashes(world);
-    expect(world.replica('n1').mismatches()).toMatchObject([{ kind: 'replicas', peers: ['n2'] }]);
+    expect(world.replica('n1').status.mismatches()).toMatchObject([{ kind: 'replicas', peers: ['n2'] }]);
     expect(stopped(world)).toEqual([]);
   });
 
@@ -61,7 +61,7 @@ describe('I36: the scrub', () => {
     const world = filled({ featuresOf: (name) => (name === 'n3' ? later : handshakeFeatures) });
     restartWith(world, 'n2', wrongRecord(world, goes));
     for (let round = 0; round < 2; round++) exchangeHashes(world);
-    expect(world.replica('n2').mismatches()).toMatchObject([{ kind: 'replicas', peers: { length: 2 } }]);
+    expect(world.replica('n2').status.mismatches()).toMatchObject([{ kind: 'replicas', peers: { length: 2 } }]);
     expect(stopped(world)).toEqual([]);
   });
 
@@ -87,7 +87,7 @@ it('an idle region sends no hashes once its replicas have compared them', () => 
   };
   exchangeHashes(world);
   expect(reportCount).toBeGreaterThan(0);
-  const appliedIndex = (): number | undefined => world.replica('n1').status().partitions[0]?.applied;
+  const appliedIndex = (): number | undefined => world.replica('n1').status.node().partitions[0]?.applied;
   const before = appliedIndex();
   for (let round = 0; round < 7; round++) {
     reportCount = 0;

@@ -23,7 +23,7 @@ it('the new incarnation of a replaced member is published only after the old one
     if (entry !== undefined)
       seen.push({
         told: entry.replica,
-        isMember: replica.status().partitions.some(({ voters }) => voters.includes(nodeId('n3'))),
+        isMember: replica.status.node().partitions.some(({ voters }) => voters.includes(nodeId('n3'))),
       });
     return effects;
   };

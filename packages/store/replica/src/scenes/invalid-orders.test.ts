@@ -90,7 +90,7 @@ it('invalid addresses that version 0.2 committed are never dialed or published, 
 it("a node validates a request even if it does not host the request's partition", () => {
   const world = new World({ partitionCount: 2, replication: 1 });
   const lacking = (): string | undefined =>
-    world.names.find((name) => world.replica(name).status().partitions[1]?.role === 'elsewhere');
+    world.names.find((name) => world.replica(name).status.node().partitions[1]?.role === 'elsewhere');
   world.until(() => lacking() !== undefined, 30_000);
   const keys = Array.from({ length: 20 }, (_, i) => `${'k'.repeat(2_000)}${i}`);
   const key = keys.find((one) => partitionOf(one, 2) === 1)!;

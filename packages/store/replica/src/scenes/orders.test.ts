@@ -5,7 +5,7 @@ import { World } from '../testing/world.ts';
 function leadersAt(world: World, name: string): readonly (string | null)[] {
   return world
     .replica(name)
-    .status()
+    .status.node()
     .partitions.map(({ leader }) => leader);
 }
 
@@ -61,6 +61,6 @@ it('a founder that crashed before it stored a member list learns that it was rem
     kind: 'done',
   });
   world.start(removed!);
-  expect(world.replica(removed!).isRemoved).toBe(false);
-  world.until(() => world.replica(removed!).isRemoved);
+  expect(world.replica(removed!).status.isRemoved).toBe(false);
+  world.until(() => world.replica(removed!).status.isRemoved);
 });

@@ -60,9 +60,9 @@ describe('a transaction program that writes', () => {
     world.start('n3');
     const retryAt = (name: string): Answer => world.settle(world.call(name, replace, { ...id, retry: true }), 30_000);
     expect([retryAt('n2'), retryAt('n3')]).toEqual([first, first]);
-    expect(world.names.some((name) => (world.replica(name).metrics()['snapshot_sent_bytes_total'] ?? 0) > 0)).toBe(
-      true,
-    );
+    expect(
+      world.names.some((name) => (world.replica(name).status.metrics()['snapshot_sent_bytes_total'] ?? 0) > 0),
+    ).toBe(true);
     for (const name of world.names) world.crash(name);
     for (const name of world.names) world.start(name);
     expect(retryAt('n1')).toEqual(first);

@@ -54,7 +54,7 @@ test('a request wakes only its partition, on every node', () => {
   const { world } = quietWorld({ partitionCount: 4 });
   world.settle(world.call('n1', get('k', false)));
   world.run(900);
-  expect(world.names.map((name) => world.replica(name).metrics()['partitions_quiet'])).toEqual([3, 3, 3]);
+  expect(world.names.map((name) => world.replica(name).status.metrics()['partitions_quiet'])).toEqual([3, 3, 3]);
   world.until(() => isQuiet(world), 500);
 });
 

@@ -37,7 +37,7 @@ it('a node that catches up slowly does not depose a leader whose addition it has
   world.run(2_000);
   world.crash('n2');
   world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf('n4', 4)], remove: [] }));
-  const status = (name: string) => world.replica(name).status().partitions[0]!;
+  const status = (name: string) => world.replica(name).status.node().partitions[0]!;
   world.until(() => status('n1').voters.includes(nodeId('n4')));
   world.settle(world.call('n1', { kind: 'transferLeadership', partition: 0, to: nodeId('n4') }));
   const { term } = status('n4');

@@ -7,7 +7,7 @@ import { k0, k1, k2, partitionCount, put, region, txn } from '../testing/spannin
 import { get, set, valueOf, World, type WorldOptions } from '../testing/world.ts';
 
 function statusesAt(world: World, name: string) {
-  return world.replica(name).status().partitions;
+  return world.replica(name).status.node().partitions;
 }
 
 /** The highest term of each partition. */
@@ -176,7 +176,7 @@ describe('if all disks are slow (I15)', () => {
 
   it('the metrics show the duration of a sync, until the disk recovers', () => {
     const { world, leader } = settled();
-    const seconds = (): number | undefined => world.replica(leader).metrics()['storage_slow_sync_seconds'];
+    const seconds = (): number | undefined => world.replica(leader).status.metrics()['storage_slow_sync_seconds'];
     world.slowSyncMs = () => 1_000;
     keepWriting(world, { forMs: 3_000, withinMs: 3_000 });
     expect(seconds()).toBeCloseTo(1, 1);
@@ -305,7 +305,7 @@ describe('a node does not blame others for its own pause (I29)', () => {
       world.hangDisk(leader, true);
       world.skip(pauseMs);
       world.run(100);
-      expect(world.replica(leader).metrics()['storage_slow_sync_seconds']).toBe(0);
+      expect(world.replica(leader).status.metrics()['storage_slow_sync_seconds']).toBe(0);
       world.hangDisk(leader, false);
       expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
       world.run(1_000);

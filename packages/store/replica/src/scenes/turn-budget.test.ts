@@ -10,7 +10,7 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     const world = new World({ limits: { batchCommandsMax: 1 } });
     const leader = world.awaitLeader();
     world.run(100);
-    const applied = (name: string): number => world.replica(name).status().partitions[0]?.applied ?? 0;
+    const applied = (name: string): number => world.replica(name).status.node().partitions[0]?.applied ?? 0;
     const end = applied(leader) + 30;
     world.piecesPerTurn = pieces;
     for (let i = 0; i < 30; i++) world.call(leader, set(`k${i}`, String(i)));
@@ -36,7 +36,7 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     const applied = (): number[] =>
       world
         .replica('n1')
-        .status()
+        .status.node()
         .partitions.map((partition) => partition.applied);
     const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
     const before = applied();
@@ -58,11 +58,11 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     const world = new World({ limits: { batchCommandsMax: 1 } });
     const leader = world.awaitLeader();
     world.piecesPerTurn = 1;
-    const term = world.replica(leader).status().partitions[0]?.term;
+    const term = world.replica(leader).status.node().partitions[0]?.term;
     for (let i = 0; i < 700; i++) world.call(leader, set('k', String(i)));
     world.run(600);
     expect(world.replica(leader).isBehind).toBe(true);
-    expect(world.replica(leader).status().partitions[0]?.term).toBe(term);
+    expect(world.replica(leader).status.node().partitions[0]?.term).toBe(term);
   });
 
   it('responds to as many new watches as it has time for, and leaves the rest to later turns', () => {
@@ -108,7 +108,7 @@ const add = (key: string, element: string): Operation => ({
 describe('work on many large values', () => {
   it('is spread over several log entries, unless the values (CRDT sets) are already decoded in memory', () => {
     const world = new World({ nodeCount: 1, ticksIdleNodes: true });
-    const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
+    const applied = (): number => world.replica('n1').status.node().partitions[0]?.applied ?? 0;
     /** Adds `element` to every set, and returns how many log entries that took. */
     const entries = (element: string): number => {
       const before = applied();
@@ -147,7 +147,7 @@ describe('work on many large values', () => {
     world.stopRegion('r2');
     world.startRegion('r2');
     world.awaitLeaders();
-    const applied = (): number => world.world('r2').replica('n1').status().partitions[0]?.applied ?? 0;
+    const applied = (): number => world.world('r2').replica('n1').status.node().partitions[0]?.applied ?? 0;
     const before = applied();
     world.heal();
     // Wait without reading the values, because a read would decode them.
@@ -164,7 +164,7 @@ describe('work on many large values', () => {
     'is spread over several event-loop iterations for a listing, and over several log entries for deletes: %s',
     (_, remove) => {
       const world = new World({ nodeCount: 1, ticksIdleNodes: true });
-      const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
+      const applied = (): number => world.replica('n1').status.node().partitions[0]?.applied ?? 0;
       world.awaitLeader();
       for (let i = 0; i < 40; i++)
         for (const call of keys.map((key) => world.call('n1', add(key, `${i}`.padEnd(1_000))))) world.settle(call);

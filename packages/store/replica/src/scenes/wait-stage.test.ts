@@ -6,7 +6,7 @@ import { get, set, swap, valueOf, versionIn, World } from '../testing/world.ts';
 const list: Operation = { kind: 'list', prefix: '', after: '', limit: 10, consistent: false, keysOnly: false };
 
 function afterOf(world: World, node: string, waitMs: number | null): After {
-  const { partitions } = world.replica(node).seen();
+  const { partitions } = world.replica(node).status.seen();
   return { waitMs, partitions: partitions.map(({ partition, positions }) => ({ partition, positions, dots: [] })) };
 }
 

@@ -356,7 +356,7 @@ function nameOf({ partition, origin }: { readonly partition: number; readonly or
 }
 
 export function positionsOf(world: World, name: NodeId): string {
-  const { partitions } = world.replica(name).seen();
+  const { partitions } = world.replica(name).status.seen();
   return partitions
     .map(({ positions }) =>
       positions

@@ -23,7 +23,7 @@ export function versionsIn(world: RegionsWorld, regions: readonly string[] = wor
 }
 
 export function statusOf(world: RegionsWorld, region: string): UpgradeStatus {
-  return world.world(region).replica('n1').upgradeStatus();
+  return world.world(region).replica('n1').status.upgradeStatus();
 }
 
 export function untilFinalized(world: RegionsWorld): void {

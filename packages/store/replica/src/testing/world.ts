@@ -438,7 +438,7 @@ export class World {
 
   leader(partition = 0): NodeId | null {
     for (const { name, replica } of this.#machines.values()) {
-      const status = replica?.status().partitions[partition];
+      const status = replica?.status.node().partitions[partition];
       if (status?.role === 'leader' && status.quorum) return name;
     }
     return null;
@@ -514,8 +514,8 @@ export class World {
     for (const { id, outOfService } of replica.partitionsForTests)
       if (outOfService?.kind === 'halted' && this.#options.allowsHalts !== true)
         throw new Error(`partition ${id} of ${machine.name} has halted: ${outOfService.cause}`);
-    if (replica.outdatedBy !== null && machine.isRestored !== true)
-      throw new Error(`${replica.outdatedBy} shows that ${machine.name} has lost committed entries`);
+    if (replica.status.outdatedBy !== null && machine.isRestored !== true)
+      throw new Error(`${replica.status.outdatedBy} shows that ${machine.name} has lost committed entries`);
     machine.isIdle = effects === null && !replica.isBehind;
     machine.restTicks = machine.isIdle && this.#options.ticksIdleNodes !== true ? replica.idleTicks() : 0;
     this.deliver(machine.name, effects);

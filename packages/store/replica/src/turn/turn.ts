@@ -1,4 +1,4 @@
-import { assert, Latency, type NodeId } from '@skerry/base';
+import { assert, type NodeId } from '@skerry/base';
 import { Clocks } from '../timing/clocks.ts';
 import { DiskHealth } from '../timing/disk-health.ts';
 import { Epoch } from '../node-records/epoch.ts';
@@ -15,6 +15,7 @@ import { Outdated } from '../node-records/outdated.ts';
 import { RecoveryRecord } from '../node-records/restored.ts';
 import { RoundTrips } from '../timing/round-trips.ts';
 import { RunningTime } from '../timing/running-time.ts';
+import { Counters } from './counters.ts';
 import { OutOfServiceTable } from './out-of-service.ts';
 import { Schedule } from './schedule.ts';
 import { HashRanges } from '../node-records/hash-ranges.ts';
@@ -101,16 +102,9 @@ export class Turn {
   readonly disks: DiskHealth = new DiskHealth(this);
   /** False while this region may be a rebuilt one that lacks its data; see `admin/synchronization.ts`. */
   isSynchronized = true;
-  /** The bytes of snapshot records sent to other nodes. */
-  snapshotBytesSent = 0;
   /** The renewals that have joined a waiting batch without changing when it is sent. */
   quietRenewalCount = 0;
-  /** How often a replica's hashes have begun to differ from those of a peer or another region. */
-  mismatchCount = 0;
-  /** How often this node was elected. */
-  electionsWon = 0;
-  /** How long the entries that this node proposed as a leader took to be applied. */
-  readonly commitLatency: Latency = new Latency();
+  readonly counters: Counters = new Counters();
   /** Estimates of the peers' wall clocks. */
   readonly clocks: Clocks = new Clocks(this);
   readonly roundTrips: RoundTrips = new RoundTrips(this);

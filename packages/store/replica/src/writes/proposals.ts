@@ -159,7 +159,7 @@ export class Proposals implements ProposalQueue {
   onApplied(index: number, commands: readonly Command[], results: EntryOutcome['results']): void {
     const { turn } = this.#partition;
     const tookMs = this.#batching.recordApplied(index, turn.now.monoMs);
-    if (tookMs !== null) turn.commitLatency.observe(tookMs);
+    if (tookMs !== null) turn.counters.commitLatency.observe(tookMs);
     this.#leaseExpiry.recordResults(results);
     for (const command of commands) {
       if (command.kind === 'expire' || command.kind === 'expireLagging') this.#expirySchedule.onApplied();
@@ -171,7 +171,7 @@ export class Proposals implements ProposalQueue {
   }
 
   onElected(): void {
-    this.#partition.turn.electionsWon++;
+    this.#partition.turn.counters.electionsWon++;
     this.#proposedVersion = initialVersion;
     this.#lostLeases.onElected();
     this.#leaseExpiry.onElected();

@@ -12,7 +12,7 @@ const limitedByCount: readonly string[] = [
   'Digests.#pageKeys',
   'stored records s/b',
   // One metric for each reason and pair of regions. Rare combinations can keep appearing throughout a run.
-  'Replica.#conflicts',
+  'Counters.conflicts',
   // A cache with a limit in bytes.
   'RecordTable.#segments',
   // Caches and samples, each with a constant for its limit in the same file.

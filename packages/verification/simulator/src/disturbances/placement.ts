@@ -65,7 +65,7 @@ function countMoves(world: World): void {
   const look = (): void => {
     world.queue.after(lookEveryMs, look);
     for (const { replica } of world.machines.values()) {
-      for (const [partition, { role, voters }] of replica?.status().partitions.entries() ?? []) {
+      for (const [partition, { role, voters }] of replica?.status.node().partitions.entries() ?? []) {
         if (partition === 0 || role !== 'leader') continue;
         const before = known.get(partition) ?? voters;
         const hasGained = voters.some((node) => !before.includes(node));

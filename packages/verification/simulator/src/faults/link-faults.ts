@@ -160,7 +160,7 @@ export class LinkFaults {
     return this.#system.machines.every(
       ({ replica }) =>
         replica !== null &&
-        replica.regions().every(({ state }) => state !== 'evicted') &&
+        replica.status.regions().every(({ state }) => state !== 'evicted') &&
         replica.partitionsForTests.every(({ state }) => state.regions.evictedRegions().length === 0),
     );
   }

@@ -66,8 +66,8 @@ export class MemberFaults {
     if (members.size < 3 || !members.has(machine.name)) return;
     const isQuiet = (one: Machine | undefined): boolean =>
       one?.disk.isIdle === true &&
-      one.replica
-        ?.status()
+      one.replica?.status
+        .node()
         .partitions.every(({ commit, lastIndex, pending }) => commit === lastIndex && pending === 0) === true;
     const isReady = !this.isUnderWay && [...members].every((name) => isQuiet(machines.get(name))) && this.isWhole();
     if (!isReady) later(20, () => this.#whenQuiet(machine, later, run));
@@ -161,7 +161,7 @@ export class MemberFaults {
   /** Returns true if every member has all committed entries, so that one disk can safely be lost. */
   isWhole(): boolean {
     const { machines, members, plan } = this.#world;
-    const states = [...members].map((name) => machines.get(name)?.replica?.status());
+    const states = [...members].map((name) => machines.get(name)?.replica?.status.node());
     for (const name of members) {
       if ([...members].some((other) => machines.get(name)?.incarnations.lists(other) !== true)) return false;
     }
@@ -233,7 +233,7 @@ export class MemberFaults {
  * disk yet.
  */
 function isChanging(replica: Replica): boolean {
-  return replica.metrics()['joint_configurations'] !== 0;
+  return replica.status.metrics()['joint_configurations'] !== 0;
 }
 
 function specOf(machine: Machine): MemberSpec {

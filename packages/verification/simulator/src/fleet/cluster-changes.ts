@@ -35,7 +35,7 @@ class ChangeObserver {
     const world = this.#world;
     const changes: Change[] = [];
     for (const { replica } of world.machines.values()) {
-      for (const { partition, role, voters } of replica?.status().partitions ?? []) {
+      for (const { partition, role, voters } of replica?.status.node().partitions ?? []) {
         if (role !== 'leader') continue;
         const known = this.#voters.get(partition);
         this.#voters.set(partition, new Set([...(known ?? []), ...voters]));

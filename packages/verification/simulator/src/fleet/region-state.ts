@@ -29,7 +29,9 @@ export function isWhole(world: World): boolean {
   const isServing = (machine: Machine): boolean =>
     !machine.paused &&
     (world.plan.fullDisks === undefined || !machine.disk.isFull) &&
-    machine.replica?.outOfService().length === 0 &&
-    machine.replica.status().partitions.every(({ partition, leader }) => leader !== null || !holds(machine, partition));
+    machine.replica?.status.outOfService().length === 0 &&
+    machine.replica.status
+      .node()
+      .partitions.every(({ partition, leader }) => leader !== null || !holds(machine, partition));
   return world.network.silencedPartition === null && membersOf(world).every(isServing);
 }

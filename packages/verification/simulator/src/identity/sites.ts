@@ -69,7 +69,7 @@ export class Sites {
   }
 
   isStopped(site: World): boolean {
-    return this.replicasOf([site]).every(({ isRegionRemoved }) => isRegionRemoved);
+    return this.replicasOf([site]).every(({ status }) => status.isRegionRemoved);
   }
 
   async write(site: World, key: string): Promise<void> {
@@ -107,13 +107,13 @@ export class Sites {
   async settle(sites: readonly World[], { withVoters = true }: { readonly withVoters?: boolean } = {}): Promise<void> {
     await this.expect(() => {
       for (const replica of this.replicasOf(sites)) {
-        const statuses = replica.regions();
+        const statuses = replica.status.regions();
         const wrong = statuses.find(({ state, synchronized }) => state !== 'up' && synchronized !== true);
-        const { node } = replica.status();
+        const { node } = replica.status.node();
         if (wrong !== undefined) return `${node} reports ${JSON.stringify(wrong)}`;
         if (statuses.length !== sites.length) return `${node} lists ${statuses.length} regions`;
-        if (replica.isRegionRemoved) return `${node} takes its region for removed`;
-        const voters = replica.votingRegions();
+        if (replica.status.isRegionRemoved) return `${node} takes its region for removed`;
+        const voters = replica.status.votingRegions();
         if (withVoters && (!voters.mayVote || voters.pending !== null)) return `${node} has ${JSON.stringify(voters)}`;
       }
       return difference(sites, this.#system.plan.partitionCount);

@@ -265,7 +265,7 @@ export class Episodes {
     const checkRegions = (): void => {
       if (state.isOver) return;
       for (const { name, replica, paused } of worlds.flatMap(membersOf)) {
-        const down = paused ? undefined : replica?.regions().find((region) => region.state === 'down');
+        const down = paused ? undefined : replica?.status.regions().find((region) => region.state === 'down');
         if (down !== undefined) return this.#residents.fail('I29', `${name} shows ${down.region} as down`);
       }
       queue.after(100, checkRegions);

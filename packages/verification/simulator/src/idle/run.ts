@@ -125,7 +125,7 @@ export class IdleRun implements Workload {
 function allRegionsVote({ worlds }: System): boolean {
   if (worlds.length === 1) return true;
   return worlds.flatMap(membersOf).every(({ replica }) => {
-    const view = replica?.votingRegions();
+    const view = replica?.status.votingRegions();
     return view?.mayVote === true && view.voters.filter(({ counts }) => counts).length === worlds.length;
   });
 }

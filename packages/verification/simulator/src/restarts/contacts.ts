@@ -90,7 +90,7 @@ function streakOf<K>(streaks: Map<K, Streak>, key: K): Streak {
 /** The regions that a node of this region considers down or has evicted, as `FROM|TO`. */
 function unreachableFrom(world: World): string[] {
   return membersOf(world).flatMap(({ replica }) =>
-    (replica?.regions() ?? []).flatMap(({ region, state }) =>
+    (replica?.status.regions() ?? []).flatMap(({ region, state }) =>
       state === 'down' || state === 'evicted' ? [`${world.region}|${region}`] : [],
     ),
   );

@@ -155,7 +155,7 @@ export class Backup {
     const { worlds, machines } = this.#system;
     const { region } = this.#options.world;
     return [...this.#disks.keys()].every(({ replica }) => {
-      if (replica?.regions().filter(({ state }) => state === 'up').length !== worlds.length - 1) return false;
+      if (replica?.status.regions().filter(({ state }) => state === 'up').length !== worlds.length - 1) return false;
       return replica.partitionsForTests.every(({ id, state }) =>
         machines.every((other) =>
           other.replica?.partitionsForTests[id]?.state.regions

@@ -38,14 +38,16 @@ export class Alarms {
     for (const { id, outOfService } of replica.partitionsForTests)
       if (outOfService !== null) this.#judge(machine, { ...outOfService, partition: id });
     // A node that was left behind by a restore or a sole survivor may rightly have another history.
-    const isAtOdds = replica.historyConflict !== null || replica.differingPeers.some((peer) => members.has(peer));
+    const isAtOdds =
+      replica.status.historyConflict !== null || replica.status.differingPeers.some((peer) => members.has(peer));
     if (isAtOdds && members.has(machine.name) && !this.isForked)
       this.#fail('I36', `${machine.label} reports conflicting histories without a cause`);
-    if (replica.mismatchCount === 0 || replica.mismatchCount === this.#mismatchCounts.get(replica)) return;
-    this.#mismatchCounts.set(replica, replica.mismatchCount);
-    const mismatches = replica.mismatches();
+    if (replica.status.mismatchCount === 0 || replica.status.mismatchCount === this.#mismatchCounts.get(replica))
+      return;
+    this.#mismatchCounts.set(replica, replica.status.mismatchCount);
+    const mismatches = replica.status.mismatches();
     // A mismatch can end in the turn in which it appears, and its partition is then unknown.
-    const partitions = mismatches.length > 0 ? mismatches : replica.status().partitions;
+    const partitions = mismatches.length > 0 ? mismatches : replica.status.node().partitions;
     const isExplained = ({ partition }: { readonly partition: number }): boolean => this.#mayDiffer(partition);
     if (mismatches.length > 0 ? !partitions.every(isExplained) : !partitions.some(isExplained))
       this.#fail('I36', `${machine.label} reports a mismatch without a cause: ${JSON.stringify(mismatches)}`);

@@ -44,7 +44,8 @@ export async function checkConflictingLog(
   if (!(await writeAll('forked', forkWriteCount))) return incident.fail('two nodes take no writes after a fork');
 
   world.start(intact);
-  const hasNoticed = (): boolean => intact.replica?.outOfService().some(({ kind }) => kind === 'conflicting') === true;
+  const hasNoticed = (): boolean =>
+    intact.replica?.status.outOfService().some(({ kind }) => kind === 'conflicting') === true;
   if (!(await until(system, hasNoticed, patienceMs))) return incident.fail(`${intact.label} reports no conflict`);
   await sleep(system, 1_000);
   const kept = holdersOf(world, key).find(({ machine }) => machine === intact);

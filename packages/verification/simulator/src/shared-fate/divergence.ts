@@ -115,7 +115,7 @@ export class Divergence implements Workload {
     const { system } = incident;
     const isOutlier = (): boolean => this.#holding(wrongValue).length === 1;
     const isReported = (): boolean =>
-      this.#holders.some(({ machine }) => machine.replica?.mismatches().some(({ kind }) => kind === 'replicas'));
+      this.#holders.some(({ machine }) => machine.replica?.status.mismatches().some(({ kind }) => kind === 'replicas'));
     const areEqual = (): boolean => this.#holding(wrongValue).length === 0 || this.#holding(rightValue).length === 0;
     const isFound = (): boolean => isReported() && (this.#stopped.length > 0 || !isOutlier());
     const msMax = reportMsMax - this.#plan.roughMs;

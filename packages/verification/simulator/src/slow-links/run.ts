@@ -223,7 +223,7 @@ export class SlowLinksRun implements Workload {
     const workingMs = queue.nowMs - this.#lines.workingSinceMs;
     if (!this.#mustBeUp || workingMs < recoveryMs + 3 * this.#plan.roundTripMs) return;
     for (const { name, replica } of membersOf(worlds)) {
-      const down = replica?.regions().find(({ state }) => state === 'down');
+      const down = replica?.status.regions().find(({ state }) => state === 'down');
       if (down === undefined) continue;
       this.#fail(
         'I29',

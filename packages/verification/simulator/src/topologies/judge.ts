@@ -65,7 +65,7 @@ export function falseStatusIn(system: System, situation: Situation): string | nu
   for (const world of live) {
     for (const machine of membersOf([world])) {
       const { name, replica } = machine;
-      const statuses = replica?.regions() ?? [];
+      const statuses = replica?.status.regions() ?? [];
       const names = statuses.map(({ region }) => region).sort();
       if (names.join() !== listed.join()) return `${name} lists ${names.join(' ')}, not ${listed.join(' ')}`;
       for (const status of statuses.filter(({ state }) => state !== 'self')) {

@@ -60,13 +60,13 @@ export class Operator {
     const wanted = this.#voters.map(({ region }) => region).join();
     await this.#await(() => {
       for (const { name, replica } of membersOf(this.#options.topology.present)) {
-        const status = replica?.votingRegions();
+        const status = replica?.status.votingRegions();
         const counted = status?.voters.map(({ region, counts }) => (counts ? region : '?')).sort();
         if (counted?.join() !== wanted || status?.pending !== null)
           return `${name} has the voters ${JSON.stringify(status)}, not ${wanted}`;
       }
-      const abstaining = this.#replicasOf(this.#voters).find((replica) => !replica.votingRegions().mayVote);
-      return abstaining === undefined ? null : `${abstaining.status().node} may not vote`;
+      const abstaining = this.#replicasOf(this.#voters).find((replica) => !replica.status.votingRegions().mayVote);
+      return abstaining === undefined ? null : `${abstaining.status.node().node} may not vote`;
     });
   }
 
@@ -217,10 +217,10 @@ export class Operator {
     const { present } = this.#options.topology;
     return this.#await(() => {
       for (const replica of this.#replicasOf(present)) {
-        const statuses = replica.regions();
+        const statuses = replica.status.regions();
         const wrong = statuses.find(({ state, synchronized }) => state !== 'up' && synchronized !== true);
-        if (wrong !== undefined) return `${replica.status().node} reports ${JSON.stringify(wrong)}`;
-        if (statuses.length !== present.length) return `${replica.status().node} lists ${statuses.length} regions`;
+        if (wrong !== undefined) return `${replica.status.node().node} reports ${JSON.stringify(wrong)}`;
+        if (statuses.length !== present.length) return `${replica.status.node().node} lists ${statuses.length} regions`;
       }
       return null;
     });

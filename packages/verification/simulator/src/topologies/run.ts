@@ -166,7 +166,7 @@ export class TopologiesRun implements Workload {
       await sleep(this.#system, lookEveryMs);
       await this.#expect(falseStatus, 0);
     }
-    for (const { indirect } of machines.flatMap(({ replica }) => replica?.regions() ?? [])) {
+    for (const { indirect } of machines.flatMap(({ replica }) => replica?.status.regions() ?? [])) {
       if (indirect === undefined) continue;
       sometimes.saw(indirect.via.length > 1 ? 'path of several relays checked' : 'indirect region checked');
     }

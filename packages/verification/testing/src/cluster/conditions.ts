@@ -19,8 +19,8 @@ export function obstacleToServing(region: Region): string | null {
   for (const { name, node, replica } of running) {
     const reason = node?.readiness.notReadyReason;
     if (reason != null) return `${name} is not ready: ${reason.detail}`;
-    const hasLeaders = replica
-      .status()
+    const hasLeaders = replica.status
+      .node()
       .partitions.every(({ leader }) => leader !== null && region.machine(leader).isUp);
     if (!hasLeaders && hasQuorum(region)) return `${name} knows no leader`;
   }
@@ -30,9 +30,10 @@ export function obstacleToServing(region: Region): string | null {
 /** The regions of a new cluster know each other, and have agreed on their voters and on the cluster version. */
 export function obstacleToFounding(regions: readonly Region[], release: number): string | null {
   for (const { name, replica } of regions.flatMap(runningIn)) {
-    if (replica.clusterVersion < release) return `${name} has not reached the cluster version`;
-    if (regions.length > 1 && !replica.votingRegions().mayVote) return `${name} does not know the voting regions`;
-    const unknown = replica
+    if (replica.status.clusterVersion < release) return `${name} has not reached the cluster version`;
+    if (regions.length > 1 && !replica.status.votingRegions().mayVote)
+      return `${name} does not know the voting regions`;
+    const unknown = replica.status
       .regions()
       .find(({ state, nodes, synchronized }) =>
         state === 'self' ? synchronized === false : state !== 'up' || nodes.length === 0,
@@ -46,7 +47,7 @@ export function obstacleToConvergence(regions: readonly Region[]): string | null
   const byData = new Map<string, string>();
   for (const region of regions) {
     for (const { name, replica } of runningIn(region)) {
-      const { partitions } = replica.status();
+      const { partitions } = replica.status.node();
       if (partitions.some(({ pending, applied, lastIndex }) => pending > 0 || applied < lastIndex))
         return `${name} has writes that are not committed`;
       byData.set(replica.partitionsForTests.map(({ state }) => fingerprintOf(state)).join(), name);

@@ -338,8 +338,8 @@ export class Links {
     if (message.kind !== 'entries') return;
     const last = message.first + message.entries.length - 1;
     const isKnown = [...this.#region(to).machines.values()].some(({ replica }) =>
-      replica
-        ?.seen()
+      replica?.status
+        .seen()
         .partitions.some(({ positions }) =>
           positions.some(({ origin, sequence }) => origin === message.origin && sequence >= last),
         ),

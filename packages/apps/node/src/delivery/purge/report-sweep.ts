@@ -1,11 +1,11 @@
 import { isLeasedReport, parseRecordKey, recordsUnder, reportLeaseMsMax } from '@skerry/delivery-records';
-import type { ReplicaLike } from '../../loop/replica-like.ts';
+import type { CoreStatusLike } from '../../loop/replica-like.ts';
 import { RecordStore, type RecordStoreOptions } from './record-store.ts';
 import type { Log } from '../../runtime/log.ts';
 import type { CancelTimer } from '../../runtime/runtime.ts';
 
 export interface ReportSweepOptions extends RecordStoreOptions {
-  readonly replica: () => Pick<ReplicaLike, 'lastingKeys'> | null;
+  readonly status: () => Pick<CoreStatusLike, 'lastingKeys'> | null;
   readonly log: Log;
 }
 
@@ -53,9 +53,9 @@ export class ReportSweep {
 
   /** One pass over the partitions that this node leads. */
   async sweep(): Promise<void> {
-    const { replica, log, runtime } = this.#options;
+    const { status, log, runtime } = this.#options;
     const query = { prefix: recordsUnder('report', ''), ttlMsMax: reportLeaseMsMax };
-    for (const found of replica()?.lastingKeys(query) ?? []) {
+    for (const found of status()?.lastingKeys(query) ?? []) {
       for (const { key, version } of found.filter((one) => isLeasedReport(one.key))) {
         if (await this.#store.write([{ kind: 'delete', key }], [{ kind: 'version', key, relation: '=', version }]))
           log.warn(

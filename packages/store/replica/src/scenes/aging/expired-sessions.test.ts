@@ -70,7 +70,7 @@ test("a write is reported as undecided, not refused, if its node catches up by s
   for (let count = 0; count < 300; count++) writeAsNewClient(world, set('other', 'v'), leader);
   world.run(3_000);
   expect(stateOf(world, 0, leader).read('k')).not.toBeNull();
-  expect(world.replica(leader).status().partitions[0]?.firstIndex).toBeGreaterThan(
+  expect(world.replica(leader).status.node().partitions[0]?.firstIndex).toBeGreaterThan(
     stateOf(world, 0, follower).applied + 1,
   );
   world.passes = () => true;

@@ -21,7 +21,7 @@ function idle(world: World, ms: number): void {
 
 function awaitLeaders(world: World): void {
   const up = world.names.find((name) => world.isUp(name))!;
-  for (const { partition } of world.replica(up).status().partitions) world.awaitLeader(partition);
+  for (const { partition } of world.replica(up).status.node().partitions) world.awaitLeader(partition);
   world.run(100);
 }
 
@@ -94,7 +94,7 @@ describe('a TTL of 20 hours ends on time in an idle region', () => {
     expectExpiryAcross(world, () => {
       world.start('n3');
       world.until(() => stateOf(world, 0, 'n3').applied === stateOf(world).applied);
-      expect(world.replica('n3').status().partitions[0]!.firstIndex).toBeGreaterThan(20);
+      expect(world.replica('n3').status.node().partitions[0]!.firstIndex).toBeGreaterThan(20);
       transferTo(world, 'n3');
     });
   });

@@ -71,7 +71,7 @@ it('a split keeps the history of every key, on nodes that host only some partiti
   const early = write(world, ask, { seed: 2, count: 40, from: new Map() });
   split(world, 4);
   world.run(5_000);
-  expect(world.replica('n1').metrics()['partitions_elsewhere']).toBeGreaterThan(0);
+  expect(world.replica('n1').status.metrics()['partitions_elsewhere']).toBeGreaterThan(0);
   const states = [...early, ...write(world, ask, { seed: 3, count: 30, from: early.at(-1)?.state ?? new Map() })];
   const all = changesOf(ask, 'p/', { prefix: true, limit: 5 });
   expect(all.map(({ timeMs }) => timeMs)).toEqual(all.map(({ timeMs }) => timeMs).sort((a, b) => b - a));

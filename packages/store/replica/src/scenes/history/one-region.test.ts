@@ -81,9 +81,9 @@ describe('revisions', () => {
     world.start('n3');
     const askLate: Ask = (operation) => world.settle(world.call('n3', operation));
     expect(changesOf(askLate, 'a')).toEqual(changesOf(ask, 'a'));
-    expect(world.names.some((name) => (world.replica(name).metrics()['snapshot_sent_bytes_total'] ?? 0) > 0)).toBe(
-      true,
-    );
+    expect(
+      world.names.some((name) => (world.replica(name).status.metrics()['snapshot_sent_bytes_total'] ?? 0) > 0),
+    ).toBe(true);
   });
 
   it('jump by 2^30 after a restore, and a read at a revision that the backup lacks is refused', () => {

@@ -105,7 +105,7 @@ describe('a watch by revision (the `changes` operation)', () => {
     world.run(3_000);
     write('b', 'last');
     world.run(100);
-    expect(world.replica(leader).metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
+    expect(world.replica(leader).status.metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
     expect(seenBy(busy)).toEqual(['3', '4', ...later].map((value) => `${value} a=${value}`));
     expect(seenBy(idle)).toEqual(['2 b=first', '45 b=last']);
     expect(busy.answer).not.toHaveProperty('behind');
@@ -162,7 +162,7 @@ describe('a watch by revision (the `changes` operation)', () => {
     }
     const replayed = home.call('n1', changes({ ...allKeys, fromRevision: 1 }));
     world.run(100);
-    expect((home.replica('n1').metrics()['region_exchanged_values_total'] ?? 0) > 0).toBe(
+    expect((home.replica('n1').status.metrics()['region_exchanged_values_total'] ?? 0) > 0).toBe(
       'regionLogBytesMax' in limits,
     );
     const copy = new Map(eventsOf(live).map((event) => [event.key, event]));
@@ -194,7 +194,7 @@ describe('a watch by revision (the `changes` operation) ends', () => {
     world.run(10);
     expect(below?.answers).toMatchObject([{ events: [] }, { kind: 'compacted', compactRevision: 3 }]);
     expect(eventsOf(at!).map(({ previous }) => previous?.modRevision)).toEqual([undefined, 3]);
-    expect(world.replica('n1').metrics()['watches_open']).toBe(1);
+    expect(world.replica('n1').status.metrics()['watches_open']).toBe(1);
   });
 
   it('when the history is trimmed past a stalled client, and a new watch can start at the reported revision', () => {

@@ -71,7 +71,9 @@ describe('the flags of a value, in one region', () => {
     world.run(1_000);
     world.start('n3');
     world.until(() => flagsAt(world, 'n3') === most);
-    expect(world.replica(world.awaitLeader()).partitionsForTests[0]?.turn.snapshotBytesSent).toBeGreaterThan(0);
+    expect(world.replica(world.awaitLeader()).partitionsForTests[0]?.turn.counters.snapshotBytesSent).toBeGreaterThan(
+      0,
+    );
   });
 
   it.each<Partial<RollbackRequest>>([{}, { revision: 2 }, { revision: 2, prefix: true }])(

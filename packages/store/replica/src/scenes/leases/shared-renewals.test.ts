@@ -43,7 +43,7 @@ describe('the expiry of a renewed lease', () => {
     world.run(3_000);
     world.start(follower);
     world.until(() => expiryAt(world, follower) === expiryAt(world, leader));
-    expect(partitionsIn(world).some(({ turn }) => turn.snapshotBytesSent > 0)).toBe(true);
+    expect(partitionsIn(world).some(({ turn }) => turn.counters.snapshotBytesSent > 0)).toBe(true);
     world.run(5_000);
     world.settle(world.call(follower, renewAll(leases.slice(2))));
     expect(

@@ -41,9 +41,9 @@ it('an acknowledgement that a node sent before it deleted its replica is ignored
 });
 
 function votersOf(world: World, leader: string): readonly string[] {
-  return world.replica(leader).status().partitions[partition]!.voters;
+  return world.replica(leader).status.node().partitions[partition]!.voters;
 }
 
 function membersOf(world: World, leader: string): readonly string[] {
-  return [...votersOf(world, leader), ...world.replica(leader).status().partitions[partition]!.learners];
+  return [...votersOf(world, leader), ...world.replica(leader).status.node().partitions[partition]!.learners];
 }

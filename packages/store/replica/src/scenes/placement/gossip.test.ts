@@ -18,10 +18,10 @@ describe('gossip', () => {
     const world = placed();
     const others = world.names.filter((name) => name !== 'n4');
     const told = (count: number) => (): boolean =>
-      others.every((name) => world.replica(name).metrics()['members_dead'] === count);
+      others.every((name) => world.replica(name).status.metrics()['members_dead'] === count);
     world.passes = (from, to) => from !== 'n4' && to !== 'n4';
     world.until(told(1), 2_000, 'the news');
-    for (const name of others) expect(world.replica(name).status().peers).not.toContain('n4');
+    for (const name of others) expect(world.replica(name).status.node().peers).not.toContain('n4');
     world.passes = () => true;
     world.until(told(0), 2_000, 'that it is back');
   });
@@ -51,7 +51,7 @@ describe('gossip', () => {
     const next = world.names.find((name) => name !== leader && isHere(world, name))!;
     world.cut(asked, next);
     world.settle(world.call(leader, { kind: 'transferLeadership', partition, to: next }));
-    world.until(() => world.replica(asked).status().partitions[partition]!.leader === next, 2_000, 'the news');
+    world.until(() => world.replica(asked).status.node().partitions[partition]!.leader === next, 2_000, 'the news');
     expect(valueOf(world.settle(world.call(asked, get(k1))))).toBe('there');
   });
 

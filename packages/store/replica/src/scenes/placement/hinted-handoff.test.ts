@@ -105,7 +105,7 @@ describe('a region in which all replicas of a partition are down', () => {
     (ms, seed) => {
       const world = region({ nodeCount: 7, replication: 3, seed });
       const voters = (): readonly string[] =>
-        world.replica(world.leader(partition) ?? nodeId('n1')).status().partitions[partition]?.voters ?? [];
+        world.replica(world.leader(partition) ?? nodeId('n1')).status.node().partitions[partition]?.voters ?? [];
       world.until(() => voters().length === 3, 60_000);
       world.run(ms);
       const holders = voters();
@@ -290,7 +290,7 @@ describe('a region in which all replicas of a partition are down', () => {
     // With two of three replicas, the group has a quorum and moves to available nodes.
     startAll(world, [first, second]);
     const voters = (): readonly string[] =>
-      world.replica(world.leader(partition) ?? first).status().partitions[partition]?.voters ?? [];
+      world.replica(world.leader(partition) ?? first).status.node().partitions[partition]?.voters ?? [];
     world.until(() => voters().length === 3 && !voters().includes(nodeId(third)), 60_000, 'another holder');
     for (const name of [first, ...rest]) expect(valueOf(world.settle(world.call(name, get(k1))))).toBe('kept');
     world.until(() => kept(world, [first, second, ...rest]).every((count) => count === 0), 5_000, 'no hints');

@@ -38,7 +38,7 @@ function holdersOf(world: World, partition: number): NodeId[] {
 
 function isSpread(world: World): boolean {
   return Array.from({ length: partitionCount - 1 }, (_, i) => i + 1).every((partition) => {
-    const voters = world.replica(world.leader(partition) ?? 'n1').status().partitions[partition]?.voters ?? [];
+    const voters = world.replica(world.leader(partition) ?? 'n1').status.node().partitions[partition]?.voters ?? [];
     return holdersOf(world, partition).join() === [...voters].sort().join();
   });
 }
@@ -165,7 +165,7 @@ describe('a region that grows', () => {
       ).toBe('done');
     for (const node of ['n4', 'n5', 'n6']) world.crash(node);
     for (const key of keys) expect(valueOf(world.settle(world.call('n3', get(key))))).toBe('v');
-    for (const { voters, learners } of world.replica('n2').status().partitions)
+    for (const { voters, learners } of world.replica('n2').status.node().partitions)
       expect([...voters, ...learners].sort()).toEqual(['n1', 'n2', 'n3']);
   });
 
@@ -177,7 +177,7 @@ describe('a region that grows', () => {
     const isWhole = (): boolean =>
       world
         .replica('n1')
-        .status()
+        .status.node()
         .partitions.every(
           ({ partition, voters }) => partition === 0 || (voters.length === 3 && !voters.includes(nodeId(gone))),
         );
@@ -214,7 +214,7 @@ describe('a node that is assigned a partition again before it has deleted its ol
 
 /** The number of partitions whose requests the node forwards to other nodes. */
 function forwardedPartitionCount(world: World, name: string): number {
-  return world.replica(name).metrics()['partitions_elsewhere'] ?? 0;
+  return world.replica(name).status.metrics()['partitions_elsewhere'] ?? 0;
 }
 
 function votesIn(world: World, name: string, key: string): boolean {

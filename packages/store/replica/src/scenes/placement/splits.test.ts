@@ -38,7 +38,7 @@ describe('a partition that splits', () => {
           expect(stored).toEqual(manyKeys.filter((key) => hashText(key) % count === id).toSorted());
         }
       }
-      const { stored } = world.replica('n1');
+      const { stored } = world.replica('n1').status;
       expect(storedFacts(stored, 1 as never)).toMatchObject({ partitionCount: 1, isWhole: true });
       expect(storedPartitions(stored).flatMap((one) => [...storedEntries(stored, one, '')])).toHaveLength(
         manyKeys.length,
@@ -70,7 +70,7 @@ describe('a partition that splits', () => {
       world.run(3);
     }
     for (const call of calls) expect(world.settle(call)).toMatchObject({ valid: true });
-    world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
+    world.until(() => world.names.every((name) => world.replica(name).status.metrics()['pending_writes'] === 0));
     for (const key of [a!, b!]) expect(totalOf(world, key)).toMatchObject({ view: { total: `${calls.length / 2}` } });
   });
 
@@ -83,7 +83,7 @@ describe('a partition that splits', () => {
     const later = ask(world, 'n1', set(goes, 'third'), { sequence: 2 });
     const ticket = (sequence: number): string =>
       ticketText({
-        region: world.replica('n1').regions()[0]!.region,
+        region: world.replica('n1').status.regions()[0]!.region,
         partition: 0,
         client: world.clientIdOf('a'),
         sequence,
@@ -101,7 +101,7 @@ describe('a partition that splits', () => {
       (key) => (ask(world, away, set(key, 'offline', false)) as { receipt: string }).receipt,
     );
     const at = world.awaitLeader();
-    world.until(() => world.replica(at).status().peers.length === 1);
+    world.until(() => world.replica(at).status.node().peers.length === 1);
     // A split is refused while a member is down.
     expect(split(world, 2, at)).toMatchObject({ code: 'UPGRADE_FIRST' });
     world.linkEvent(at, (replica) =>
@@ -181,7 +181,7 @@ describe('a partition that splits', () => {
       if (sequence % 200 === 0) world.run(20);
     }
     world.heal();
-    world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
+    world.until(() => world.names.every((name) => world.replica(name).status.metrics()['pending_writes'] === 0));
     expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
     const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
     expect(sessions.find(world.clientIdOf('a'))!.done.rangeCount).toBeLessThan(1_100);

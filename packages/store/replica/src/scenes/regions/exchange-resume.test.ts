@@ -95,7 +95,7 @@ describe('I29: anti-entropy', () => {
   it('is reported as one catch-up across an interruption, and then as completed', () => {
     const world = start(2);
     const r2 = world.world('r2');
-    const catchUps = () => r2.replica(r2.leader()!).catchUps();
+    const catchUps = () => r2.replica(r2.leader()!).status.catchUps();
     world.cut('r1', 'r2');
     writeMuch(world, 'r1');
     expect(catchUps()).toEqual([]);

@@ -49,7 +49,7 @@ class Session {
 
   #reportOf(at: string) {
     const [region = '', node = ''] = at.split('/');
-    return this.#world.world(region).replica(node).seen().partitions;
+    return this.#world.world(region).replica(node).status.seen().partitions;
   }
 }
 

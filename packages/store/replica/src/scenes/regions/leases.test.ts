@@ -238,7 +238,8 @@ it('the keys that an eviction would delete can be listed beforehand', () => {
   world.ask('r1', onLease(set('lock', 'r1')));
   world.ask('r1', set('plain', 'r1'));
   world.until(() => world.isConverged());
-  const leased = (region: string): string[] => [...world.world('r2').replica('n1').leasedKeys(regionId(region))].flat();
+  const leased = (region: string): string[] =>
+    [...world.world('r2').replica('n1').status.leasedKeys(regionId(region))].flat();
   expect([leased('r1'), leased('r3')]).toEqual([['lock'], []]);
 });
 
@@ -249,7 +250,7 @@ it.each([[[]], [['r1', 'r2']]])(
     grant(world);
     for (const operation of [onLease(set('leased', 'v')), set('plain', 'v')]) world.ask('r1', operation);
     world.run(1_000);
-    const { stored } = world.world('r2').replica('n1');
+    const { stored } = world.world('r2').replica('n1').status;
     const entries = storedPartitions(stored).flatMap((partition) => [...storedEntries(stored, partition, '')]);
     expect(entries.map(({ key, lease }) => [key, lease])).toEqual([
       ['leased', 'remote'],

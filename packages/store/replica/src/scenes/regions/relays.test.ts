@@ -4,7 +4,7 @@ import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.t
 import { get, set, valueOf } from '../../testing/world.ts';
 
 function statusOf(world: RegionsWorld, from: string, region: string, node = 'n1'): RegionStatus {
-  const statuses = world.world(from).replica(node).regions();
+  const statuses = world.world(from).replica(node).status.regions();
   return statuses.find((one) => one.region === region)!;
 }
 

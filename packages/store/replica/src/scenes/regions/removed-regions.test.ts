@@ -21,7 +21,7 @@ function listedIn(world: RegionsWorld, at: string): string[] {
     ...(state.header.uncompared?.keys() ?? []),
     ...regionState.otherRegions({ withEvicted: true }),
   ]);
-  return [...new Set([...replica.regions().map(({ region }) => region), ...inPartitions])].sort();
+  return [...new Set([...replica.status.regions().map(({ region }) => region), ...inPartitions])].sort();
 }
 
 const read = (world: RegionsWorld, at: string, key: string): string | null => valueOf(world.ask(at, get(key)));

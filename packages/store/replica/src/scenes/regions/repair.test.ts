@@ -18,7 +18,7 @@ const metric = (world: RegionsWorld, region: string, name: string): number =>
     .world(region)
     .names.reduce(
       (sum, node) =>
-        sum + (world.world(region).isUp(node) ? (world.world(region).replica(node).metrics()[name] ?? 0) : 0),
+        sum + (world.world(region).isUp(node) ? (world.world(region).replica(node).status.metrics()[name] ?? 0) : 0),
       0,
     );
 
@@ -212,7 +212,7 @@ describe('I11: deleted keys stay deleted', () => {
     world.run(10_000);
     world.ask('r1', set('other', '1'), { node: 'n2' });
     region.heal();
-    world.until(() => region.replica('n1').status().partitions[0]?.pending === 0, 10_000, 'promotion');
+    world.until(() => region.replica('n1').status.node().partitions[0]?.pending === 0, 10_000, 'promotion');
     expect(valueOf(world.ask('r1', get('k'), { node: 'n2' }))).toBeNull();
     expect(valueOf(world.ask('r1', get('fresh'), { node: 'n2' }))).toBe('kept');
     const ledger = world.ask('r1', { kind: 'conflicts', prefix: 'k', limit: 10 }, { node: 'n2' });
@@ -249,7 +249,7 @@ describe('sessions across regions (I13)', () => {
     world.until(() => world.isConverged());
     world.cut('r1', 'r2');
     world.ask('r1', set('k', 'new'));
-    const seen = world.world('r1').replica('n1').seen().partitions[0]!;
+    const seen = world.world('r1').replica('n1').status.seen().partitions[0]!;
     const after = { positions: seen.positions, dots: [] };
     const late = world.world('r2').callAfter('n1', get('k', false), { after, timeoutMs: 300 });
     expect(world.settle(late)).toMatchObject({ valid: true, behind: true, value: utf8Encode('old') });

@@ -58,7 +58,7 @@ describe('a region whose nodes were all restored from an old backup', () => {
         expect(valueOf(world.ask(region, get('new')))).toBe('mine');
       }
       const setBacks = old.names.reduce(
-        (sum, name) => sum + (old.replica(name).metrics()['region_set_back_total'] ?? 0),
+        (sum, name) => sum + (old.replica(name).status.metrics()['region_set_back_total'] ?? 0),
         0,
       );
       expect(setBacks).toBeGreaterThan(0);

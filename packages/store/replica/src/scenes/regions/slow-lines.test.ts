@@ -26,7 +26,7 @@ function write(world: RegionsWorld, count: number, bytes = largeBytes): number {
 }
 
 function statusOf(world: RegionsWorld, from: string, region: string) {
-  const statuses = world.world(from).replica('n1').regions();
+  const statuses = world.world(from).replica('n1').status.regions();
   return statuses.find((one) => one.region === region)!;
 }
 
@@ -40,7 +40,7 @@ function converge(world: RegionsWorld, each = (_elapsedMs: number): void => {}):
     world.run(100);
     for (const from of world.regions)
       for (const node of world.world(from).names)
-        for (const { region, state } of world.world(from).replica(node).regions())
+        for (const { region, state } of world.world(from).replica(node).status.regions())
           if (state === 'down') down.add(`${region} at ${from}/${node}`);
   }
   return { ms, down: [...down] };
@@ -173,7 +173,7 @@ describe('the timeout of a region', () => {
           world
             .world(from)
             .replica(node)
-            .regions()
+            .status.regions()
             .find(({ region }) => region === 'r1')?.state,
       );
     world.stallLines(20_000);

@@ -17,7 +17,7 @@ function regions(linkHasLog = false, nodes = [3, 1]): RegionsWorld {
 
 const mismatches = (all: RegionsWorld): number[] =>
   all.regions.flatMap((region) =>
-    all.world(region).names.map((name) => all.world(region).replica(name).metrics()['region_exchanges_total']!),
+    all.world(region).names.map((name) => all.world(region).replica(name).status.metrics()['region_exchanges_total']!),
   );
 
 /** r1 splits while r2 receives no write from it. The link opens only for the report that the first split needs. */
@@ -129,7 +129,7 @@ describe('regions whose partitions split', () => {
       all.cut('r1', 'r2');
       if (!isBefore) splitApart(all, 2);
       all.ask('r1', set(goes, 'seen'));
-      const [{ positions }] = all.world('r1').replica('n1').seen().partitions as unknown as [Causality];
+      const [{ positions }] = all.world('r1').replica('n1').status.seen().partitions as unknown as [Causality];
       if (isBefore) splitApart(all, 2);
       const readAfter = (key: string) =>
         all.settle(
@@ -147,7 +147,7 @@ describe('regions whose partitions split', () => {
       all.until(() => all.isConverged());
       expect(readAfter(stays)).not.toHaveProperty('behind');
       expect(valueOf(readAfter(goes))).toBe('seen');
-      const [shown] = all.world('r2').replica('n1').seen().partitions;
+      const [shown] = all.world('r2').replica('n1').status.seen().partitions;
       for (const { origin, sequence } of positions.filter((one) => one.sequence > 0))
         expect(shown!.positions.find((one) => one.origin === origin)!.sequence).toBeGreaterThanOrEqual(sequence);
     },

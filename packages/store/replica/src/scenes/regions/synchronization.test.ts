@@ -6,7 +6,7 @@ import { get, set, valueOf, type Call } from '../../testing/world.ts';
 
 function synchronized(world: RegionsWorld, region: string): (boolean | undefined)[] {
   const nodes = world.world(region);
-  return nodes.names.map((name) => nodes.replica(name).regions()[0]?.synchronized);
+  return nodes.names.map((name) => nodes.replica(name).status.regions()[0]?.synchronized);
 }
 
 /** r2 wrote `k`, and was then rebuilt empty while its link was down. */

@@ -104,7 +104,7 @@ describe('another region', () => {
     world.run(1_500);
     expect(shownIn(world, 'r2', [order, sold])).toEqual([null, null]);
     expectEverywhere(world, [order, sold], ['paid', '1']);
-    expect(world.world('r2').replica('n1').metrics()['region_exchanges_total']).toBeGreaterThan(0);
+    expect(world.world('r2').replica('n1').status.metrics()['region_exchanges_total']).toBeGreaterThan(0);
   });
 
   it('has all steps when a call with the option regions returns', () => {

@@ -29,12 +29,12 @@ describe('a clock that jumps a year ahead in a running region', () => {
       world.run(waitMs);
       expect([yearsAhead(world, 'r1'), yearsAhead(world, 'r1', false)]).toEqual([0, 0]);
     }
-    expect(node.clockStatus().jump).toMatchObject({ byMs: yearMs });
-    expect(node.metrics()).toMatchObject({ clock_skewed: 1, clock_offset_seconds: yearMs / 1_000 });
+    expect(node.status.clockStatus().jump).toMatchObject({ byMs: yearMs });
+    expect(node.status.metrics()).toMatchObject({ clock_skewed: 1, clock_offset_seconds: yearMs / 1_000 });
     setClocks(world, 'r1', 0);
     healed(world);
     expect([yearsAhead(world, 'r1'), yearsAhead(world, 'r2')]).toEqual([0, 0]);
-    expect([node.clockStatus().jump, node.metrics()['clock_skewed']]).toEqual([null, 0]);
+    expect([node.status.clockStatus().jump, node.status.metrics()['clock_skewed']]).toEqual([null, 0]);
   });
 
   it("is followed if another region's clock confirms it", () => {
@@ -45,7 +45,7 @@ describe('a clock that jumps a year ahead in a running region', () => {
     world.run(1_000);
     setClocks(world, 'r1', 0);
     world.run(2_000);
-    const { jump, nowMs } = world.world('r1').replica('n1').clockStatus();
+    const { jump, nowMs } = world.world('r1').replica('n1').status.clockStatus();
     expect([jump, inYears(nowMs - trueMs(world))]).toEqual([null, 0]);
   });
 });
@@ -67,7 +67,7 @@ describe('after a region has started with its clock a year ahead', () => {
   it('the timestamps of all regions stay ahead, and every region reports it', () => {
     const world = afterWrongClock();
     for (const region of world.regions) {
-      const seconds = world.world(region).replica('n1').metrics()['timestamps_ahead_seconds'] ?? 0;
+      const seconds = world.world(region).replica('n1').status.metrics()['timestamps_ahead_seconds'] ?? 0;
       expect([inYears(1_000 * seconds), yearsAhead(world, region)]).toEqual([1, 1]);
     }
   });
@@ -94,7 +94,7 @@ describe('after a region has started with its clock a year ahead', () => {
     world.ask('r2', set('k', 'later'));
     healed(world);
     expect(world.regions.map((at) => valueOf(world.ask(at, get('k'))))).toEqual(['earlier', 'earlier']);
-    expect(world.world('r2').replica('n1').conflictCounts()).toMatchObject([{ count: 1 }]);
+    expect(world.world('r2').replica('n1').status.conflictCounts()).toMatchObject([{ count: 1 }]);
   });
 
   it('leases and tombstones expire on time', () => {

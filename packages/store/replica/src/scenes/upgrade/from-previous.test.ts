@@ -106,8 +106,8 @@ describe('a cluster of version 0.7', () => {
     region.start('n3', { join });
     for (const node of ['n1', 'n2']) region.start(node);
     world.run(5_000);
-    expect(region.names.map((node) => region.replica(node).clusterVersion)).toEqual([7, 7, 7]);
-    expect(region.replica('n3').upgradeStatus().state).toBe('waiting');
+    expect(region.names.map((node) => region.replica(node).status.clusterVersion)).toEqual([7, 7, 7]);
+    expect(region.replica('n3').status.upgradeStatus().state).toBe('waiting');
   });
 
   it('is not finalized while a node runs 0.7', () => {
@@ -144,11 +144,11 @@ describe('a cluster of version 0.7', () => {
     };
     expect(storedVersion()).toBe(7);
     world.call(leader, finalize);
-    world.until(() => world.replica(leader).clusterVersion === 8);
+    world.until(() => world.replica(leader).status.clusterVersion === 8);
     // The leader receives no acknowledgement, so the entry is not committed.
     world.passes = (_, to) => to !== leader;
     world.run(50);
-    expect([world.replica(follower).upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.7', 8]);
+    expect([world.replica(follower).status.upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.7', 8]);
   });
 });
 
@@ -288,7 +288,7 @@ describe('the stored record of the cluster version', () => {
     options.initialRelease = 8;
     world.start('n1');
     world.run(3_000);
-    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
+    expect(world.replica('n1').status.upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
   });
 
   it('stops a node from starting if it names a later version than the node supports, even before any partition has applied that version', () => {

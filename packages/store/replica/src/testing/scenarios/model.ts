@@ -117,7 +117,7 @@ export function checkAgainstModel(
             world
               .world(region)
               .replica(name)
-              .status()
+              .status.node()
               .partitions.reduce((n, one) => n + one.pending, 0),
           0,
         ),

@@ -1,0 +1,265 @@
+import type { NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
+import type { Latency, NodeId, PartitionId, RegionId } from '@skerry/base';
+import type { Admin } from './admin/admin.ts';
+import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
+import { leasedKeys } from './admin/eviction-preview.ts';
+import type { HistoryGuard } from './admin/history-guard.ts';
+import { lastingKeys, type LastingKey, type LastingKeysQuery } from './admin/lasting-keys.ts';
+import { partitionMetrics } from './admin/metrics.ts';
+import { mismatchesOf, mismatchMetrics, type Mismatch } from './admin/mismatches.ts';
+import type { RegionDirectory } from './admin/region-directory.ts';
+import type { RestoreWait } from './admin/restore-wait.ts';
+import { seenByInitialPartition } from './admin/seen-by-initial-partition.ts';
+import { spaceStatus, type SpaceStatus } from './admin/space-status.ts';
+import type { Upgrade } from './admin/upgrade.ts';
+import { unsettledWrites, type UnsettledWrites } from './backups/local-state.ts';
+import type { RegionState } from './group/region-state.ts';
+import { isPartitionFull } from './group/space.ts';
+import type { RegionLives } from './lives/region-lives.ts';
+import type { HistoryConflict } from './node-records/history-conflict.ts';
+import type { QuorumlessWrites } from './offline/quorumless.ts';
+import type { Partition } from './partition.ts';
+import type { Places } from './placement/places.ts';
+import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
+import type { StorageSource } from './ports/storage.ts';
+import type { ReadCache } from './reads/read-cache.ts';
+import type { Watches } from './reads/watches.ts';
+import type { CatchUp } from './regions/anti-entropy.ts';
+import type { Seen } from './replica-api.ts';
+import type { RequestRouter } from './requests/router.ts';
+import type { Release } from './state/cluster-version.ts';
+import type { ConflictTotal } from './turn/counters.ts';
+import type { OutOfServiceReplica } from './turn/out-of-service.ts';
+import type { Turn } from './turn/turn.ts';
+import type { VotingRegions } from './voters/voting-regions.ts';
+import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
+
+interface CoreStatusParts {
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly regionState: RegionState;
+  readonly admin: Admin;
+  readonly regions: RegionDirectory;
+  readonly voters: VotingRegions;
+  readonly lives: RegionLives;
+  readonly upgrade: Upgrade;
+  readonly historyGuard: HistoryGuard;
+  readonly restoreWait: RestoreWait;
+  readonly router: RequestRouter;
+  readonly quorumless: QuorumlessWrites;
+  readonly readCache: ReadCache;
+  readonly watches: Watches;
+}
+
+/** Everything that a node reports about itself, as of its latest event. Reading it changes no state. */
+export class CoreStatus {
+  readonly #turn: Turn;
+  readonly #parts: CoreStatusParts;
+
+  constructor(turn: Turn, parts: CoreStatusParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  /** The positions that this node has applied, for its clients' session tokens. */
+  seen(): Seen {
+    const seen = this.#parts.regions.seen();
+    if (!this.#turn.slices.isSplit) return seen;
+    const { partitions, places, quorumless } = this.#parts;
+    return seenByInitialPartition(seen, { turn: this.#turn, partitions, places, quorumless });
+  }
+
+  regions(): RegionStatus[] {
+    return this.#parts.regions.status();
+  }
+
+  /** The keys that the region's eviction would delete, a few milliseconds of work per step. */
+  leasedKeys(region: RegionId): Iterable<readonly string[]> {
+    return leasedKeys(this.#parts.places.hosted, region);
+  }
+
+  /** The keys under a prefix that no lease will delete in time, in the partitions that this node leads. */
+  lastingKeys(query: LastingKeysQuery): Iterable<readonly LastingKey[]> {
+    return lastingKeys(this.#parts.places.hosted, query);
+  }
+
+  /** The voting regions as this node has applied them. Unlike the `voters` operation, this needs no quorum and may be stale. */
+  votingRegions(): ReturnType<VotingRegions['localStatus']> {
+    return this.#parts.voters.localStatus();
+  }
+
+  placementWarnings(): PlacementWarning[] {
+    return placementWarnings(this.#parts.places.table, this.#parts.admin.members);
+  }
+
+  spaceStatus(): SpaceStatus {
+    return spaceStatus(this.#turn, this.#parts.places.hosted);
+  }
+
+  clockStatus(): ClockStatus {
+    return clockStatus(this.#turn.clocks, this.#parts.partitions);
+  }
+
+  /** The background work that is due but makes no progress, in the partitions that this node leads. */
+  housekeepingStalls(): HousekeepingStall[] {
+    return this.#parts.partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
+  }
+
+  /** True until a region that started empty or was restored has caught up with another. A key that it lacks may then exist. */
+  get awaitsOtherRegions(): boolean {
+    return this.#parts.regions.synchronization.awaitsOtherRegions;
+  }
+
+  /** This node's replicas that are halted, have diverged or have a conflicting history. */
+  outOfService(): OutOfServiceReplica[] {
+    return this.#parts.partitions.flatMap(({ id, outOfService }) =>
+      outOfService ? [{ ...outOfService, partition: id }] : [],
+    );
+  }
+
+  /** The partitions whose majority is halted, or whose replica on this node is out of service. Waiting does not bring them back. */
+  stoppedPartitions(): PartitionId[] {
+    return this.#turn.slices
+      .all()
+      .filter((id) => this.#parts.partitions[id]?.outOfService != null || this.#parts.places.isMajorityHalted(id));
+  }
+
+  /** The differences that the hashes of this node's replicas currently show. */
+  mismatches(): Mismatch[] {
+    return this.#parts.places.hosted.flatMap(mismatchesOf);
+  }
+
+  /** How often such a difference has appeared since the node started. */
+  get mismatchCount(): number {
+    return this.#turn.counters.mismatches;
+  }
+
+  /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */
+  catchUps(): CatchUp[] {
+    return this.#parts.partitions.flatMap(({ links }) => links.antiEntropy.catchUps);
+  }
+
+  /** The conflicts recorded since the node started, by reason and pair of regions. */
+  conflictCounts(): readonly ConflictTotal[] {
+    return Array.from(this.#turn.counters.conflicts.values(), (total) => ({ ...total }));
+  }
+
+  /** The time since this node applied a consistent write of another node's client in an initial partition, or in any if null. */
+  msSinceOtherWriter(partition: number | null): number {
+    return this.#turn.otherWriters.msSince(partition);
+  }
+
+  /** The oldest release that may connect to this node. */
+  get clusterVersion(): Release {
+    return this.#turn.versions.cluster.release;
+  }
+
+  /** True if the cluster version is at least `release`, or a new cluster may still get there by itself. */
+  mayReachVersion(release: Release): boolean {
+    return this.#turn.versions.mayReach(release);
+  }
+
+  upgradeStatus(): UpgradeStatus {
+    return this.#parts.upgrade.status();
+  }
+
+  /**
+   * The peer that has shown that the data directory is an older copy, or null. From then on, the node sends no message and
+   * no response. Stop it once the next flush has stored that fact.
+   */
+  get outdatedBy(): NodeId | null {
+    return this.#turn.outdated.by;
+  }
+
+  /**
+   * The conflict for which this node stands aside, or null. From then on, it exchanges nothing with peers or regions. Restart it
+   * without a network once the next flush has stored that fact.
+   */
+  get historyConflict(): HistoryConflict | null {
+    return this.#turn.historyConflict.value;
+  }
+
+  /** The peers that this node ignores, because their histories conflict with its own and neither side stands aside yet. */
+  get differingPeers(): readonly NodeId[] {
+    return this.#parts.historyGuard.differingPeers;
+  }
+
+  /** The nodes for which this restored node waits before it takes part in elections. */
+  get restoreAwaits(): readonly NodeId[] {
+    return this.#parts.restoreWait.awaitedNodes;
+  }
+
+  get isRemoved(): boolean {
+    return this.#parts.admin.isRemoved;
+  }
+
+  /** True if a removal has ended the life of this node's region. */
+  get isRegionRemoved(): boolean {
+    return this.#parts.lives.isRemoved;
+  }
+
+  /** How long before the latest turn the node had last heard from the leader of partition 0. */
+  get stalenessMs(): number | undefined {
+    return this.#parts.partitions[0]?.staleness.contactMs;
+  }
+
+  /** The state of the node's replicas and peers. */
+  node(): NodeStatus {
+    return this.#parts.admin.status();
+  }
+
+  /** The time from proposing an entry as leader to applying it. */
+  get commitLatency(): Latency {
+    return this.#turn.counters.commitLatency;
+  }
+
+  /**
+   * A flat map of counters (whose names end in `_total`) and gauges. The server exports them with the prefix `skerry_`.
+   */
+  metrics(): Readonly<Record<string, number>> {
+    const { counters } = this.#turn;
+    const { partitions, places, readCache, regions, regionState, router, voters, watches } = this.#parts;
+    const ofPartitions = partitionMetrics(places.hosted);
+    return {
+      ...ofPartitions,
+      ...router.metrics(),
+      ...readCache.metrics(),
+      ...voters.metrics(),
+      ...mismatchMetrics(this.mismatches()),
+      hash_mismatches_total: this.mismatchCount,
+      // Includes the hints for partitions that this node does not host.
+      pending_writes: partitions.reduce((sum, { pending }) => sum + pending.count, 0),
+      watches_open: watches.count,
+      region_frames_malformed_total:
+        regions.malformedCount + voters.messenger.malformedCount + ofPartitions.region_frames_malformed_total,
+      conflicts_dropped_total: counters.conflictsDropped,
+      cluster_version: regionState.header.clusterVersion.release,
+      region_synchronized: this.#turn.isSynchronized ? 1 : 0,
+      region_stamps_ahead_total: counters.stampsAhead,
+      clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
+      clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
+      timestamps_ahead_seconds: this.clockStatus().stampsAheadMs / 1_000,
+      storage_slow_sync_seconds: this.#turn.disks.slowSyncMs / 1_000,
+      storage_full: this.#turn.storageFull ? 1 : 0,
+      storage_stalled: this.#turn.storageStalled ? 1 : 0,
+      partitions_full: places.hosted.filter(isPartitionFull).length,
+      peers_connected: this.#turn.connected.size,
+      peers_conflicting: this.differingPeers.length,
+      restore_awaited_nodes: this.restoreAwaits.length,
+      members_dead: this.#turn.dead?.size ?? 0,
+      partitions_elsewhere: places.remoteCount,
+      snapshot_sent_bytes_total: counters.snapshotBytesSent,
+      elections_won_total: counters.electionsWon,
+    };
+  }
+
+  /** By partition, including the partitions that this node does not host, for which it may hold pending writes. */
+  unsettledWrites(): UnsettledWrites[] {
+    return this.#parts.partitions.map(unsettledWrites);
+  }
+
+  /** The node's durable storage, for code that reads it directly instead of through requests. */
+  get stored(): StorageSource {
+    return this.#turn.store.durableSource;
+  }
+}
