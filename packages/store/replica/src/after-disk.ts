@@ -34,7 +34,7 @@ export function runAfterDisk(partition: AfterDiskTarget, effect: AfterDisk): voi
   switch (effect.kind) {
     // This node may count itself toward a majority (I2, I4).
     case 'logWritten':
-      return partition.raft.persisted(effect.id);
+      return partition.driveRaft().persisted(effect.id);
     // Votes and acknowledgements guarantee that the data is on disk (I1, I4).
     case 'raftMessages':
       for (const message of effect.messages) turn.send(message.to, partition.removal.wrapOutgoing(message));

@@ -45,7 +45,7 @@ import type { OutOfService } from './turn/out-of-service.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
 import { runAfterDisk, type AfterDisk } from './after-disk.ts';
-import { LinkCounters } from './group/core.ts';
+import { LinkCounters, type RaftState } from './group/core.ts';
 import { LogRetention } from './group/log-retention.ts';
 import { currentRelease, isAtLeast } from './state/cluster-version.ts';
 import { DeadlineSweep } from './writes/deadline-sweep.ts';
@@ -143,7 +143,7 @@ export class Partition implements OfflineCore {
     turn.schedule.add(id);
     this.#snapshotSender = new SnapshotSender(turn, id, {
       onProgress: (to, index) => this.#retention.retainFor(to, index),
-      onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
+      onEnd: (to, ok) => this.driveRaft().reportSnapshot(to, ok),
     });
     const { generation, state, log, raft } = openGroup(turn, id, {
       isSoleVoter,
@@ -156,7 +156,7 @@ export class Partition implements OfflineCore {
     this.#rollback = new Rollback(this);
     this.#retention = new LogRetention(turn, log);
     this.#raft = raft;
-    this.quiet = new Quiet(this, raft);
+    this.quiet = new Quiet(this);
     this.#raftTick = turn.schedule.ticks;
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(this.regionState.time.initialReading(id, state), turn.now.monoMs);
@@ -189,16 +189,15 @@ export class Partition implements OfflineCore {
       if (this.state.header.context.has(pendingWrite.write.op.dot)) this.pending.release(pendingWrite.write.op.dot);
   }
 
-  /** Any use of Raft may produce output, so the next flush looks for it. */
-  get raft(): Raft {
-    this.turn.schedule.touch(this.id);
-    return this.#tickedRaft();
-  }
-
-  /** An idle partition skips the ticks in which Raft would do nothing. Raft gets them before its next use. */
-  #tickedRaft(): Raft {
+  /** An idle partition skips the ticks in which Raft would do nothing. Raft gets them before it is read or driven. */
+  get raft(): RaftState {
     for (const { ticks } = this.turn.schedule; this.#raftTick < ticks; this.#raftTick++) this.#raft.tick();
     return this.#raft;
+  }
+
+  driveRaft(): Raft {
+    this.turn.schedule.touch(this.id);
+    return this.raft as Raft;
   }
 
   get slice(): Slice {
@@ -207,7 +206,7 @@ export class Partition implements OfflineCore {
 
   /** True if commands can be sent to a leader that is likely to commit them. */
   get canPropose(): boolean {
-    if (this.isLeader) return this.#tickedRaft().quorumActive() && isMajorityConnected(this.turn, this.config);
+    if (this.isLeader) return this.raft.quorumActive() && isMajorityConnected(this.turn, this.config);
     return this.leader !== null && this.turn.connected.has(this.leader);
   }
 
@@ -249,7 +248,7 @@ export class Partition implements OfflineCore {
         if (raftMessage === null) return;
         this.staleness.onMessage(from, raftMessage);
         if (raftMessage.kind === 'readIndex') this.quiet.wake();
-        const conflict = this.raft.step(raftMessage);
+        const conflict = this.driveRaft().step(raftMessage);
         if (conflict !== null) return this.#events.onConflict(this, from, conflict);
         if (this.#raft.outdatedBy !== null || this.#forgotten.isShownBy(message.message))
           this.turn.outdated.record(from);
@@ -309,18 +308,18 @@ export class Partition implements OfflineCore {
    * `wasClosedByPeer` is true if the peer closed the connection, so its process has probably exited. It is false after a timeout.
    */
   peerDown(node: NodeId, wasClosedByPeer: boolean): void {
-    if (this.isLeader) this.raft.reportUnreachable(node);
+    if (this.isLeader) this.driveRaft().reportUnreachable(node);
     this.#snapshotSender.peerDown(node);
     this.promotions.peerDown(node);
     this.divergence.receive(node, null);
-    if (wasClosedByPeer && node === this.leader) this.raft.leaderLost();
+    if (wasClosedByPeer && node === this.leader) this.driveRaft().leaderLost();
   }
 
   /**
    * Brings Raft up to the node's tick, and runs the upkeep (periodic timeouts, retries and compaction) if it is due.
    */
   tick(): void {
-    const { raft } = this;
+    const raft = this.driveRaft();
     const { schedule, slices, roundTrips, options } = this.turn;
     this.#standBy.review();
     // A partition that a split has yet to create is only a placeholder. It must not touch the storage, where the split
@@ -385,7 +384,7 @@ export class Partition implements OfflineCore {
   /** The disk has completed none of its waiting writes for `stalledMs`. A node does not campaign with a stalled disk. */
   checkStorage(stalledMs: number): void {
     const isHealthy = stalledMs <= this.turn.options.timing.storageStallMs;
-    if (isHealthy !== this.#storageHealthy) this.raft.setStorageHealthy(isHealthy);
+    if (isHealthy !== this.#storageHealthy) this.driveRaft().setStorageHealthy(isHealthy);
     this.#storageHealthy = isHealthy;
     if (this.isLeader) this.#diskFailover.tick(stalledMs);
   }
@@ -398,7 +397,7 @@ export class Partition implements OfflineCore {
     if (!this.isLeader) return false;
     const target = to ?? successorOf(this);
     if (target === null || this.turn.outOfService.kindOf(target, this.id) !== null) return false;
-    return this.raft.transferLeadership(target);
+    return this.driveRaft().transferLeadership(target);
   }
 
   /** Takes the replica out of service, or returns it to service with null. */
@@ -491,7 +490,7 @@ export class Partition implements OfflineCore {
   }
 
   #takeOutput(): void {
-    const { raft } = this;
+    const raft = this.driveRaft();
     for (let output = raft.takeOutput(); output !== null; output = raft.takeOutput()) this.#processOutput(output);
   }
 
@@ -519,7 +518,7 @@ export class Partition implements OfflineCore {
       // The state of a halted replica is old, but correct.
       else if (this.outOfService === null || this.outOfService.kind === 'halted')
         this.#snapshotSender.start(message.to, message.term);
-      else this.raft.reportSnapshot(message.to, false);
+      else this.driveRaft().reportSnapshot(message.to, false);
     }
     this.#committed.add(output);
     if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
@@ -551,7 +550,7 @@ export class Partition implements OfflineCore {
       this.turn.schedule.keepAwake(this.id);
       this.quiet.wake();
     }
-    this.raft.applied(logIndex(this.#committed.takenIndex));
+    this.driveRaft().applied(logIndex(this.#committed.takenIndex));
     this.newerRemoteValues.clearIfCaughtUp(this.state.applied);
     return this.#committed.isEmpty;
   }
@@ -718,7 +717,7 @@ export class Partition implements OfflineCore {
   #onSnapshotReceived(message: SnapshotMessage): boolean {
     this.#snapshotInstalled = false;
     const adjusted = this.split.adjustSnapshot(message, { log: this.log, generation: this.receiver.stagedGeneration });
-    this.raft.step(adjusted);
+    this.driveRaft().step(adjusted);
     this.#drain();
     if (!this.#snapshotInstalled && adjusted === message && this.#repair.isRepairedBy(message.meta))
       this.#installSnapshot(message.meta, { keepsLog: true });
@@ -808,7 +807,7 @@ export class Partition implements OfflineCore {
     const to = Math.min(this.appliedDurable, this.#committed.takenIndex, this.#retention.compactableIndex(this.#raft));
     if (to < this.log.firstIndex()) return;
     this.log.compact(logIndex(to));
-    this.raft.compacted(logIndex(to));
+    this.driveRaft().compacted(logIndex(to));
     this.state.trimFeed(to);
   }
 

@@ -626,7 +626,7 @@ export class Replica {
     schedule.ticks += count - 1;
     // Ticks that a throttled or paused process misses are dropped, but its followers' election timers keep running.
     if (this.#turn.runningTime.tick(count))
-      for (const partition of this.#partitions) if (partition.isLeader) partition.raft.heartbeatWithin(1);
+      for (const partition of this.#partitions) if (partition.isLeader) partition.driveRaft().heartbeatWithin(1);
     this.#checkStorage();
     this.#host.regionState.hashes.tick();
     this.#historyGuard.tick();

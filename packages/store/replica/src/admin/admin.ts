@@ -193,7 +193,7 @@ export class Admin {
       const parentStatus = this.#statusOf(this.#partitions[parentOf(partition.id, slices.roots).id] as Partition);
       return { ...parentStatus, ...remoteStatusFields, partition: partition.id, pending: 0 };
     }
-    const { role, term, commit, firstIndex, lastIndex, config } = partition.raft.status();
+    const { role, term, commit, firstIndex, lastIndex, config } = partition.driveRaft().status();
     if (!this.#places.isHosted(partition.id)) return this.#remoteStatus(partition);
     return {
       partition: partition.id,

@@ -89,7 +89,7 @@ export class RestoreWait {
     const isDone = ({ id, state, split }: Partition): boolean =>
       state.applied >= (this.#electedAt.get(id) ?? Number.POSITIVE_INFINITY) && !split.isDue;
     if (this.#replicas().every(isDone)) restored.endWait();
-    for (const partition of this.#partitions) partition.raft.setElectionFloor(this.#floorOf(partition));
+    for (const partition of this.#partitions) partition.driveRaft().setElectionFloor(this.#floorOf(partition));
   }
 
   #floorOf(partition: Partition): LogPosition | 'closed' | null {

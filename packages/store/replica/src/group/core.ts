@@ -9,6 +9,12 @@ import type { Turn } from '../turn/turn.ts';
 import type { Slice } from '../state/slice.ts';
 import type { RegionState } from './region-state.ts';
 
+/** The members of `Raft` that only read it. */
+export type RaftState = Pick<
+  Raft,
+  'status' | 'isQuiet' | 'quorumActive' | 'lastPosition' | 'historyMarks' | 'conflictWith' | 'isCurrent'
+>;
+
 /**
  * The view of a partition that its components share: its status in the Raft group, and its applied state.
  * `partition.ts` creates the components and keeps this up to date. A component only reads it, and knows other
@@ -20,7 +26,9 @@ export interface PartitionCore {
   readonly regionState: RegionState;
   readonly clock: HybridClock;
   readonly clusterTime: ClusterTime;
-  readonly raft: Raft;
+  readonly raft: RaftState;
+  /** Returns Raft for a call that may produce output, and schedules the flush that takes this output. */
+  driveRaft(): Raft;
   /** Replaced when a snapshot is installed. */
   readonly state: StateMachine;
   /** The hash range that `state` covers. */

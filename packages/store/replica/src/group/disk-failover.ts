@@ -44,7 +44,7 @@ export class DiskFailover {
     const probe = this.#probe?.stall === stall && this.#probe.term === term ? this.#probe : null;
     if (probe !== null && stalledMs > storageStallMs && this.#hasFasterVoter(probe)) {
       // Otherwise the heartbeats would prevent an election for as long as the disk hangs (hashicorp/raft #503).
-      this.#partition.raft.stepDown('the disk is stalled, and another voter has a faster one');
+      this.#partition.driveRaft().stepDown('the disk is stalled, and another voter has a faster one');
     } else if (probe === null || stalledMs > probe.untilStalledMs) {
       const untilStalledMs = stalledMs + Math.max(stalledMs, firstProbeMs) / (fasterFactor - 1) + roundTripMs;
       this.#probe = { stall, term, index: this.#append(stall, stalledMs), untilStalledMs };
@@ -58,12 +58,12 @@ export class DiskFailover {
 
   /** Returns the index of the next entry, and appends that entry if the stall is news. */
   #append(stall: number, stalledMs: number): number {
-    const { raft } = this.#partition;
-    const { lastIndex } = raft.status();
+    const { lastIndex } = this.#partition.raft.status();
     const last = this.#appended;
     // Storing a probe stalls a slow disk again. An idle region would never come to rest if that caused the next probe.
     const isEcho = last?.index === lastIndex && last.stall !== stall && stalledMs < 2 * last.stalledMs;
-    if (!isEcho && raft.proposeNoop().ok) this.#appended = { index: lastIndex + 1, stall, stalledMs };
+    if (!isEcho && this.#partition.driveRaft().proposeNoop().ok)
+      this.#appended = { index: lastIndex + 1, stall, stalledMs };
     return lastIndex + 1;
   }
 }

@@ -99,7 +99,7 @@ export class Membership {
    * this node has missed its addition.
    */
   replaceRemovedLeader(): void {
-    const { id, turn, config, raft, leader } = this.#partition;
+    const { id, turn, config, leader } = this.#partition;
     const position = this.#desiredMembers.findIndex(({ node }) => node === turn.options.node);
     const isLeaderUnlisted =
       leader !== null && position >= 0 && this.#desiredMembers.every(({ node }) => node !== leader);
@@ -111,11 +111,11 @@ export class Membership {
     this.#leaderUnlistedSinceMs ??= monoMs;
     if (monoMs - this.#leaderUnlistedSinceMs < unlistedLeaderMsMax + position * campaignStaggerMs) return;
     this.#leaderUnlistedSinceMs = monoMs;
-    raft.takeOver();
+    this.#partition.driveRaft().takeOver();
   }
 
   reconcile(): void {
-    const { turn, config, raft } = this.#partition;
+    const { turn, config } = this.#partition;
     if (turn.now.monoMs - this.#lastReconcileMs < reconcileEveryMs || config.votersOutgoing.length > 0) return;
     this.#lastReconcileMs = turn.now.monoMs;
     if (this.#desiredMembers.length === 0) {
@@ -124,7 +124,7 @@ export class Membership {
     }
     this.#recordIncarnations();
     const change = this.#nextChange(config);
-    if (change.length > 0) raft.proposeConfig(change);
+    if (change.length > 0) this.#partition.driveRaft().proposeConfig(change);
   }
 
   /** Fills a new cluster's empty directory with the members of the Raft configuration. */

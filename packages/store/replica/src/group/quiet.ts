@@ -1,5 +1,5 @@
 import type { NodeId } from '@skerry/base';
-import { term, type Raft } from '@skerry/raft';
+import { term } from '@skerry/raft';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { allowsQuiet } from '../timing/quiet-timing.ts';
 import type { PartitionCore } from './core.ts';
@@ -25,20 +25,17 @@ interface QuietHost extends PartitionCore {
  */
 export class Quiet {
   readonly #partition: QuietHost;
-  /** Reading this, unlike `partition.raft`, does not schedule the partition. */
-  readonly #group: Pick<Raft, 'isQuiet'>;
   #activeMs: number;
   #wasQuiet = false;
   #wokeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: QuietHost, group: Pick<Raft, 'isQuiet'>) {
+  constructor(partition: QuietHost) {
     this.#partition = partition;
-    this.#group = group;
     this.#activeMs = partition.turn.now.monoMs;
   }
 
   get isQuiet(): boolean {
-    return this.#group.isQuiet;
+    return this.#partition.raft.isQuiet;
   }
 
   /** The time since the replica was last quiet. Only a silence within this time says anything about the leader. */
@@ -50,7 +47,7 @@ export class Quiet {
   wake(): void {
     const partition = this.#partition;
     const { monoMs } = partition.turn.now;
-    if (this.isQuiet) partition.raft.wake();
+    if (this.isQuiet) partition.driveRaft().wake();
     else if (monoMs - this.#activeMs > quietAfterMs / 2 && partition.isRemote) this.#wakeReplicas();
     this.#activeMs = monoMs;
   }
@@ -68,7 +65,7 @@ export class Quiet {
   /** Call it in every flush of the partition, before Raft's output is taken. */
   review(): void {
     const { isLeader, turn } = this.#partition;
-    if (this.isQuiet && (this.#isActive || this.#renewalOverdueInMs <= 0)) this.#partition.raft.wake();
+    if (this.isQuiet && (this.#isActive || this.#renewalOverdueInMs <= 0)) this.#partition.driveRaft().wake();
     if (this.#wasQuiet && !this.isQuiet) {
       this.#wokeMs = turn.now.monoMs;
       // On a follower, this would make the members keep each other awake.
@@ -95,7 +92,7 @@ export class Quiet {
   tick(): void {
     this.review();
     if (this.#isActive) return;
-    if (this.#mayBeQuiet) this.#partition.raft.beginQuiet();
+    if (this.#mayBeQuiet) this.#partition.driveRaft().beginQuiet();
     else this.wake();
   }
 

@@ -135,7 +135,8 @@ export class ReplicaRemoval {
       if (this.#isCurrentGeneration(from, life))
         this.#generationFloors.set(from, { life, replica: state.admittedAs(from) });
       turn.send(from, { kind: 'left', partition: id, life, term: raft.status().term });
-    } else if (!isWanted && config.learners.includes(from)) raft.proposeConfig([{ kind: 'remove', id: from }]);
+    } else if (!isWanted && config.learners.includes(from))
+      this.#partition.driveRaft().proposeConfig([{ kind: 'remove', id: from }]);
   }
 
   /** True if the message confirms this node's removal, and the node has acknowledged nothing since its request. */

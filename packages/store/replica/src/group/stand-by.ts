@@ -26,7 +26,7 @@ export class StandBy {
   review(): void {
     const { id, turn, config, outOfService } = this.#partition;
     if (turn.outOfService.isEmpty && this.#mayCampaign) return;
-    const { raft } = this.#partition;
+    const raft = this.#partition.driveRaft();
     const { role, leader } = raft.status();
     const isMajorityHalted = turn.outOfService.isMajorityHalted(id, config.voters);
     const canBeRelieved =
@@ -45,10 +45,11 @@ export class StandBy {
 
   /** A leader copies the region's state from its own replica of partition 0, so it yields if that is out of service. */
   #handOverWithoutRegionState(): void {
-    const { turn, raft } = this.#partition;
+    const { turn } = this.#partition;
     if (!turn.outOfService.lacksRegionState(turn.options.node)) return;
     const successor = successorOf(this.#partition);
-    if (successor !== null && !turn.outOfService.lacksRegionState(successor)) raft.transferLeadership(successor);
+    if (successor !== null && !turn.outOfService.lacksRegionState(successor))
+      this.#partition.driveRaft().transferLeadership(successor);
   }
 
   #isLastResort(): boolean {

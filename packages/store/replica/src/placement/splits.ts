@@ -50,7 +50,9 @@ export class Splits {
     const wantedCount = partitions[0]?.state.header.split.wanted ?? 0;
     if ((wantedCount === 0 && !slices.isSplit) || now.monoMs - this.#proposedMs < proposeEveryMs) return;
     this.#proposedMs = now.monoMs;
-    for (const { isLeader, state, slice, split, proposals, raft } of partitions) {
+    for (const partition of partitions) {
+      const { isLeader, state, slice, split, proposals } = partition;
+      const raft = partition.driveRaft();
       if (!isLeader) continue;
       const { stage } = state.header.split;
       const { modulus } = slice;
@@ -120,7 +122,7 @@ export class Splits {
     if (!parent.isLeader) return;
     const { heartbeatTicks, tickMs } = options.timing;
     this.#turn.at(now.monoMs + campaignAfterHeartbeats * heartbeatTicks * tickMs, () => {
-      if (half.leader === null && half.raft.status().term === half.state.header.term) half.raft.takeOver();
+      if (half.leader === null && half.raft.status().term === half.state.header.term) half.driveRaft().takeOver();
     });
   }
 

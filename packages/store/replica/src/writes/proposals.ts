@@ -202,7 +202,7 @@ export class Proposals implements ProposalQueue {
 
   /** Proposes the commands in the outbox. Commands that Raft does not accept stay for a later turn. */
   propose(): void {
-    const { raft, state, turn } = this.#partition;
+    const { state, turn } = this.#partition;
     if (this.#partition.isLeader) {
       this.#finalizeIfDue();
       this.#history.proposeIfDue();
@@ -240,7 +240,7 @@ export class Proposals implements ProposalQueue {
         bytes += item.command.length;
         operations += item.operations;
       }
-      const proposed = raft.propose(encodeBatch(this.#header(leased), commands));
+      const proposed = this.#partition.driveRaft().propose(encodeBatch(this.#header(leased), commands));
       if (!proposed.ok) {
         expiry.undoDeletes(commands.length - count);
         break;
@@ -323,7 +323,7 @@ export class Proposals implements ProposalQueue {
 
   /** Puts commands of the leader into one entry, so that they are applied together or not at all. */
   proposeTogether(commands: readonly Command[]): boolean {
-    return this.#partition.raft.propose(encodeBatch(this.#header(), commands.map(commandBytes))).ok;
+    return this.#partition.driveRaft().propose(encodeBatch(this.#header(), commands.map(commandBytes))).ok;
   }
 
   #header(leased: Leased = null): BatchHeader {
@@ -343,9 +343,9 @@ export class Proposals implements ProposalQueue {
    * own replica ID.
    */
   #origin(): ReplicaId {
-    const { id, raft, state, turn } = this.#partition;
+    const { id, state, turn } = this.#partition;
     if (state.header.origin !== 0) return state.header.origin;
-    raft.propose(encodeBatch(this.#header(), []));
+    this.#partition.driveRaft().propose(encodeBatch(this.#header(), []));
     return originOf(turn.options.region, id, turn.options.replica);
   }
 
