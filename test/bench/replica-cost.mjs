@@ -1,6 +1,6 @@
 /**
- * Measures the CPU microseconds that a quorum-less write costs each of three replicas, without sockets or disks. The
- * replicas run in one process under virtual time, and are timed by the process's CPU time. This covers less than
+ * Measures the CPU microseconds that a quorum-less write costs each of three nodes, without sockets or disks. The
+ * nodes run in one process under virtual time, and are timed by the process's CPU time. This covers less than
  * `budget.mjs`, but gives the same result on a busy machine.
  *
  *   node test/bench/replica-cost.mjs [--rounds 150] [--batch 256] [--value-bytes 256] [--keys 10000]
@@ -17,9 +17,8 @@ const packages = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'pack
 const { clientId, nodeId, regionId, replicaId, SeededRandom } = await import(
   join(packages, 'shared', 'base', 'dist', 'index.js')
 );
-const { decodePeerFrame, defaultLimits, defaultTiming, encodePeerFrame, MemoryStorage, Replica } = await import(
-  join(packages, 'store', 'replica', 'dist', 'index.js')
-);
+const { decodePeerFrame, defaultLimits, defaultTiming, encodePeerFrame, handshakeFeatures, MemoryStorage, NodeCore } =
+  await import(join(packages, 'store', 'replica', 'dist', 'index.js'));
 
 const { values: options } = parseArgs({
   options: {
@@ -29,6 +28,7 @@ const { values: options } = parseArgs({
     keys: { type: 'string', default: '10000' },
   },
 });
+const features = new Set(handshakeFeatures);
 const rounds = Number(options.rounds);
 const batch = Number(options.batch);
 const keys = Array.from({ length: Number(options.keys) }, (_, i) => `key-${String(i).padStart(8, '0')}`);
@@ -86,23 +86,23 @@ function ask() {
     sequence++;
     const operation = { kind: 'set', key: keys[pick % keys.length], value, consistent: false };
     const id = { client, sequence, answeredBelow: Math.max(1, sequence - batch), retry: false };
-    asked.replica.request(sequence, { operation, id, timeoutMs: null }, now());
+    asked.core.request(sequence, { operation, id, timeoutMs: null }, now());
   }
 }
 
 function pendingCount() {
-  return asked.replica.status.node().partitions[0].pending;
+  return asked.core.status.node().partitions[0].pending;
 }
 
 function isolate(isCut) {
   cutOff = isCut ? asked.name : null;
-  for (const { name, replica } of others) {
+  for (const { name, core } of others) {
     if (isCut) {
-      replica.peerDown(asked.name, false, now());
-      asked.replica.peerDown(name, false, now());
+      core.peerDown(asked.name, false, now());
+      asked.core.peerDown(name, false, now());
     } else {
-      replica.peerUp(asked.name, now());
-      asked.replica.peerUp(name, now());
+      core.peerUp(asked.name, now(), features);
+      asked.core.peerUp(name, now(), features);
     }
   }
   // Without contact for so long the node knows no leader.
@@ -114,7 +114,7 @@ function startMachines() {
   const started = names.map((name, i) => {
     const storage = new MemoryStorage();
     const urls = { peerUrl: 'ws://x/peer', clientUrl: 'ws://x/client', adminUrl: 'http://x/admin' };
-    const replica = new Replica(
+    const core = new NodeCore(
       {
         node: name,
         region: regionId('r'),
@@ -132,15 +132,15 @@ function startMachines() {
       storage,
       now(),
     );
-    return { name, storage, replica, frames: [], batches: [], cpuMicros: 0 };
+    return { name, storage, core, frames: [], batches: [], cpuMicros: 0 };
   });
-  for (const { replica } of started)
-    for (const name of names) if (replica !== started[names.indexOf(name)].replica) replica.peerUp(name, now());
+  for (const { core } of started)
+    for (const name of names) if (core !== started[names.indexOf(name)].core) core.peerUp(name, now(), features);
   return started;
 }
 
 function awaitLeader() {
-  const find = () => machines.find(({ replica }) => replica.status.node().partitions[0].role === 'leader');
+  const find = () => machines.find(({ core }) => core.status.node().partitions[0].role === 'leader');
   while (find() === undefined) step(true);
   for (let i = 0; i < 300; i++) step(true);
   return find();
@@ -150,26 +150,26 @@ function awaitLeader() {
 function step(ticks) {
   nowMs++;
   for (const machine of machines) {
-    const { replica, storage } = machine;
-    if (ticks && nowMs % defaultTiming.tickMs === 0) timed(machine, () => replica.tick(now()));
+    const { core, storage } = machine;
+    if (ticks && nowMs % defaultTiming.tickMs === 0) timed(machine, () => core.tick(now()));
     turn(machine);
     const { batches } = machine;
     machine.batches = [];
     for (const id of batches) {
       storage.flushOne();
-      timed(machine, () => replica.durable(id, now()));
+      timed(machine, () => core.onDurable(id, now()));
     }
     turn(machine);
   }
 }
 
 function turn(machine) {
-  const { name, replica, storage, frames } = machine;
+  const { name, core, storage, frames } = machine;
   machine.frames = [];
   const effects = timed(machine, () => {
     for (const { from, bytes } of frames)
-      for (const message of decodePeerFrame(bytes)) replica.receive(from, message, now());
-    return replica.flush(now());
+      for (const message of decodePeerFrame(bytes)) core.receive(from, message, now());
+    return core.flush(now());
   });
   if (effects === null) return;
   if (effects.batch !== null) {

@@ -24,8 +24,8 @@ export const deadlineBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/requests/hidden-values.ts`,
-        find: 'isAtLeast(turn.versions.cluster, 8)',
-        replace: 'isAtLeast(turn.versions.cluster, 99)',
+        find: 'isAtLeast(nodeContext.versions.cluster, 8)',
+        replace: 'isAtLeast(nodeContext.versions.cluster, 99)',
       },
     ],
     caughtBy: test(
@@ -219,7 +219,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
   {
     name: 'deadline-by-a-full-follower',
     what: 'A follower with a full disk decides a consistent read by its own clock.',
-    edits: [{ file: `${replica}/reads/key-reads.ts`, find: 'response.timeMs ?? 0', replace: 'partition.views.timeMs' }],
+    edits: [{ file: `${replica}/reads/key-reads.ts`, find: 'response.timeMs ?? 0', replace: 'replica.views.timeMs' }],
     caughtBy: test(
       `${replica}/scenes/deadlines.test.ts`,
       'is read by the committed time on a follower whose disk is full',

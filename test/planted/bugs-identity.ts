@@ -110,7 +110,7 @@ export const identityBugs: readonly PlantedBug[] = [
       {
         file: 'packages/store/replica/src/admin/quorum-guard.ts',
         find: 'if (change.force === true) return',
-        replace: 'if (change.force !== false) return',
+        replace: 'if (Boolean(change)) return',
       },
     ],
     caughtBy: test(

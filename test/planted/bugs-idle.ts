@@ -8,11 +8,11 @@ export const idleBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/requests/wake-stage.ts',
-        find: '      partition.quiet.wake();',
-        replace: '      if (partition.isLeader || isLocalRead(open.request.operation)) partition.quiet.wake();',
+        find: '      replica.quiet.wake();',
+        replace: '      if (replica.isLeader || isLocalRead(open.request.operation)) replica.quiet.wake();',
       },
       {
-        file: 'packages/store/replica/src/partition.ts',
+        file: 'packages/store/replica/src/replica.ts',
         find: 'if (!this.hasWork) return;',
         replace: 'if (!this.hasWork || !this.isLeader) return;',
       },

@@ -9,7 +9,7 @@ export const loadBugs: readonly PlantedBug[] = [
       {
         file: 'packages/store/replica/src/writes/renewals.ts',
         find: '    this.#queue.push(waiting);',
-        replace: `    const renewed = this.#partition.isLeader ? this.#partition.state.leases.findLive(leases[0] ?? '') : null;
+        replace: `    const renewed = this.#replica.isLeader ? this.#replica.state.leases.findLive(leases[0] ?? '') : null;
     if (renewed !== null) respond(waiting, [{ kind: 'lease', ttlMs: renewed.ttlMs }]);
     this.#queue.push(renewed === null ? waiting : { ...waiting, caller: { open: true, answer: () => {} } });`,
       },

@@ -8,7 +8,7 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/group/replica-removal.ts',
-        find: 'return floor === undefined || life >= floor.life || floor.replica !== this.#partition.state.admittedAs(from);',
+        find: 'return floor === undefined || life >= floor.life || floor.replica !== this.#replica.state.admittedAs(from);',
         replace: 'return true;',
       },
     ],
@@ -27,7 +27,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null;',
       },
       {
-        file: 'packages/store/replica/src/partition.ts',
+        file: 'packages/store/replica/src/replica.ts',
         find: 'if (this.receiver.clearStaging()) this.removal.requestRemoval(leader);',
         replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },

@@ -61,7 +61,7 @@ export const regionBugs: readonly PlantedBug[] = [
         file: 'packages/store/replica/src/regions/log-receiver.ts',
         find: '    source.received += readable.length;\n',
         replace:
-          '    source.received += readable.length;\n    const position = this.#partition.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
+          '    source.received += readable.length;\n    const position = this.#replica.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
       },
     ],
     caughtBy: plan('keys-1135'),
@@ -217,7 +217,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '    writer = this.writer;\n',
       },
       {
-        file: 'packages/store/replica/src/replica.ts',
+        file: 'packages/store/replica/src/node-core.ts',
         find: 'this.#quorumless.resetSequences();',
         replace: '',
       },

@@ -60,7 +60,7 @@ export const replicaBugs: readonly PlantedBug[] = [
           '  create(client: ClientId,',
       },
       {
-        file: 'packages/store/replica/src/partition.ts',
+        file: 'packages/store/replica/src/replica.ts',
         find: '    this.state.trimFeed(to);\n',
         replace: '    this.state.trimFeed(to);\n    this.state.sessions.forgetAll();\n',
       },
@@ -83,7 +83,7 @@ export const replicaBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/store/replica/src/writes/proposals.ts',
-        find: '    const dot = promotedDot(command);\n    return dot !== null && this.#partition.state.header.context.has(dot);',
+        find: '    const dot = promotedDot(command);\n    return dot !== null && this.#replica.state.header.context.has(dot);',
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
     ],
@@ -150,8 +150,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/offline/quorumless.ts',
-        find: "partition.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
-        replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
+        find: "replica.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
+        replace: "acknowledge(replica, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
     ],
     caughtBy: plan('keys-13112174'),
@@ -296,7 +296,7 @@ export const replicaBugs: readonly PlantedBug[] = [
       {
         file: 'packages/store/replica/src/reads/feed-watcher.ts',
         find: 'if (!this.endIfStateIsPartial()) this.beginReset();',
-        replace: 'void partition;',
+        replace: 'void replica;',
       },
     ],
     caughtBy: test(

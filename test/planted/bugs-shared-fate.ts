@@ -15,7 +15,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A replica skips an entry that throws, and so loses its writes.',
     edits: [
       {
-        file: `${replica}/partition.ts`,
+        file: `${replica}/replica.ts`,
         find: 'return this.#haltBefore(entry, failedWrite, causeOf(error));',
         replace:
           'if (failedWrite === null) return this.#haltBefore(entry, failedWrite, causeOf(error));\nthis.state.skip(entry.index, entry.term, config);\nthis.#host.saveState();',
@@ -49,7 +49,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
         file: `${replica}/admin/history-guard.ts`,
         find: 'this.#differences.set(peer, differences.set(partition, { index, claim: null }));',
         replace:
-          'this.#differences.set(peer, differences.set(partition, { index, claim: null }));\nif (this.#workingLeaderOf(partition) === null) this.#turn.outdated.record(peer);',
+          'this.#differences.set(peer, differences.set(partition, { index, claim: null }));\nif (this.#workingLeaderOf(partition) === null) this.#nodeContext.outdated.record(peer);',
       },
     ],
     caughtBy: plan('divergence-201'),

@@ -6,7 +6,7 @@ import {
   encodePeerFrame,
   features,
   MemoryStorage,
-  Replica,
+  NodeCore,
   type Effects,
   type NodeAnswer,
   type Now,
@@ -33,7 +33,7 @@ interface Arrival {
 
 /** A production node on a simulated single-core machine, which stays busy for the CPU cost of each piece of work. */
 class Machine {
-  readonly replica: Replica;
+  readonly core: NodeCore;
   readonly #region: VirtualRegion;
   readonly #name: NodeId;
   readonly #storage: MemoryStorage = new MemoryStorage();
@@ -50,7 +50,7 @@ class Machine {
     const { partitions, replication } = region.options;
     this.#region = region;
     this.#name = name;
-    this.replica = new Replica(
+    this.core = new NodeCore(
       {
         node: name,
         region: regionId('r'),
@@ -82,7 +82,7 @@ class Machine {
         answeredBelow: client.sequence,
         retry: false,
       };
-      this.replica.request(handle, { operation, id, timeoutMs: null }, now);
+      this.core.request(handle, { operation, id, timeoutMs: null }, now);
     });
   }
 
@@ -98,7 +98,7 @@ class Machine {
     const arrived = this.#arrived;
     this.#arrived = [];
     for (const { handle } of arrived) handle(now);
-    const effects = this.replica.flush(now, () => true);
+    const effects = this.core.flush(now, () => true);
     const frames = Array.from(effects?.messages ?? [], ([to, messages]) => ({
       to,
       ms: frameCostMs(messages),
@@ -111,7 +111,7 @@ class Machine {
       this.#isBusy = false;
       for (const { to, ...frame } of frames) this.#send(to, frame);
       if (effects !== null) this.#carryOut(effects);
-      if (this.#arrived.length > 0 || this.replica.isBehind) this.#turn();
+      if (this.#arrived.length > 0 || this.core.isBehind) this.#turn();
     });
   }
 
@@ -119,7 +119,7 @@ class Machine {
     const other = this.#region.machine(to);
     this.#region.queue.after(networkMs, () => {
       other.arrive(ms, (now) => {
-        for (const message of decodePeerFrame(bytes)) other.replica.receive(this.#name, message, now);
+        for (const message of decodePeerFrame(bytes)) other.core.receive(this.#name, message, now);
       });
     });
   }
@@ -148,7 +148,7 @@ class Machine {
       this.arrive(0, (now) => {
         for (const id of ids) {
           this.#storage.flushOne();
-          this.replica.onDurable(id, now);
+          this.core.onDurable(id, now);
         }
       });
       this.#sync();
@@ -174,7 +174,7 @@ export class VirtualRegion {
     for (const [i, name] of this.names.entries()) this.#machines.set(name, new Machine(this, name, i + 1));
     for (const [name, machine] of this.#machines) {
       for (const other of this.names)
-        if (other !== name) machine.arrive(0, (now) => machine.replica.peerUp(other, now, new Set(features)));
+        if (other !== name) machine.arrive(0, (now) => machine.core.peerUp(other, now, new Set(features)));
       this.#tick(machine);
     }
   }
@@ -190,7 +190,7 @@ export class VirtualRegion {
     return this.names.map(
       (name) =>
         this.machine(name)
-          .replica.status.node()
+          .core.status.node()
           .partitions.filter(({ leader, quorum }) => leader === name && quorum).length,
     );
   }
@@ -201,7 +201,7 @@ export class VirtualRegion {
     return first === undefined
       ? []
       : this.machine(first)
-          .replica.status.node()
+          .core.status.node()
           .partitions.map(({ leader }) => leader);
   }
 
@@ -212,7 +212,7 @@ export class VirtualRegion {
 
   #tick(machine: Machine): void {
     this.queue.after(defaultTiming.tickMs, () => {
-      machine.arrive(0, (now) => machine.replica.tick(now, 1));
+      machine.arrive(0, (now) => machine.core.tick(now, 1));
       this.#tick(machine);
     });
   }

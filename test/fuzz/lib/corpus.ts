@@ -1,5 +1,5 @@
 import { fromHex, utf8Encode } from '../../../packages/shared/base/src/index.ts';
-import { Replica } from '../../../packages/store/replica/src/replica.ts';
+import { NodeCore } from '../../../packages/store/replica/src/node-core.ts';
 import { encodePeerFrame } from '../../../packages/store/replica/src/messages/peer-frame.ts';
 import type { Operation, ValueChange } from '../../../packages/store/api/src/index.ts';
 import { get, set } from '../../../packages/store/replica/src/testing/world.ts';
@@ -35,18 +35,18 @@ class Samples {
 /** Lets two regions do all that they can, and takes down what goes over their wires and onto their disks. */
 export function harvest(): Corpus {
   const [peers, links, lists] = [new Samples(), new Samples(), new Samples()];
-  const { receive, receiveFrame, receiveEntries } = Replica.prototype;
-  Object.assign(Replica.prototype, {
-    receive(this: Replica, ...given: Parameters<typeof receive>): void {
+  const { receive, receiveFrame, receiveEntries } = NodeCore.prototype;
+  Object.assign(NodeCore.prototype, {
+    receive(this: NodeCore, ...given: Parameters<typeof receive>): void {
       const [, message] = given;
       peers.add(message.kind === 'raft' ? `raft ${message.message.kind}` : message.kind, encodePeerFrame([message]));
       receive.apply(this, given);
     },
-    receiveFrame(this: Replica, ...given: Parameters<typeof receiveFrame>): void {
+    receiveFrame(this: NodeCore, ...given: Parameters<typeof receiveFrame>): void {
       links.add(`${given[1][2]} ${given[1][3]}`, given[1]);
       receiveFrame.apply(this, given);
     },
-    receiveEntries(this: Replica, ...given: Parameters<typeof receiveEntries>): void {
+    receiveEntries(this: NodeCore, ...given: Parameters<typeof receiveEntries>): void {
       lists.add('entries', given[0].bytes);
       receiveEntries.apply(this, given);
     },
@@ -58,7 +58,7 @@ export function harvest(): Corpus {
     }
     return { peerFrames: peers.all, linkFrames: links.all, entryLists: lists.all, records };
   } finally {
-    Object.assign(Replica.prototype, { receive, receiveFrame, receiveEntries });
+    Object.assign(NodeCore.prototype, { receive, receiveFrame, receiveEntries });
   }
 }
 
@@ -118,10 +118,10 @@ function runRegions(linkHasLog: boolean): Map<string, Uint8Array> {
   const records = new Map<string, Uint8Array>();
   for (const region of world.regions) {
     for (const name of world.world(region).names) {
-      const replica = world.world(region).replica(name);
-      const [partition] = replica.partitionsForTests;
-      if (partition !== undefined) replica.saveApplied(partition.turn.now);
-      for (const { key, value } of partition?.turn.store.scan({ from: '', to: '~' }) ?? [])
+      const core = world.world(region).core(name);
+      const [replica] = core.replicasForTests;
+      if (replica !== undefined) core.saveApplied(replica.nodeContext.now);
+      for (const { key, value } of replica?.nodeContext.store.scan({ from: '', to: '~' }) ?? [])
         records.set(key, value.slice());
     }
   }

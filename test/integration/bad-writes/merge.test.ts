@@ -30,13 +30,13 @@ async function backupsOf(cluster: VirtualCluster, initialPartitions: number): Pr
   await cluster.advance(2_000);
   const backups: Record<string, string> = {};
   for (const { region, machines } of cluster.regions)
-    for (const [node, { replica, node: running }] of machines) {
-      if (replica === null || running === null) continue;
+    for (const [node, { core, node: running }] of machines) {
+      if (core === null || running === null) continue;
       const origin = { cluster: 'test', region, node };
       const applied = (): (number | null)[] =>
-        replica.status.node().partitions.map((one) => (one.role === 'elsewhere' ? null : one.applied));
+        core.status.node().partitions.map((one) => (one.role === 'elsewhere' ? null : one.applied));
       const { requests } = running;
-      const parts = { requests, applied, save: () => {}, replica: () => replica, initialPartitions, origin };
+      const parts = { requests, applied, save: () => {}, core: () => core, initialPartitions, origin };
       const snapshot = new BackupSnapshot(parts, 'hosted');
       backups[node] = [...(await localPieces(snapshot, { ...origin, prefix: '', timeMs: 0 }))].join('');
       snapshot.release();

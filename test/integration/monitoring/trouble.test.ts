@@ -50,7 +50,7 @@ async function startScene(options: Parameters<typeof startCli>[0] = {}) {
   const status = async (): Promise<string> =>
     prefixesText((await cluster.finish(readOverview(db, { namesUnhealthy: true }))).prefixes);
   const leader = (): string =>
-    machines.find(({ node }) => node?.replica?.status.node().partitions[0]?.role === 'leader')?.name ?? '';
+    machines.find(({ node }) => node?.core?.status.node().partitions[0]?.role === 'leader')?.name ?? '';
   return { cli, cluster, db, start, restart, vanished, status, leader };
 }
 

@@ -26,7 +26,7 @@ function record(): Recorded {
   const write = (value: string): After['partitions'] => {
     world.ask('r1', txn([put(k1, value), put(k2, value)]));
     world.run(500);
-    const { partitions } = world.world('r1').replica('n1').status.seen();
+    const { partitions } = world.world('r1').core('n1').status.seen();
     return partitions.map(({ partition, positions }) => ({ partition, positions, dots: [] }));
   };
   const before = write('old');
@@ -37,7 +37,7 @@ function record(): Recorded {
   world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
   world.ask('r2', { kind: 'removeRegion', region: regionId('r1') });
   const survivor = world.world('r2');
-  world.until(() => survivor.replica('n1').partitionsForTests[1]!.state.regions.arrivals.isEmpty, 45_000);
+  world.until(() => survivor.core('n1').replicasForTests[1]!.state.regions.arrivals.isEmpty, 45_000);
   world.run(3_000);
   const records = survivor.backup('n1').map(({ key, value }) => [key, Buffer.from(value).toString('base64')]);
   return { sessions: { before, after }, records: Object.fromEntries(records) as Recorded['records'] };

@@ -11,7 +11,7 @@ import {
 import { MemoryStorage } from '../../../packages/store/replica/src/store/memory-storage.ts';
 import { StagedStore } from '../../../packages/store/replica/src/store/staged-store.ts';
 import { World } from '../../../packages/store/replica/src/testing/world.ts';
-import type { ReplicaOptions } from '../../../packages/store/replica/src/index.ts';
+import type { CoreOptions } from '../../../packages/store/replica/src/index.ts';
 import { readJson } from './folders.ts';
 
 const records = readJson<Record<string, string>>('format-9-shared-fate', 'records.json');
@@ -28,7 +28,7 @@ function storeWith(...keys: readonly string[]): StagedStore {
 test('the record of a conflicting history keeps its key and its bytes', () => {
   const conflict = [{ partition: partitionId(1), index: 300, leader: nodeId('n2') }];
   // The record reads only the options of a recovery, which this start lacks.
-  const options = {} as ReplicaOptions;
+  const options = {} as CoreOptions;
   const store = storeWith();
   new HistoryConflictRecord(options, store).record(conflict);
   expect(hex(store.get('m/conflict'))).toBe(records['m/conflict']);
@@ -50,7 +50,7 @@ test('a replica that starts with the record of a divergence stays out of service
   world.crash('n1');
   world.restore('n1', [...world.backup('n1'), { key: 'r/0000/diverged', value: recorded('r/0000/diverged') }]);
   world.start('n1');
-  expect(world.replica('n1').status.outOfService()).toEqual([{ kind: 'diverged', partition: 0, index: 300 }]);
+  expect(world.core('n1').status.outOfService()).toEqual([{ kind: 'diverged', partition: 0, index: 300 }]);
 });
 
 test('the record of a key with a renewed deadline keeps its bytes', () => {

@@ -39,7 +39,7 @@ export { untilCaughtUp } from './lifecycle/catch-up.ts';
 export { starting, awaitsCopies, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
 export type { ClientApi } from './lifecycle/readiness.ts';
 export { TurnLoop } from './loop/loop.ts';
-export type { ReplicaLike } from './loop/replica-like.ts';
+export type { NodeCoreLike } from './loop/core-like.ts';
 export { SkerryNode, type NodeSettings, type NodeParts, type NodeNetwork } from './node.ts';
 export { NodeAccess, type AccessParts } from './policies/node-access.ts';
 export type { RequestOwner } from './requests/open-request.ts';

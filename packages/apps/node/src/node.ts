@@ -1,6 +1,6 @@
 import { nodeId, regionId } from '@skerry/base';
 import { isRenewal, isWrite } from '@skerry/protocol';
-import type { DirectoryEntry, ReplicaLimits, ReplicaTiming, RequestHandle } from '@skerry/replica';
+import type { DirectoryEntry, NodeLimits, NodeTiming, RequestHandle } from '@skerry/replica';
 import { ClientGateway } from './clients/gateway.ts';
 import type { ClientLimits } from './clients/limits.ts';
 import { RuleFreshness } from './delivery/checks/change-rules/freshness.ts';
@@ -22,7 +22,7 @@ import {
 } from './lifecycle/not-ready-reason.ts';
 import { Readiness } from './lifecycle/readiness.ts';
 import { TurnLoop, type TurnLoopOptions } from './loop/loop.ts';
-import type { ReplicaLike } from './loop/replica-like.ts';
+import type { NodeCoreLike } from './loop/core-like.ts';
 import { NodeAccess, type AccessParts, type AccessSettings } from './policies/node-access.ts';
 import type { CacheStorage } from './policies/rules-cache.ts';
 import type { RequestTarget } from './requests/request-target.ts';
@@ -33,8 +33,8 @@ export interface NodeSettings extends AccessSettings {
   readonly region: string;
   readonly node: string;
   readonly partitions: number;
-  readonly timing: ReplicaTiming;
-  readonly limits: ReplicaLimits;
+  readonly timing: NodeTiming;
+  readonly limits: NodeLimits;
   readonly clientLimits: ClientLimits;
 }
 
@@ -43,13 +43,13 @@ export interface NodeParts extends AccessParts {
 }
 
 /** The network to peers and to other regions, and the events that it needs. Its input goes to the {@link TurnLoop}. */
-export type NodeNetwork = Omit<TurnLoopOptions, 'replica' | 'storage' | 'runtime' | 'tickMs' | 'answer'>;
+export type NodeNetwork = Omit<TurnLoopOptions, 'core' | 'storage' | 'runtime' | 'tickMs' | 'answer'>;
 
 /**
- * One node: its replica, the request pipeline in front of it, and the connections of its clients. Servers, tests and
+ * One node: its core, the request pipeline in front of it, and the connections of its clients. Servers, tests and
  * the simulator all run this class, and differ only in the arguments that they give it.
  *
- * A node starts in three steps: {@link attach} a replica, start the returned loop once the network exists, and
+ * A node starts in three steps: {@link attach} a core, start the returned loop once the network exists, and
  * {@link serve}. Until then, it rejects clients.
  */
 export class SkerryNode {
@@ -64,7 +64,7 @@ export class SkerryNode {
   readonly #ruleLog: RuleLogWriter;
   readonly #reportSweep: ReportSweep;
   readonly #departures: DepartureTracker;
-  #replica: ReplicaLike | null = null;
+  #core: NodeCoreLike | null = null;
   #loop: TurnLoop | null = null;
   #directory: readonly DirectoryEntry[] = [];
   /** Set while this node's region is removed from its cluster. The node is not ready then, but serves reads. */
@@ -79,7 +79,7 @@ export class SkerryNode {
     const { runtime, log } = parts;
     const { partitions: partitionCount, timing, limits } = settings;
     const common = { runtime, region: regionId(settings.region), partitionCount, clusterNowMs: this.clusterNowMs };
-    const access = (this.access = new NodeAccess(settings, parts, () => this.#replica?.status ?? null));
+    const access = (this.access = new NodeAccess(settings, parts, () => this.#core?.status ?? null));
     this.#ruleFreshness = this.#newRuleFreshness();
     const requests = (this.requests = new OpenRequests(this.#requestTarget(), {
       ...timersOf(runtime),
@@ -93,14 +93,14 @@ export class SkerryNode {
       limits,
     }));
     const records = { ...common, requests, timing, log };
-    this.#reportSweep = new ReportSweep({ ...records, status: () => this.#replica?.status ?? null });
+    this.#reportSweep = new ReportSweep({ ...records, status: () => this.#core?.status ?? null });
     this.#departures = new DepartureTracker({ ...records, role: () => this.#departureRole() });
     this.#ruleLog = new RuleLogWriter({ ...records, isEnabled: () => access.clusterVersion() >= 7 });
     this.#purges = new RecordPurges({
       ...records,
       hasRecords: () => access.clusterVersion() >= 4,
       isLeader: () =>
-        this.#replica?.status.node().partitions.some(({ partition, role }) => partition === 0 && role === 'leader') ===
+        this.#core?.status.node().partitions.some(({ partition, role }) => partition === 0 && role === 'leader') ===
         true,
     });
     this.gateway = new ClientGateway({
@@ -108,22 +108,22 @@ export class SkerryNode {
       cluster: settings.cluster,
       node: nodeId(settings.node),
       limits: settings.clientLimits,
-      replicaLimits: limits,
+      nodeLimits: limits,
       requests,
       callerOf: (token) => access.callerOf(token),
     });
     this.readiness = new Readiness([this.gateway], log);
   }
 
-  /** The replica, for figures that depend on the time. */
-  observeReplica(): ReplicaLike | null {
-    if (this.#loop !== null) this.#replica?.observeAt(this.#loop.now);
-    return this.#replica;
+  /** The core, for figures that depend on the time. */
+  observeCore(): NodeCoreLike | null {
+    if (this.#loop !== null) this.#core?.observeAt(this.#loop.now);
+    return this.#core;
   }
 
   /** Null until {@link attach}. */
-  get replica(): ReplicaLike | null {
-    return this.#replica;
+  get core(): NodeCoreLike | null {
+    return this.#core;
   }
 
   /** Null until {@link attach}. */
@@ -142,23 +142,23 @@ export class SkerryNode {
 
   /** Why the node is not ready, or null if it is. */
   get notReadyReason(): NotReadyReason | null {
-    const awaited = this.#replica?.status.restoreAwaits ?? [];
+    const awaited = this.#core?.status.restoreAwaits ?? [];
     if (awaited.length > 0 && this.#exclusion() === null) return awaitsCopies(awaited);
     return this.readiness.notReadyReason ?? this.#regionRemoval;
   }
 
-  /** Returns the loop that drives the replica, which the caller starts and stops. */
-  attach(replica: ReplicaLike, network: NodeNetwork): TurnLoop {
+  /** Returns the loop that drives the core, which the caller starts and stops. */
+  attach(core: NodeCoreLike, network: NodeNetwork): TurnLoop {
     const { gateway, requests } = this;
     const { runtime, storage } = this.#parts;
-    this.#replica = replica;
-    this.#setRegionRemoved(replica.status.isRegionRemoved);
-    if (replica.status.historyConflict !== null)
-      this.readiness.setNotReady(standsAside(this.#settings.node, replica.status.historyConflict));
-    gateway.setSeen(replica.status.seen());
+    this.#core = core;
+    this.#setRegionRemoved(core.status.isRegionRemoved);
+    if (core.status.historyConflict !== null)
+      this.readiness.setNotReady(standsAside(this.#settings.node, core.status.historyConflict));
+    gateway.setSeen(core.status.seen());
     this.#loop = new TurnLoop({
       ...network,
-      replica,
+      core,
       storage,
       runtime,
       tickMs: this.#settings.timing.tickMs,
@@ -167,7 +167,7 @@ export class SkerryNode {
         network.onFlushed?.(effects);
       },
       answer: (answers, parked) => {
-        gateway.setSeen(replica.status.seen());
+        gateway.setSeen(core.status.seen());
         requests.park(parked);
         this.#ruleLog.onAnswers(answers);
         requests.deliver(this.#purges.withhold(answers, parked));
@@ -177,7 +177,7 @@ export class SkerryNode {
         this.#directory = entries;
         this.readiness.setRemovalReason(this.#exclusion());
         network.onDirectory(entries);
-        gateway.setDirectory(entries, replica.status.node());
+        gateway.setDirectory(entries, core.status.node());
       },
       onRegions: (entries) => {
         network.onRegions(entries);
@@ -202,7 +202,7 @@ export class SkerryNode {
   async serve(): Promise<void> {
     await this.access.load(this.requests, this.#parts.storage, (change) => this.#ruleLog.onChange(change));
     // The rules are all that a backup of a node that stands aside needs.
-    if ((this.#replica?.status.historyConflict ?? null) !== null) return;
+    if ((this.#core?.status.historyConflict ?? null) !== null) return;
     this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
     this.#purges.start();
     this.#reportSweep.start();
@@ -228,16 +228,16 @@ export class SkerryNode {
   /** The records of vanished instances need cluster version 0.7. */
   #departureRole(): DepartureRole {
     if (this.access.clusterVersion() < 7 || this.isRegionRemoved) return 'none';
-    const role = this.#replica?.status.node().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
+    const role = this.#core?.status.node().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
     return role === 'leader' ? 'writer' : role === 'elsewhere' || this.#exclusion() !== null ? 'none' : 'standby';
   }
 
   /** Why the node takes no part in its region, or null if it does. */
   #exclusion(): NotReadyReason | null {
     const { node } = this.#settings;
-    const conflict = this.#replica?.status.historyConflict ?? null;
+    const conflict = this.#core?.status.historyConflict ?? null;
     if (conflict !== null) return standsAside(node, conflict);
-    return this.#replica?.status.isRemoved === true ? removed(node) : null;
+    return this.#core?.status.isRemoved === true ? removed(node) : null;
   }
 
   #newRuleFreshness(): RuleFreshness {
@@ -250,7 +250,7 @@ export class SkerryNode {
           this.requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
         ),
       hasPeers: () => this.#directory.length > 1,
-      stalenessMs: () => this.#replica?.status.stalenessMs,
+      stalenessMs: () => this.#core?.status.stalenessMs,
       // An ordinary election is no interruption.
       gapMs: 2_000 + timing.tickMs * timing.electionTicksMax,
       listLimitMax: () => limits.listLimitMax,
@@ -276,8 +276,8 @@ export class SkerryNode {
       },
       watchReady: (handle) => this.#loop?.watchReady(handle),
       watchProgress: (handle) => this.#loop?.watchProgress(handle),
-      localLeaseKeys: (request) => this.#replica?.localLeaseKeys(request) ?? null,
-      msSinceOtherWriter: (partition) => this.#replica?.status.msSinceOtherWriter(partition) ?? Infinity,
+      localLeaseKeys: (request) => this.#core?.localLeaseKeys(request) ?? null,
+      msSinceOtherWriter: (partition) => this.#core?.status.msSinceOtherWriter(partition) ?? Infinity,
     };
   }
 

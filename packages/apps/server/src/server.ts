@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { nodeId, regionId, replicaId } from '@skerry/base';
 import { isPurgeable } from '@skerry/delivery-records';
 import {
-  Replica,
+  NodeCore,
   storedOutdatedBy,
   type NodeStatus,
-  type ReplicaOptions,
+  type CoreOptions,
   type Storage,
   type StorageEvents,
 } from '@skerry/replica';
 import { openStorage, retireFolder, wasLeftOpen } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
-import { fatalOf, readClocks, systemRuntime, type Fatal, type NotReadyReason, type ReplicaLike } from '@skerry/node';
+import { fatalOf, readClocks, systemRuntime, type Fatal, type NotReadyReason, type NodeCoreLike } from '@skerry/node';
 import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
 import type { ServerConfig } from './config/config.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
@@ -62,7 +62,7 @@ export interface ServerParts {
   readonly version?: string;
   readonly log?: Logger;
   readonly openStorage?: (events: StorageEvents) => Promise<NodeStorage>;
-  readonly makeReplica?: (options: ReplicaOptions, storage: Storage) => ReplicaLike;
+  readonly makeCore?: (options: CoreOptions, storage: Storage) => NodeCoreLike;
 }
 
 /**
@@ -131,7 +131,7 @@ export async function startServer(
   };
 }
 
-interface NodeContext extends Pick<
+interface StartContext extends Pick<
   NodeServerParts,
   'log' | 'logLinesDropped' | 'memoryLimitBytes' | 'onFatal' | 'onUnfit'
 > {
@@ -141,7 +141,7 @@ interface NodeContext extends Pick<
 
 async function startNode(
   config: ServerConfig,
-  { recovery, ownsProcess, ...context }: NodeContext,
+  { recovery, ownsProcess, ...context }: StartContext,
   parts: ServerParts,
 ): Promise<RunningServer> {
   const { log } = context;
@@ -199,15 +199,14 @@ async function startNode(
     });
     const urls = await server.listen(peerListener);
     if (certificates !== null) watchCertificateFiles(certificates, config, log);
-    const makeReplica =
-      parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks(systemRuntime)));
-    const startReplica = (isJoining: boolean): void => {
+    const makeCore = parts.makeCore ?? ((options, source) => new NodeCore(options, source, readClocks(systemRuntime)));
+    const startCore = (isJoining: boolean): void => {
       const founders = hasJoined(storage) ? [] : config.bootstrap;
       const isSoleVoter = recovery === 'soleSurvivor';
       const restored = recovery === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
-      const options = replicaOptions({ ...config, bootstrap: founders }, storage, urls);
+      const options = coreOptions({ ...config, bootstrap: founders }, storage, urls);
       const hasFrontEnd = config.etcdPort !== null || config.consulPort !== null;
-      const replica = makeReplica(
+      const core = makeCore(
         {
           ...options,
           history: config.history,
@@ -225,7 +224,7 @@ async function startNode(
       early.server = server;
       if (early.full) server.setStorageFull(true, early.isStalled);
       if (early.problem !== null) server.fail(early.problem);
-      server.start(replica, isJoining ? () => markCaughtUp(storage) : null);
+      server.start(core, isJoining ? () => markCaughtUp(storage) : null);
       if (isSoleVoter) void server.recoverAsSoleSurvivor();
       log.info({ ...urls, replica: storage.identity.replica }, 'node started');
     };
@@ -234,11 +233,11 @@ async function startNode(
       if (warning !== null) log.warn(warning);
     };
     if (recovery === 'newRegion') warnOfName();
-    if (startState.kind === 'member' || startState.kind === 'joins') startReplica(startState.kind === 'joins');
+    if (startState.kind === 'member' || startState.kind === 'joins') startCore(startState.kind === 'joins');
     else {
       const failStart = (error: unknown): void => server.failBeforeStart(error);
       const startAfter = (written: Promise<void>, isJoining: boolean): void =>
-        void written.then(() => startReplica(isJoining)).catch(failStart);
+        void written.then(() => startCore(isJoining)).catch(failStart);
       server.checkBootstrap(lossOf(startState, config), {
         agreed: () => {
           warnOfName();
@@ -352,7 +351,7 @@ interface EarlyEvents {
   server: NodeServer | null;
 }
 
-function replicaOptions(config: ServerConfig, storage: NodeStorage, urls: Urls): ReplicaOptions {
+function coreOptions(config: ServerConfig, storage: NodeStorage, urls: Urls): CoreOptions {
   const { clientUrl, peerUrl, adminUrl } = urls;
   return {
     node: nodeId(config.node),

@@ -89,7 +89,7 @@ export function logPartBytesOf(connection: NatsConnection, limits: NatsLinkLimit
 
 /**
  * The factor by which heartbeats and audits of an idle log become rarer, so that the checks of many logs together cost about
- * as much as those of two. The replica does not wait for them: it pulls entries that a stalled reader fails to deliver.
+ * as much as those of two. The core does not wait for them: it pulls entries that a stalled reader fails to deliver.
  */
 export function idleSlowdownOf(logCount: number): number {
   return Math.min(idleSlowdownMax, Math.max(1, Math.floor(logCount / 2)));

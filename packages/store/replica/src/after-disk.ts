@@ -3,7 +3,7 @@ import type { ReplicaRemoval, LifeBegun } from './group/replica-removal.ts';
 import type { ChunkStaged, SnapshotReceiver } from './group/snapshot-receiver.ts';
 import type { CausalityWaits } from './offline/causality.ts';
 import type { Acknowledgement, PackWritten } from './offline/pending.ts';
-import { acknowledge, acknowledgeRetry, type QuorumlessPartition } from './offline/quorumless.ts';
+import { acknowledge, acknowledgeRetry, type QuorumlessReplica } from './offline/quorumless.ts';
 
 /**
  * Every effect that a partition must delay until its earlier writes are durable. This ordering is the only contract
@@ -20,8 +20,8 @@ export type AfterDisk =
   | PackWritten
   | Acknowledgement;
 
-/** The members of `Partition` that these effects use. */
-interface AfterDiskTarget extends QuorumlessPartition {
+/** The members of `Replica` that these effects use. */
+interface AfterDiskTarget extends QuorumlessReplica {
   readonly removal: ReplicaRemoval;
   readonly receiver: SnapshotReceiver;
   readonly causality: CausalityWaits;
@@ -29,49 +29,49 @@ interface AfterDiskTarget extends QuorumlessPartition {
   appliedDurable: number;
 }
 
-export function runAfterDisk(partition: AfterDiskTarget, effect: AfterDisk): void {
-  const { turn } = partition;
+export function runAfterDisk(replica: AfterDiskTarget, effect: AfterDisk): void {
+  const { nodeContext } = replica;
   switch (effect.kind) {
     // This node may count itself toward a majority (I2, I4).
     case 'logWritten':
-      return partition.driveRaft().persisted(effect.id);
+      return replica.driveRaft().persisted(effect.id);
     // Votes and acknowledgements guarantee that the data is on disk (I1, I4).
     case 'raftMessages':
-      for (const message of effect.messages) turn.send(message.to, partition.removal.wrapOutgoing(message));
+      for (const message of effect.messages) nodeContext.send(message.to, replica.removal.wrapOutgoing(message));
       return;
     // This membership configuration survives a restart.
     case 'configWritten':
-      if (partition.config === effect.config) partition.isConfigDurable = true;
+      if (replica.config === effect.config) replica.isConfigDurable = true;
       return;
     // The log may be compacted up to this index.
     case 'stateSaved':
-      partition.appliedDurable = Math.max(partition.appliedDurable, effect.applied);
+      replica.appliedDurable = Math.max(replica.appliedDurable, effect.applied);
       return;
     // The node may request its removal, because a restart can no longer reuse its previous membership generation.
     case 'lifeBegun':
-      return partition.removal.onGenerationStored(effect);
+      return replica.removal.onGenerationStored(effect);
     // The sender may send the next chunk. After the last chunk, Raft may install the snapshot.
     case 'chunkStaged':
-      return partition.receiver.onChunkStaged(effect);
+      return replica.receiver.onChunkStaged(effect);
     // Quorum-less writes may be pushed to other nodes and acknowledged (I5).
     case 'packWritten':
       for (const pendingWrite of effect.writes) pendingWrite.durable = true;
-      partition.promotions.onDurable(effect.writes);
-      for (const acknowledgement of effect.acknowledgements) runAfterDisk(partition, acknowledgement);
+      replica.promotions.onDurable(effect.writes);
+      for (const acknowledgement of effect.acknowledgements) runAfterDisk(replica, acknowledgement);
       return;
     case 'writeHeld':
-      return acknowledge(partition, effect);
+      return acknowledge(replica, effect);
     case 'pushHeld':
-      partition.causality.wakeSatisfied();
-      return turn.send(effect.from, { kind: 'pushed', partition: partition.id, dots: effect.dots });
+      replica.causality.wakeSatisfied();
+      return nodeContext.send(effect.from, { kind: 'pushed', partition: replica.id, dots: effect.dots });
     // The sender counts this replica for `w`, or drops its hints.
     case 'commitHeld':
-      return turn.send(effect.from, { kind: 'settled', partition: partition.id, dots: effect.dots });
+      return nodeContext.send(effect.from, { kind: 'settled', partition: replica.id, dots: effect.dots });
     // Local reads show the pending writes that a read repair brought.
     case 'repairHeld':
       return effect.done();
     // A retried request learns that its write was promoted.
     case 'writeSettled':
-      return acknowledgeRetry(partition, effect);
+      return acknowledgeRetry(replica, effect);
   }
 }

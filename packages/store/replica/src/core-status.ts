@@ -18,24 +18,24 @@ import { isPartitionFull } from './group/space.ts';
 import type { RegionLives } from './lives/region-lives.ts';
 import type { HistoryConflict } from './node-records/history-conflict.ts';
 import type { QuorumlessWrites } from './offline/quorumless.ts';
-import type { Partition } from './partition.ts';
+import type { Replica } from './replica.ts';
 import type { Places } from './placement/places.ts';
 import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
 import type { StorageSource } from './ports/storage.ts';
 import type { ReadCache } from './reads/read-cache.ts';
 import type { Watches } from './reads/watches.ts';
 import type { CatchUp } from './regions/anti-entropy.ts';
-import type { Seen } from './replica-api.ts';
+import type { Seen } from './core-api.ts';
 import type { RequestRouter } from './requests/router.ts';
 import type { Release } from './state/cluster-version.ts';
 import type { ConflictTotal } from './turn/counters.ts';
 import type { OutOfServiceReplica } from './turn/out-of-service.ts';
-import type { Turn } from './turn/turn.ts';
+import type { NodeContext } from './turn/node-context.ts';
 import type { VotingRegions } from './voters/voting-regions.ts';
 import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
 
 interface CoreStatusParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly regionState: RegionState;
   readonly admin: Admin;
@@ -53,20 +53,20 @@ interface CoreStatusParts {
 
 /** Everything that a node reports about itself, as of its latest event. Reading it changes no state. */
 export class CoreStatus {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: CoreStatusParts;
 
-  constructor(turn: Turn, parts: CoreStatusParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: CoreStatusParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
   /** The positions that this node has applied, for its clients' session tokens. */
   seen(): Seen {
     const seen = this.#parts.regions.seen();
-    if (!this.#turn.slices.isSplit) return seen;
-    const { partitions, places, quorumless } = this.#parts;
-    return seenByInitialPartition(seen, { turn: this.#turn, partitions, places, quorumless });
+    if (!this.#nodeContext.slices.isSplit) return seen;
+    const { replicas, places, quorumless } = this.#parts;
+    return seenByInitialPartition(seen, { nodeContext: this.#nodeContext, replicas, places, quorumless });
   }
 
   regions(): RegionStatus[] {
@@ -93,16 +93,16 @@ export class CoreStatus {
   }
 
   spaceStatus(): SpaceStatus {
-    return spaceStatus(this.#turn, this.#parts.places.hosted);
+    return spaceStatus(this.#nodeContext, this.#parts.places.hosted);
   }
 
   clockStatus(): ClockStatus {
-    return clockStatus(this.#turn.clocks, this.#parts.partitions);
+    return clockStatus(this.#nodeContext.clocks, this.#parts.replicas);
   }
 
   /** The background work that is due but makes no progress, in the partitions that this node leads. */
   housekeepingStalls(): HousekeepingStall[] {
-    return this.#parts.partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
+    return this.#parts.replicas.flatMap(({ proposals }) => proposals.housekeeping.stalls);
   }
 
   /** True until a region that started empty or was restored has caught up with another. A key that it lacks may then exist. */
@@ -112,16 +112,16 @@ export class CoreStatus {
 
   /** This node's replicas that are halted, have diverged or have a conflicting history. */
   outOfService(): OutOfServiceReplica[] {
-    return this.#parts.partitions.flatMap(({ id, outOfService }) =>
+    return this.#parts.replicas.flatMap(({ id, outOfService }) =>
       outOfService ? [{ ...outOfService, partition: id }] : [],
     );
   }
 
   /** The partitions whose majority is halted, or whose replica on this node is out of service. Waiting does not bring them back. */
   stoppedPartitions(): PartitionId[] {
-    return this.#turn.slices
+    return this.#nodeContext.slices
       .all()
-      .filter((id) => this.#parts.partitions[id]?.outOfService != null || this.#parts.places.isMajorityHalted(id));
+      .filter((id) => this.#parts.replicas[id]?.outOfService != null || this.#parts.places.isMajorityHalted(id));
   }
 
   /** The differences that the hashes of this node's replicas currently show. */
@@ -131,32 +131,32 @@ export class CoreStatus {
 
   /** How often such a difference has appeared since the node started. */
   get mismatchCount(): number {
-    return this.#turn.counters.mismatches;
+    return this.#nodeContext.counters.mismatches;
   }
 
   /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */
   catchUps(): CatchUp[] {
-    return this.#parts.partitions.flatMap(({ links }) => links.antiEntropy.catchUps);
+    return this.#parts.replicas.flatMap(({ links }) => links.antiEntropy.catchUps);
   }
 
   /** The conflicts recorded since the node started, by reason and pair of regions. */
   conflictCounts(): readonly ConflictTotal[] {
-    return Array.from(this.#turn.counters.conflicts.values(), (total) => ({ ...total }));
+    return Array.from(this.#nodeContext.counters.conflicts.values(), (total) => ({ ...total }));
   }
 
   /** The time since this node applied a consistent write of another node's client in an initial partition, or in any if null. */
   msSinceOtherWriter(partition: number | null): number {
-    return this.#turn.otherWriters.msSince(partition);
+    return this.#nodeContext.otherWriters.msSince(partition);
   }
 
   /** The oldest release that may connect to this node. */
   get clusterVersion(): Release {
-    return this.#turn.versions.cluster.release;
+    return this.#nodeContext.versions.cluster.release;
   }
 
   /** True if the cluster version is at least `release`, or a new cluster may still get there by itself. */
   mayReachVersion(release: Release): boolean {
-    return this.#turn.versions.mayReach(release);
+    return this.#nodeContext.versions.mayReach(release);
   }
 
   upgradeStatus(): UpgradeStatus {
@@ -168,7 +168,7 @@ export class CoreStatus {
    * no response. Stop it once the next flush has stored that fact.
    */
   get outdatedBy(): NodeId | null {
-    return this.#turn.outdated.by;
+    return this.#nodeContext.outdated.by;
   }
 
   /**
@@ -176,7 +176,7 @@ export class CoreStatus {
    * without a network once the next flush has stored that fact.
    */
   get historyConflict(): HistoryConflict | null {
-    return this.#turn.historyConflict.value;
+    return this.#nodeContext.historyConflict.value;
   }
 
   /** The peers that this node ignores, because their histories conflict with its own and neither side stands aside yet. */
@@ -200,7 +200,7 @@ export class CoreStatus {
 
   /** How long before the latest turn the node had last heard from the leader of partition 0. */
   get stalenessMs(): number | undefined {
-    return this.#parts.partitions[0]?.staleness.contactMs;
+    return this.#parts.replicas[0]?.staleness.contactMs;
   }
 
   /** The state of the node's replicas and peers. */
@@ -210,15 +210,15 @@ export class CoreStatus {
 
   /** The time from proposing an entry as leader to applying it. */
   get commitLatency(): Latency {
-    return this.#turn.counters.commitLatency;
+    return this.#nodeContext.counters.commitLatency;
   }
 
   /**
    * A flat map of counters (whose names end in `_total`) and gauges. The server exports them with the prefix `skerry_`.
    */
   metrics(): Readonly<Record<string, number>> {
-    const { counters } = this.#turn;
-    const { partitions, places, readCache, regions, regionState, router, voters, watches } = this.#parts;
+    const { counters } = this.#nodeContext;
+    const { replicas, places, readCache, regions, regionState, router, voters, watches } = this.#parts;
     const ofPartitions = partitionMetrics(places.hosted);
     return {
       ...ofPartitions,
@@ -228,25 +228,25 @@ export class CoreStatus {
       ...mismatchMetrics(this.mismatches()),
       hash_mismatches_total: this.mismatchCount,
       // Includes the hints for partitions that this node does not host.
-      pending_writes: partitions.reduce((sum, { pending }) => sum + pending.count, 0),
+      pending_writes: replicas.reduce((sum, { pending }) => sum + pending.count, 0),
       watches_open: watches.count,
       region_frames_malformed_total:
         regions.malformedCount + voters.messenger.malformedCount + ofPartitions.region_frames_malformed_total,
       conflicts_dropped_total: counters.conflictsDropped,
       cluster_version: regionState.header.clusterVersion.release,
-      region_synchronized: this.#turn.isSynchronized ? 1 : 0,
+      region_synchronized: this.#nodeContext.isSynchronized ? 1 : 0,
       region_stamps_ahead_total: counters.stampsAhead,
-      clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
-      clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
+      clock_offset_seconds: this.#nodeContext.clocks.offsetMs() / 1_000,
+      clock_skewed: this.#nodeContext.clocks.isSkewed ? 1 : 0,
       timestamps_ahead_seconds: this.clockStatus().stampsAheadMs / 1_000,
-      storage_slow_sync_seconds: this.#turn.disks.slowSyncMs / 1_000,
-      storage_full: this.#turn.storageFull ? 1 : 0,
-      storage_stalled: this.#turn.storageStalled ? 1 : 0,
+      storage_slow_sync_seconds: this.#nodeContext.disks.slowSyncMs / 1_000,
+      storage_full: this.#nodeContext.storageFull ? 1 : 0,
+      storage_stalled: this.#nodeContext.storageStalled ? 1 : 0,
       partitions_full: places.hosted.filter(isPartitionFull).length,
-      peers_connected: this.#turn.connected.size,
+      peers_connected: this.#nodeContext.connected.size,
       peers_conflicting: this.differingPeers.length,
       restore_awaited_nodes: this.restoreAwaits.length,
-      members_dead: this.#turn.dead?.size ?? 0,
+      members_dead: this.#nodeContext.dead?.size ?? 0,
       partitions_elsewhere: places.remoteCount,
       snapshot_sent_bytes_total: counters.snapshotBytesSent,
       elections_won_total: counters.electionsWon,
@@ -255,11 +255,11 @@ export class CoreStatus {
 
   /** By partition, including the partitions that this node does not host, for which it may hold pending writes. */
   unsettledWrites(): UnsettledWrites[] {
-    return this.#parts.partitions.map(unsettledWrites);
+    return this.#parts.replicas.map(unsettledWrites);
   }
 
   /** The node's durable storage, for code that reads it directly instead of through requests. */
   get stored(): StorageSource {
-    return this.#turn.store.durableSource;
+    return this.#nodeContext.store.durableSource;
   }
 }

@@ -58,12 +58,12 @@ export {
   type LinkEffects,
   type Now,
   type Seen,
-  type ReplicaLimits,
-  type ReplicaOptions,
-  type ReplicaTiming,
+  type NodeLimits,
+  type CoreOptions,
+  type NodeTiming,
   type RequestHandle,
   type TimeSlice,
-} from './replica-api.ts';
+} from './core-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export type { ApplyWatch } from './ports/apply-watch.ts';
 export { answerQuery } from './reads/history-queries.ts';
@@ -72,7 +72,7 @@ export { replayAll } from './state/history/replay.ts';
 export { refusalOfTxnSize } from './validation/refusals.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export type { CoreStatus } from './core-status.ts';
-export { Replica } from './replica.ts';
+export { NodeCore } from './node-core.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
 export { storedClusterVersion } from './downgrade.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';

@@ -1,789 +1,829 @@
-import { assert, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
-import { HybridClock } from '@skerry/crdt';
-import { Admin } from './admin/admin.ts';
-import { HistoryGuard } from './admin/history-guard.ts';
-import { RestoreWait } from './admin/restore-wait.ts';
-import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
-import { Upgrade } from './admin/upgrade.ts';
-import { SplitPolicy } from './admin/split-policy.ts';
-import { CoreStatus } from './core-status.ts';
-import { GossipMembership } from './placement/gossip-membership.ts';
-import { Splits } from './placement/splits.ts';
-import { hasNoEffects, onlyStoring } from './turn/effects.ts';
-import { HistoryReads } from './reads/history-reads.ts';
-import { KeyReads } from './reads/key-reads.ts';
-import { Lists } from './reads/lists.ts';
-import { Partition } from './partition.ts';
-import { isRaftGroupMessage, type PeerMessage } from './messages/peer-message.ts';
-import type { StorageSource } from './ports/storage.ts';
-import { LeaderBalancer } from './placement/leader-balancer.ts';
-import { PlacementReconciler } from './placement/placement-reconciler.ts';
-import { Places } from './placement/places.ts';
-import { IssuedDots } from './offline/issued-dots.ts';
-import { QuorumlessWrites } from './offline/quorumless.ts';
-import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
-import { RegionLives } from './lives/region-lives.ts';
-import { RegionDirectory } from './admin/region-directory.ts';
-import type { Effects, Now, ReplicaOptions, RequestHandle, TimeSlice } from './replica-api.ts';
-import type { ClientRequest } from '@skerry/api';
-import { startRecording, type OpenRecording } from './stored-values.ts';
-import { RequestRouter } from './requests/router.ts';
-import { StagedStore } from './store/staged-store.ts';
-import { Transactions } from './transactions/transactions.ts';
-import { randomWriter } from './node-records/restored.ts';
-import { Turn } from './turn/turn.ts';
-import { ReadCache } from './reads/read-cache.ts';
-import { Watches } from './reads/watches.ts';
-import { SaveSchedule } from './store/save-schedule.ts';
-import { isPeriodicFrame, isVoterFrame, partitionOfFrame } from './regions/link-message.ts';
-import { VotingRegions } from './voters/voting-regions.ts';
-import type { PartitionEvents, PartitionHost } from './group/events.ts';
-import { RegionState } from './group/region-state.ts';
-import { isParcelsFrame } from './messages/parcel.ts';
-import { PeerRequests } from './turn/peer-requests.ts';
-import { releaseOf } from './messages/announcement.ts';
+import type { NodeId, PartitionId } from '@skerry/base';
+import { type CausalContext, type Dot, type HybridClock } from '@skerry/crdt';
+import { logIndex, type ConfigState, type Entry, type Output, type Raft, type SnapshotMessage } from '@skerry/raft';
+import { CausalityWaits } from './offline/causality.ts';
+import { ClusterTime } from './group/cluster-time.ts';
+import { CommittedEntries } from './group/committed.ts';
+import { DiskFailover } from './group/disk-failover.ts';
+import { Divergence } from './group/divergence.ts';
+import { ForgottenReplica } from './group/forgotten-replica.ts';
+import { ReplicaRemoval } from './group/replica-removal.ts';
+import { PartitionSplit } from './group/partition-split.ts';
+import type { ReplicaEvents, ReplicaHost } from './group/events.ts';
+import type { RegionState } from './group/region-state.ts';
+import { PendingWriteBarriers } from './offline/pending-write-barriers.ts';
+import { raftKeys } from './store/keys.ts';
+import { LockedKeyReads } from './transactions/locked-key-reads.ts';
+import { LocalViews } from './offline/local-views.ts';
+import { isJoining, isMajorityConnected, Membership, successorOf } from './group/membership.ts';
+import type { OfflineContext } from './offline/offline-context.ts';
+import { openGroup } from './group/open-group.ts';
+import type { PartitionMessage } from './messages/peer-message.ts';
+import { PendingWrites } from './offline/pending.ts';
+import { Promotions } from './offline/promotions.ts';
+import { Proposals } from './writes/proposals.ts';
+import type { StoredLog } from './group/stored-log.ts';
+import { NewerRemoteValues } from './offline/newer-remote-values.ts';
+import { ReadIndexQueue, type WaitingRead } from './group/reads.ts';
+import { causeOf, failedWriteOf, haltedBefore, type Suspect } from './group/halted-entry.ts';
+import { Quiet } from './group/quiet.ts';
+import { quietHeartbeatMs, ticksToMultiple } from './timing/quiet-timing.ts';
+import { Rollback } from './group/rollback.ts';
+import { SnapshotRepair } from './group/snapshot-repair.ts';
+import { StorageCorruptError, StorageFailedError } from './ports/storage.ts';
+import { StandBy } from './group/stand-by.ts';
+import { Staleness } from './group/staleness.ts';
+import { recordResignation } from './group/sole-survivor.ts';
+import { SnapshotReceiver } from './group/snapshot-receiver.ts';
+import { SnapshotSender } from './group/snapshot-sender.ts';
+import { clusterVersionIn, decodeBatch } from './state/batch.ts';
+import { RegionLinks } from './regions/region-links.ts';
+import type { Slice } from './state/slice.ts';
+import { StateMachine, type StateOptions } from './state/state-machine.ts';
+import { firstRequestNumber } from './turn/responder.ts';
+import type { OutOfService } from './turn/out-of-service.ts';
+import type { NodeContext } from './turn/node-context.ts';
+import { Writes } from './writes/writes.ts';
+import { runAfterDisk, type AfterDisk } from './after-disk.ts';
+import { LinkCounters, type RaftState } from './group/replica-context.ts';
+import { LogRetention } from './group/log-retention.ts';
+import { currentRelease, isAtLeast } from './state/cluster-version.ts';
+import { DeadlineSweep } from './writes/deadline-sweep.ts';
+import { ExpiryBarrier } from './writes/expiry-barrier.ts';
+
+export interface ReplicaOptions {
+  readonly id: PartitionId;
+  readonly nodeContext: NodeContext;
+  readonly clock: HybridClock;
+  readonly host: ReplicaHost;
+  readonly events: ReplicaEvents<Replica>;
+  /** True only while a sole survivor starts. A partition that opens later may have members that joined since. */
+  readonly isSoleVoter: boolean;
+}
+
+const pruneEveryMs = 250;
 
 /**
- * How long a leader with a full disk waits before it transfers leadership. This exceeds the time that other nodes need
- * to notice their own full disks, which they check once a second.
+ * This node's replica of one partition. It connects Raft with the state machine, the pending writes (quorum-less writes
+ * that are not committed yet) and the requests in progress. A *turn* is one iteration of the event loop, and a *dot* is
+ * the unique ID of a write.
  */
-const fullHandOverMs = 3_000;
+export class Replica implements OfflineContext {
+  readonly id: PartitionId;
+  readonly pending: PendingWrites;
+  readonly pendingWriteBarriers: PendingWriteBarriers = new PendingWriteBarriers();
+  readonly clusterTime: ClusterTime;
+  readonly proposals: Proposals;
+  readonly writes: Writes;
+  readonly promotions: Promotions;
+  readonly membership: Membership;
+  readonly removal: ReplicaRemoval;
+  readonly split: PartitionSplit;
+  readonly links: RegionLinks;
+  readonly linkCounters: LinkCounters = new LinkCounters();
+  readonly causality: CausalityWaits;
+  readonly newerRemoteValues: NewerRemoteValues;
+  readonly views: LocalViews = new LocalViews(this);
+  readonly receiver: SnapshotReceiver;
+  readonly lockedKeyReads: LockedKeyReads = new LockedKeyReads(this);
+  readonly expiryBarrier: ExpiryBarrier = new ExpiryBarrier(this);
+  readonly deadlineSweep: DeadlineSweep = new DeadlineSweep(this, (region) => this.links.reports.timeOf(region));
+  readonly staleness: Staleness = new Staleness(this);
+  readonly quiet: Quiet;
+  readonly divergence: Divergence = new Divergence(this);
+  readonly nodeContext: NodeContext;
+  readonly regionState: RegionState;
+  readonly clock: HybridClock;
+  state: StateMachine;
+  leader: NodeId | null = null;
+  /** False while the replica is out of service, even if it leads in Raft; see {@link StandBy}. */
+  isLeader = false;
+  /** Null while the replica is in service. Change it through {@link setOutOfService}. */
+  outOfService: OutOfService | null = null;
+  currentTerm = 0;
+  config: ConfigState;
+  /** True if `config` is on disk, so that a restart would not load the previous configuration. */
+  isConfigDurable = true;
+  /** The highest applied index whose state is durable. A restart does not need the log up to this index. */
+  appliedDurable: number;
+  readonly #raft: Raft;
+  /** The node's tick up to which Raft has been ticked. */
+  #raftTick: number;
+  readonly #forgotten: ForgottenReplica = new ForgottenReplica(this);
+  readonly #diskFailover: DiskFailover = new DiskFailover(this);
+  readonly #standBy: StandBy = new StandBy(this);
+  readonly #repair: SnapshotRepair = new SnapshotRepair(this);
+  #rollback: Rollback;
+  readonly #reads: ReadIndexQueue;
+  readonly #snapshotSender: SnapshotSender;
+  readonly log: StoredLog;
+  readonly #retention: LogRetention;
+  readonly #host: ReplicaHost;
+  readonly #events: ReplicaEvents<Replica>;
+  readonly #committed: CommittedEntries;
+  /** The active one (0 or 1) of the two storage slots for the state. An incoming snapshot is staged in the other. */
+  #generation: number;
+  #storageHealthy = true;
+  #snapshotInstalled = false;
+  /** True if the replica has halted. `outOfService` does not show that if it has diverged too. */
+  #isHalted = false;
+  #lastPruneMs = 0;
+  /** The term in which this node was last elected. */
+  #ledTerm = 0;
 
-/**
- * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
- * flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn
- * (one iteration of the event loop). The caller invokes `flush` once at the end of the turn. {@link status} has all that the
- * node only reports.
- */
-export class Replica {
-  readonly status: CoreStatus;
-  readonly #turn: Turn;
-  readonly #clock: HybridClock;
-  readonly #partitions: Partition[] = [];
-  readonly #host: PartitionHost;
-  readonly #issuedDots: IssuedDots;
-  readonly #quorumless: QuorumlessWrites;
-  readonly #readCache: ReadCache;
-  readonly #watches: Watches;
-  readonly #keyReads: KeyReads;
-  readonly #lists: Lists;
-  readonly #historyReads: HistoryReads;
-  readonly #admin: Admin;
-  readonly #regions: RegionDirectory;
-  readonly #transactions: Transactions;
-  readonly #places: Places;
-  readonly #placementReconciler: PlacementReconciler;
-  readonly #leaderBalancer: LeaderBalancer;
-  readonly #router: RequestRouter;
-  readonly #splits: Splits;
-  readonly #gossipMembership: GossipMembership;
-  readonly #splitPolicy: SplitPolicy;
-  readonly #upgrade: Upgrade;
-  readonly #voters: VotingRegions;
-  readonly #lives: RegionLives;
-  readonly #historyGuard: HistoryGuard;
-  readonly #restoreWait: RestoreWait;
-  /** True if a disk write was waiting at the last tick. */
-  #wasWriting = false;
-  /** How often the disk has filled up or got space again. */
-  #fullnessChanges = 0;
-  /** True if the state of partition 0 includes the region's first entry. */
-  #isFounded: boolean;
-  /** The generation of partition 0's history setting for which the other partitions were last woken. */
-  #historyGeneration = 0;
-  readonly #saveSchedule: SaveSchedule;
-
-  constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
-    this.#turn = new Turn(options, new StagedStore(storage), now);
-    const saveState = (): void => this.#saveState();
-    this.#host = {
-      regionState: new RegionState(this.#turn, this.#partitions),
-      saveState,
-      pushTargetsOf: (partition, minCount) => this.#places.pushTargetsOf(partition, minCount),
-      isRemote: (partition) => this.#places.isRemote(partition),
-      replicasOf: (partition) => this.#places.replicasOf(partition),
-    };
-    this.#clock = new HybridClock(options.replica);
-    this.#issuedDots = new IssuedDots(this.#turn, this.#partitions, () => this.#admin.members);
-    this.#quorumless = new QuorumlessWrites(this.#turn, this.#clock, this.#issuedDots);
-    this.#saveSchedule = new SaveSchedule(options, now.monoMs);
-    this.#historyGuard = new HistoryGuard(this.#turn, this.#partitions);
-    this.#restoreWait = new RestoreWait(this.#turn, this.#partitions);
-    this.#openAll();
-    this.#isFounded = this.#host.regionState.header.origin !== 0;
-    this.#places = new Places(this.#turn, this.#partitions, {
-      onRemote: (partition) => this.#router.onPartitionRemoved(partition),
-      onSliceReported: (slice) => this.#splits.recordReportedSlice(slice),
-      onLedGroupsChanged: (groups) => this.#gossipMembership.spreadReports(groups),
-      saveState,
+  constructor({ id, nodeContext, clock, host, events, isSoleVoter }: ReplicaOptions) {
+    this.id = id;
+    this.nodeContext = nodeContext;
+    this.clock = clock;
+    const processName = `${nodeContext.options.replica} ${firstRequestNumber(nodeContext)}`;
+    this.newerRemoteValues = new NewerRemoteValues(processName, events.onLocalChange);
+    this.regionState = host.regionState;
+    this.#host = host;
+    this.#events = events;
+    nodeContext.schedule.add(id);
+    this.#snapshotSender = new SnapshotSender(nodeContext, id, {
+      onProgress: (to, index) => this.#retention.retainFor(to, index),
+      onEnd: (to, ok) => this.driveRaft().reportSnapshot(to, ok),
     });
-    this.#gossipMembership = new GossipMembership(this.#turn, this.#places, () => this.#admin.topologyChanged());
-    const hosted = { partitions: this.#partitions, places: this.#places };
-    this.#splits = new Splits(this.#turn, {
-      ...hosted,
-      open: (id) => this.#open(id),
-      saveState,
-      onBeforeSplit: () => this.#router.updateWatches(),
-      onSplit: (child, parent) => this.#onSplit(child, parent),
+    const { generation, state, log, raft } = openGroup(nodeContext, id, {
+      isSoleVoter,
+      newestSnapshot: () => this.#snapshotSender.newestMeta(),
     });
-    this.#placementReconciler = new PlacementReconciler(this.#turn, this.#partitions, this.#places);
-    this.#leaderBalancer = new LeaderBalancer(this.#turn, this.#partitions, this.#places);
-    this.#transactions = this.#newTransactions();
-    this.#readCache = new ReadCache(this.#turn, this.#partitions);
-    this.#watches = new Watches(this.#turn, this.#partitions, this.#readCache);
-    const peerRequests = new PeerRequests(this.#turn);
-    this.#keyReads = new KeyReads(this.#turn, { ...hosted, peerRequests, onRepaired: () => this.#regions.applied() });
-    this.#lists = new Lists(this.#turn, this.#partitions, this.#readCache);
-    this.#historyReads = new HistoryReads(this.#turn, this.#partitions, this.#readCache);
-    this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
-    this.#voters = new VotingRegions(this.#turn, hosted);
-    this.#lives = new RegionLives(this.#turn, this.#voters);
-    const administered = { ...hosted, admin: this.#admin };
-    this.#splitPolicy = new SplitPolicy(this.#turn, { ...administered, reports: this.#voters.freshReports });
-    this.#regions = new RegionDirectory(this.#turn, {
-      ...administered,
-      splitPolicy: this.#splitPolicy,
-      voters: () => this.#voters.view.announced,
+    this.#generation = generation;
+    this.state = state;
+    this.log = log;
+    this.#committed = new CommittedEntries(nodeContext, state.applied);
+    this.#rollback = new Rollback(this);
+    this.#retention = new LogRetention(nodeContext, log);
+    this.#raft = raft;
+    this.quiet = new Quiet(this);
+    this.#raftTick = nodeContext.schedule.ticks;
+    this.config = state.header.config;
+    this.clusterTime = new ClusterTime(this.regionState.time.initialReading(id, state), nodeContext.now.monoMs);
+    this.appliedDurable = state.applied;
+    this.split = new PartitionSplit(this);
+    clock.observe(this.state.header.clock);
+    this.pending = new PendingWrites(id, nodeContext, (effect) => this.afterDisk(effect));
+    for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
+    this.#reads = new ReadIndexQueue(raft);
+    this.proposals = new Proposals(this);
+    this.writes = new Writes(this, {
+      isEmpty: () => this.pending.count === 0,
+      wait: (keys, run, isOpen) => this.pendingWriteBarriers.wait(this.pending.ofKeys(keys), run, isOpen),
     });
-    this.#upgrade = new Upgrade(this.#turn, { ...hosted, onChange: () => this.#regions.changed() });
-    this.#router = this.#newRouter(peerRequests);
-    this.status = this.#newStatus();
-    this.#resume();
-  }
-
-  /** Brings the components up to the stored state and logs. */
-  #resume(): void {
-    this.#admin.membersChanged();
-    for (const { divergence } of this.#partitions) divergence.resume();
-    for (const partition of this.#partitions) partition.replay();
-    this.#historyGuard.markConflictingReplicas();
-    this.#restoreWait.start();
-    // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
-    // other nodes.
-    this.#places.tick();
-  }
-
-  #newTransactions(): Transactions {
-    return new Transactions(this.#partitions, {
-      isRemote: (partition) => this.#places.isRemote(partition),
-      leaderOf: (partition) => this.#places.leaderOf(partition),
-      readKey: (key, responder) => this.#router.readRemoteKey(key, responder),
+    this.promotions = new Promotions(this);
+    this.membership = new Membership(this);
+    this.removal = new ReplicaRemoval(this);
+    this.links = new RegionLinks(this);
+    this.causality = new CausalityWaits(this);
+    this.receiver = new SnapshotReceiver({
+      nodeContext,
+      partition: id,
+      activeGeneration: this.#generation,
+      afterDisk: (effect) => this.afterDisk(effect),
+      onComplete: (message) => this.#onSnapshotReceived(message),
     });
+    // Release pending writes that are already settled. A crash can leave their records behind, because the deletion is
+    // saved with the state.
+    for (const pendingWrite of [...this.pending.all()])
+      if (this.state.header.context.has(pendingWrite.write.op.dot)) this.pending.release(pendingWrite.write.op.dot);
   }
 
-  #newRouter(peerRequests: PeerRequests): RequestRouter {
-    return new RequestRouter(this.#turn, {
-      partitions: this.#partitions,
-      places: this.#places,
-      peerRequests,
-      transactions: this.#transactions,
-      quorumless: this.#quorumless,
-      issuedDots: this.#issuedDots,
-      watches: this.#watches,
-      keyReads: this.#keyReads,
-      lists: this.#lists,
-      historyReads: this.#historyReads,
-      admin: this.#admin,
-      regions: this.#regions,
-      splitPolicy: this.#splitPolicy,
-      voters: this.#voters,
-      upgrade: this.#upgrade,
-      seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
-      onSeen: (seen) => this.#regions.recordRemotePositions(seen),
-    });
+  /** An idle partition skips the ticks in which Raft would do nothing. Raft gets them before it is read or driven. */
+  get raft(): RaftState {
+    for (const { ticks } = this.nodeContext.schedule; this.#raftTick < ticks; this.#raftTick++) this.#raft.tick();
+    return this.#raft;
   }
 
-  #newStatus(): CoreStatus {
-    return new CoreStatus(this.#turn, {
-      partitions: this.#partitions,
-      places: this.#places,
-      regionState: this.#host.regionState,
-      admin: this.#admin,
-      regions: this.#regions,
-      voters: this.#voters,
-      lives: this.#lives,
-      upgrade: this.#upgrade,
-      historyGuard: this.#historyGuard,
-      restoreWait: this.#restoreWait,
-      router: this.#router,
-      quorumless: this.#quorumless,
-      readCache: this.#readCache,
-      watches: this.#watches,
-    });
+  driveRaft(): Raft {
+    this.nodeContext.schedule.touch(this.id);
+    return this.raft as Raft;
   }
 
-  #openAll(): void {
-    const { slices, restored, options } = this.#turn;
-    const partitions = this.#partitions;
-    for (let id = 0; id < slices.count; id++) partitions.push(this.#open(id as PartitionId, options.isSoleVoter));
-    // A sole survivor may lack entries that other regions already have, exactly as a backup does.
-    // It therefore gets a new writer ID too, so that its writes do not reuse dots.
-    const writer = options.restoredAs ?? (options.isSoleVoter === true ? randomWriter(options.random) : null);
-    if (writer === null) return;
-    const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
-    const terms = partitions.map(({ raft }) => raft.status().term);
-    restored.record(writer, logs, terms);
-    restored.isSurvivor = options.restoredAs === undefined;
-    this.#quorumless.resetSequences();
+  get slice(): Slice {
+    return { id: this.id, modulus: this.state.header.split.modulus || this.nodeContext.slices.roots };
   }
 
-  /** Opens a partition from storage and connects its events to the node's components. */
-  #open(id: PartitionId, isSoleVoter: boolean = false): Partition {
-    const events: PartitionEvents<Partition> = {
-      onChanges: (partition, batch) => this.#watches.onApplied(partition, batch),
-      onApplied: (partition, batch) => {
-        this.#turn.restored.onApplied(partition.id, partition.state.header);
-        this.#transactions.onApplied(partition, batch);
-        if (batch.membersChanged) this.#admin.membersChanged();
-        if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
-        if (partition.id === 0) {
-          this.#recordFounding(partition);
-          this.#wakeOnHistoryChange();
-          this.#upgrade.applied();
-        }
-        this.#regions.applied();
-        this.#turn.counters.recordApplied(batch);
-      },
-      onLocalChange: (key) => this.#watches.local.touch(key),
-      onInstalled: (partition) => {
-        // After a snapshot, this node gets the epoch from its peers. The epoch is 0 if an earlier release created the
-        // region.
-        if (partition.id === 0) this.#isFounded = partition.state.header.origin !== 0;
-        this.#watches.onSnapshotInstalled(partition);
-        this.#upgrade.applied();
-        this.#regions.changed();
-        this.#regions.applied();
-        this.#admin.membersChanged();
-      },
-      onRolledBack: (partition) => {
-        this.#watches.onRolledBack(partition);
-        this.#regions.changed();
-        this.#admin.membersChanged();
-      },
-      onMissedSplit: (partition, hadState) => this.#splits.recordMissedSplits(partition, hadState),
-      onRemoved: ({ id }) => {
-        this.#partitions[id]?.clear();
-        this.#partitions[id] = this.#open(id);
-        this.#saveState();
-        this.#admin.membersChanged();
-        if (this.#turn.outOfService.kindOf(this.#turn.options.node, id) !== null) this.#onServiceChanged();
-      },
-      onConflict: (partition, peer, index) => this.#historyGuard.recordConflict(peer, partition.id, index),
-      onServiceChanged: () => this.#onServiceChanged(),
-      onTopology: () => {
-        this.#admin.topologyChanged();
-        this.#host.regionState.time.onTopologyChanged();
-      },
-    };
-    this.#host.regionState.hashes.onStateOpened();
-    return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events, isSoleVoter });
+  /** True if commands can be sent to a leader that is likely to commit them. */
+  get canPropose(): boolean {
+    if (this.isLeader) return this.raft.quorumActive() && isMajorityConnected(this.nodeContext, this.config);
+    return this.leader !== null && this.nodeContext.connected.has(this.leader);
   }
 
-  #onServiceChanged(): void {
-    const { outOfService, options, connected } = this.#turn;
-    const replicas = this.status.outOfService().map(({ partition, kind }) => ({ partition, kind }));
-    outOfService.record(options.node, replicas);
-    this.#places.reviewBypasses();
-    for (const peer of connected) this.#turn.send(peer, { kind: 'outOfService', replicas });
+  pushTargets(minCount: number): Iterable<NodeId> {
+    return this.#host.pushTargetsOf(this.id, minCount);
   }
 
-  #recordFounding({ state: { header } }: Partition): void {
-    if (this.#isFounded || header.origin === 0) return;
-    this.#isFounded = true;
-    this.#turn.epoch.onRegionFounded(header.origin);
+  get isRemote(): boolean {
+    return this.#host.isRemote(this.id);
   }
 
-  #wakeOnHistoryChange(): void {
-    const { generation } = this.#host.regionState.history;
-    if (generation !== this.#historyGeneration) this.#turn.schedule.keepAllAwake();
-    this.#historyGeneration = generation;
+  replicas(): readonly NodeId[] {
+    return this.#host.replicasOf(this.id);
   }
 
-  #onSplit(child: Partition, parent: PartitionId): void {
-    // The new replica was copied from the old one.
-    const inherited = this.#partitions[parent]?.outOfService;
-    if (inherited?.kind === 'diverged' && child.hasState) child.divergence.stop(inherited.index);
-    this.#regions.applied();
-    this.#admin.membersChanged();
-    this.#router.onSplit(child.id, parent);
+  persistCommit(applied: number = this.state.applied): void {
+    const stored = Math.max(this.log.storedCommit, this.appliedDurable) < applied ? this.log.hardState() : null;
+    if (stored !== null) this.log.putHardState({ ...stored, commit: logIndex(applied) });
   }
 
   /**
-   * Accepts a client request. A later flush returns exactly one response, or many for a watch. Returns false if the request
-   * needs no flush of its own, because it is a renewal that has joined a waiting batch.
+   * Runs `serve` once this node has applied everything that was committed at the time of the call (a linearizable
+   * read).
    */
-  request(handle: RequestHandle, request: ClientRequest, now: Now): boolean {
-    const { quietRenewalCount } = this.#turn;
-    this.#turn.now = now;
-    this.#router.request(handle, request);
-    const { operation } = request;
-    const quietCount = this.#turn.quietRenewalCount - quietRenewalCount;
-    // After a split, a renewal goes to several partitions, and any of them may need the flush.
-    if (quietCount === 0 || this.#turn.slices.isSplit) return true;
-    return operation.kind === 'renewLeases'
-      ? quietCount < operation.leases.length
-      : operation.kind !== 'leaseKeepAlive';
+  linearize(read: WaitingRead): void {
+    this.#reads.add(read);
+    this.nodeContext.schedule.wake(this.id);
   }
 
-  /** Lets the server authorize a renewal without a consistent read. Returns null if it needs that read. */
-  localLeaseKeys(request: ClientRequest): ReturnType<RequestRouter['localLeaseKeys']> {
-    return this.#router.localLeaseKeys(request);
-  }
-
-  /**
-   * The connection of a watch has room for the next page. The watch waits for this call after a page with `more` or
-   * `reset: 'more'`, and after a page of `changes` that has events.
-   */
-  watchReady(handle: RequestHandle, now: Now): void {
-    this.#turn.now = now;
-    this.#router.ready(handle);
-  }
-
-  /** Requests a progress page from a `changes` watch. */
-  watchProgress(handle: RequestHandle): void {
-    this.#router.requestProgress(handle);
-  }
-
-  /** Cancels a request whose caller no longer needs a response. A write in progress may still be applied. */
-  cancel(handle: RequestHandle): void {
-    this.#router.cancel(handle);
-  }
-
-  receive(from: NodeId, message: PeerMessage, now: Now): void {
-    this.#turn.now = now;
-    if (this.status.outdatedBy !== null || this.status.historyConflict !== null || this.#turn.versions.isTooOld(from))
-      return;
-    if (this.#historyGuard.admits(from, message)) this.#dispatch(from, message);
-  }
-
-  #dispatch(from: NodeId, message: PeerMessage): void {
+  receive(from: NodeId, message: PartitionMessage): void {
+    // These messages are mostly heartbeats, so Raft's output and the links wake the partition only when necessary.
+    if (message.kind !== 'raft' && message.kind !== 'raftOf' && message.kind !== 'relay')
+      this.nodeContext.schedule.wake(this.id);
     switch (message.kind) {
-      case 'history':
-      case 'historyDiffers':
-        return this.#historyGuard.receive(from, message);
-      case 'copies':
-        return this.#restoreWait.receive(from, message);
-      case 'announcement':
-        return this.#upgrade.receive(from, message.fields);
-      case 'applicant':
-      case 'admitted':
-      case 'standing':
-        return this.#lives.receive(from, message);
-      case 'rememberedBy':
-        return this.#voters.rejoin(message.region);
-      case 'lastDotsAsk':
-        return this.#issuedDots.onRequest(from, message.writer);
-      case 'lastDots':
-        return this.#issuedDots.onResponse(from, message.sequences);
-      case 'slowDisk':
-        return this.#turn.disks.recordSlowPeer(from, message.syncMs);
-      case 'outOfService':
-        this.#turn.schedule.keepAllAwake();
-        return this.#turn.outOfService.record(from, message.replicas);
-      case 'receivingFrom':
-        return this.#turn.routes.recordData(message.region);
-      case 'clockAsk':
-        return this.#turn.clocks.onRequest(from, message.sentMs);
-      case 'clock':
-        this.#turn.roundTrips.recordSample(from, message.sentMs);
-        return this.#turn.clocks.onResponse(from, message);
-      case 'times':
-        return this.#host.regionState.time.receive(from, message);
-      case 'epoch':
-        return this.#turn.epoch.adopt(message.epoch);
-      case 'gossip':
-        return this.#gossipMembership.receive(from, message.message);
-      case 'unreached':
-        return this.#leaderBalancer.connectivity.receive(from, message.members);
-      case 'removed':
-        return this.#admin.receiveRemoved(message.index);
-      case 'synchronized':
-        return this.#regions.synchronization.onPeerReport();
-      case 'peerState':
-        if (message.storageFull) this.#turn.peersFull.add(from);
-        else this.#turn.peersFull.delete(from);
+      case 'raft':
+      // A Raft message that also carries the sender's membership generation (see `ReplicaRemoval`).
+      case 'raftOf': {
+        const raftMessage = this.removal.filterIncoming(from, message);
+        if (raftMessage === null) return;
+        this.staleness.onMessage(from, raftMessage);
+        if (raftMessage.kind === 'readIndex') this.quiet.wake();
+        const conflict = this.driveRaft().step(raftMessage);
+        if (conflict !== null) return this.#events.onConflict(this, from, conflict);
+        if (this.#raft.outdatedBy !== null || this.#forgotten.isShownBy(message.message))
+          this.nodeContext.outdated.record(from);
         return;
-      case 'groups':
-        if (this.#places.receiveReports(from, message.groups)) this.#admin.topologyChanged();
+      }
+      case 'forward':
+        return this.proposals.receive(from, message);
+      case 'forwardRefused':
+        this.writes.onRefused(message);
         return;
-      case 'ask':
-      case 'asked':
-      case 'told':
-      case 'progressAsk':
-        return this.#router.subRequests.receive(from, message);
-      default:
-        // This compiles only if every message without a partition has a case above.
-        return this.#receiveForPartition(from, message);
+      case 'push':
+      case 'pushed':
+      case 'settledAsk':
+        this.promotions.receive(from, message);
+        return;
+      case 'settled':
+        this.promotions.replicationWaits.confirm(from, message.dots);
+        // Only a node that stores these writes as hints, without hosting the partition, settles them here. A replica
+        // settles them from its own log, together with the state.
+        if (this.#host.isRemote(this.id)) for (const dot of message.dots) this.#settle(dot);
+        return;
+      case 'leave':
+        this.removal.receiveLeaveRequest(from, message, this.membership.desiredRoleOf(from) !== null);
+        return;
+      case 'left':
+        if (this.pending.count === 0 && this.removal.isRemovalConfirmed(message)) this.#events.onRemoved(this);
+        return;
+      case 'chunk':
+        if (!this.removal.isPaused) this.receiver.receive(from, message);
+        return;
+      case 'snapshotAsk':
+        if (this.isLeader && !this.#snapshotSender.isSendingTo(from))
+          this.#snapshotSender.start(from, this.currentTerm);
+        return;
+      case 'chunked':
+        this.#snapshotSender.onAcknowledged(from, message.transfer, message.number);
+        return;
+      case 'relay':
+        // `note` marks a frame that the leader passes on to its followers. Only the leader takes an unmarked frame.
+        if (message.note !== this.isLeader) this.links.receive(message.region, message.frame);
+        return;
+      case 'transfer':
+        this.transferLeadership(message.to);
+        return;
     }
   }
 
-  #receiveForPartition(from: NodeId, message: Extract<PeerMessage, { partition: PartitionId }>): void {
-    if (message.kind === 'relay' && isVoterFrame(message.frame))
-      return this.#voters.messenger.receive(message.region, message.frame, message.note);
-    const { slices } = this.#turn;
-    const partition =
-      this.#partitions[isRaftGroupMessage(message) ? message.partition : (slices.idOf(message.partition) ?? -1)];
-    if (partition === undefined || !slices.has(partition.id) || !this.#places.acceptsMessage(partition.id, message))
-      return;
-    switch (message.kind) {
-      case 'progress':
-        return this.#regions.progress.receive(partition.id, message);
-      case 'viewAsk':
-      case 'replicaView':
-      case 'repair':
-      case 'repaired':
-      case 'readAsk':
-      case 'read':
-        return this.#keyReads.receive(partition, from, message);
-      default:
-        return partition.receive(from, message);
+  peerUp(node: NodeId): void {
+    this.promotions.peerUp(node);
+    this.links.peerUp();
+    this.divergence.peerUp();
+    // Messages that were in flight on the previous connection are lost.
+    if (node === this.leader) this.#resendToLeader();
+  }
+
+  /**
+   * `wasClosedByPeer` is true if the peer closed the connection, so its process has probably exited. It is false after a timeout.
+   */
+  peerDown(node: NodeId, wasClosedByPeer: boolean): void {
+    if (this.isLeader) this.driveRaft().reportUnreachable(node);
+    this.#snapshotSender.peerDown(node);
+    this.promotions.peerDown(node);
+    this.divergence.receive(node, null);
+    if (wasClosedByPeer && node === this.leader) this.driveRaft().leaderLost();
+  }
+
+  /**
+   * Brings Raft up to the node's tick, and runs the upkeep (periodic timeouts, retries and compaction) if it is due.
+   */
+  tick(): void {
+    const raft = this.driveRaft();
+    const { schedule, slices, roundTrips, options } = this.nodeContext;
+    this.#standBy.review();
+    // A partition that a split has yet to create is only a placeholder. It must not touch the storage, where the split
+    // builds its state.
+    if (!slices.has(this.id)) return;
+    // A quiet leader is ticked for its heartbeats and timers, and its next tick is far away.
+    if (!schedule.isUpkeepDue(this.id) && !(this.isLeader && this.quiet.isQuiet)) return;
+    raft.setRoundTrip(roundTrips.toMajorityMs(this.config) / options.timing.tickMs);
+    this.#reads.tick();
+    this.#pruneIfDue();
+    this.writes.tick();
+    this.promotions.tick();
+    this.links.tick();
+    this.#snapshotSender.tick();
+    this.receiver.tick();
+    this.#repair.tick();
+    this.split.step();
+    if (this.isLeader) {
+      this.proposals.expireIfDue();
+      this.deadlineSweep.tick();
+      this.quiet.tick();
     }
+    // An outdated directory would undo later changes of the members.
+    if (!this.nodeContext.outOfService.lacksRegionState(options.node)) {
+      if (this.isLeader) this.membership.reconcile();
+      else this.membership.replaceRemovedLeader();
+    }
+    this.#compactIfDue();
+    schedule.recordUpkeep(this.id, this.#ticksToUpkeep());
   }
 
-  /** The tokens that this node adds to its handshake, for the {@link acceptsReplacement} of its peers. */
-  admissionTokens(): string[] {
-    return this.#admin.replacements.handshakeTokens();
+  /** Leases, deadlines, the timers of replication between regions and a takeover cannot wait for the regular upkeep. */
+  #ticksToUpkeep(): number {
+    const { options } = this.nodeContext;
+    if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
+    const leaseMs = this.state.leases.earliestExpiryMs - this.proposals.clusterMs();
+    const ticks = Math.floor(Math.min(leaseMs, this.deadlineSweep.dueInMs) / options.timing.tickMs);
+    return Math.min(ticks, this.links.ticksToUpkeep);
   }
 
-  /**
-   * True if a peer may connect although it was known with a different data directory. `tokens` come from its handshake.
-   */
-  acceptsReplacement(
-    peer: { readonly node: NodeId; readonly replica: ReplicaId },
-    tokens: ReadonlySet<string>,
-  ): boolean {
-    return this.#admin.replacements.accept(peer, tokens, this.#admin.members);
+  get hasWork(): boolean {
+    const waiting = this.pending.count + this.#reads.waitingCount + this.#snapshotSender.activeCount;
+    if (
+      waiting + this.promotions.replicationWaits.count > 0 ||
+      this.isBehind ||
+      this.writes.hasWork ||
+      this.proposals.hasWork ||
+      this.deadlineSweep.hasBacklog ||
+      this.split.hasWork
+    )
+      return true;
+    return this.receiver.isClearing || this.links.hasWork || !this.state.isSettled;
   }
 
-  /** A connection to `node` is up. `features` are the tokens of its handshake. */
-  peerUp(node: NodeId, now: Now, features: ReadonlySet<string>): void {
-    this.#turn.now = now;
-    this.#turn.connected.add(node);
-    this.#turn.versions.peerUp(node, releaseOf(features));
-    this.#historyGuard.peerUp(node);
-    this.#restoreWait.peerUp(node);
-    this.#upgrade.sendLineage(node);
-    this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
-    this.#turn.schedule.keepAllAwake();
-    for (const partition of this.#partitions) partition.peerUp(node);
-    if (!this.#turn.outOfService.isEmpty) this.#onServiceChanged();
-    this.#places.peerUp();
-    this.#turn.epoch.announce(this.#admin.members);
-    this.#host.regionState.time.sendTo([node]);
-    this.#regions.synchronization.peerUp(node);
-    this.#lives.peerUp(node);
-    this.#issuedDots.peerUp(node);
-  }
-
-  /**
-   * The connection to `node` is down. `wasClosedByPeer` is true if the peer closed or reset it (its process probably exited), and
-   * false after a timeout.
-   */
-  peerDown(node: NodeId, wasClosedByPeer: boolean, now: Now): void {
-    this.#turn.now = now;
-    if (!this.#turn.connected.delete(node)) return;
-    this.#turn.outOfService.record(node, []);
-    this.#historyGuard.forget(node);
-    this.#turn.versions.peerDown(node);
-    this.#turn.roundTrips.peerDown(node);
-    this.#turn.disks.peerDown(node);
-    this.#turn.schedule.keepAllAwake();
-    for (const partition of this.#partitions) partition.peerDown(node, wasClosedByPeer);
-    this.#router.subRequests.peerDown(node);
-  }
-
-  /** Accepts a frame from another region, and routes it to the leader of its partition. */
-  receiveFrame(from: RegionId, frame: Uint8Array, now: Now): void {
-    this.#turn.now = now;
-    if (this.#regions.isRemoved(from) || this.#lives.isRemoved) return;
-    if (!isParcelsFrame(frame)) return this.#deliverFrame(from, frame);
-    for (const parcel of this.#regions.receiveParcels(frame)) this.#deliverFrame(parcel.from, parcel.frame);
-    this.#regions.noteTraffic(from, frame);
-  }
-
-  /** Bytes of an incomplete frame or batch are arriving from another region. */
-  receiving(from: RegionId, now: Now): void {
-    this.#turn.now = now;
-    if (!this.#lives.isRemoved) this.#regions.receiving(from);
-  }
-
-  #deliverFrame(from: RegionId, frame: Uint8Array): void {
-    this.#regions.noteTraffic(from, frame);
-    const number = isPeriodicFrame(frame) ? null : partitionOfFrame(frame);
-    if (number !== null) this.#partitions[this.#turn.slices.idOf(number) ?? -1]?.quiet.wake();
-    if (isVoterFrame(frame)) this.#voters.messenger.receive(from, frame, false);
-    else this.#regions.receiveFrame(from, frame);
-  }
-
-  /** Accepts entries of another region's log that were read from the link's own log, such as a NATS stream. */
-  receiveEntries(batch: LogBatch, now: Now): void {
-    this.#turn.now = now;
-    if (!this.#lives.isRemoved) this.#regions.receiveEntries(batch);
-  }
-
-  /** The link's log has acknowledged this region's entries up to `last`. */
-  published(partition: PartitionId, origin: ReplicaId, last: number, now: Now): void {
-    this.#turn.now = now;
-    this.#regions.published(partition, origin, last);
-  }
-
-  regionUp(region: RegionId, now: Now): void {
-    this.#turn.now = now;
-    this.#turn.schedule.keepAllAwake();
-    this.#turn.routes.setConnected(region, true);
-    for (const { links } of this.#partitions) links.regionUp(region);
-  }
-
-  regionDown(region: RegionId, now: Now): void {
-    this.#turn.now = now;
-    this.#turn.schedule.keepAllAwake();
-    this.#turn.routes.setConnected(region, false);
-    for (const { links } of this.#partitions) links.regionDown(region);
-  }
-
-  /** What this node shows to another region before they exchange frames. */
-  introduce(region: RegionId): Uint8Array {
-    return this.#lives.introductionTo(region);
-  }
-
-  /** Decides whether the link may exchange frames with a node of another region. */
-  admit(caller: RegionCaller, now: Now): LinkVerdict {
-    this.#turn.now = now;
-    return this.#lives.admit(caller);
-  }
-
-  /** An operator declares that no other region has data that this one lacks. */
-  declareFirstRegion(now: Now): void {
-    this.#turn.now = now;
-    this.#regions.synchronization.setSynchronized();
-  }
-
-  /** An operator is about to restore a backup into this empty region. */
-  prepareRestore(restore: BackupRestore, now: Now): void {
-    this.#turn.now = now;
-    skipEarlierRevisions(this.#partitions[0] as Partition, this.#admin, restore);
-  }
-
-  /** Recomputes the hashes of all values from storage, in the background. A replica does that by itself when it opens. */
-  scrubValues(): void {
-    this.#host.regionState.hashes.restartScrub();
-  }
-
-  /** Lets tests corrupt state in ways that no operation can. */
-  get partitionsForTests(): readonly Partition[] {
-    return this.#partitions;
-  }
-
-  /** Tests call this after a flush. It fails if code gave a partition work without waking it. */
-  assertNoMissedWakeUp(): void {
-    const { schedule, slices, options } = this.#turn;
-    for (const { id, hasWork: isBusy } of this.#partitions)
-      if (isBusy && slices.has(id))
-        assert(schedule.isAwake(id), 'a partition with work is awake', { node: options.node, partition: id });
-  }
-
-  /**
-   * The number of ticks for which the node can stay idle if no event arrives, or 0 if it has work. The caller may sleep
-   * that long and then deliver all ticks in one `tick(now, count)`. If an event arrives earlier, the caller first
-   * delivers the ticks that have elapsed. Periodic work without a timer of its own is delayed by up to one heartbeat
-   * interval, which is half a second if the node {@link isQuiet}.
-   */
+  /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
   idleTicks(): number {
-    if (this.#router.hasWork || this.#voters.openCount > 0) return 0;
-    const turn = this.#turn;
-    if (turn.storageStalled || (turn.disks.isWriting && !this.isQuiet)) return 0;
-    const untilStep = this.#hasBackgroundWork ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
-    const untilTimer = Math.min(turn.link.ticksToRelease, this.#gossipMembership.idleTicks());
-    return turn.ticksToDeadline(Math.min(untilStep, untilTimer, turn.schedule.idleTicks()));
+    if (this.nodeContext.schedule.isAwake(this.id) && this.hasWork) return 0;
+    const ticks = this.#raft.restTicks();
+    return this.quiet.isQuiet ? Math.min(ticks, this.quiet.ticksToTimer) : ticks;
   }
 
-  /** True while work advances by a step in each tick. The unsaved state of a quiet node is only renewals, which can wait. */
-  get #hasBackgroundWork(): boolean {
-    if (!this.isQuiet) return this.#turn.store.deferredCount > 0;
-    return this.#turn.disks.isWriting || this.#host.regionState.hashes.isScrubbing || this.#historyReads.isIndexing;
-  }
-
-  /** True if all replicas of this node are quiet; see `group/quiet.ts`. */
-  get isQuiet(): boolean {
-    for (const { quiet, id } of this.#partitions) if (!quiet.isQuiet && this.#places.isHosted(id)) return false;
-    return true;
-  }
-
-  readonly #idleTicksOf = (id: PartitionId): number => {
-    const partition = this.#partitions[id] as Partition;
-    const ticks = partition.idleTicks();
-    return ticks === 0 && this.#places.isDormant(partition) ? Number.POSITIVE_INFINITY : ticks;
-  };
-
-  /**
-   * Call this every `timing.tickMs`, or less often as {@link idleTicks} allows. After a process pause, call it once,
-   * not once per missed tick.
-   */
-  tick(now: Now, count = 1): void {
-    this.#turn.now = now;
-    const { schedule } = this.#turn;
-    // Only the last tick may have an effect. The others would count against the response to an earlier heartbeat.
-    schedule.ticks += count - 1;
-    // Ticks that a throttled or paused process misses are dropped, but its followers' election timers keep running.
-    if (this.#turn.runningTime.tick(count))
-      for (const partition of this.#partitions) if (partition.isLeader) partition.driveRaft().heartbeatWithin(1);
-    this.#checkStorage();
-    this.#host.regionState.hashes.tick();
-    this.#historyGuard.tick();
-    this.#restoreWait.tick();
-    schedule.ticks++;
-    for (let id = 0; id < this.#partitions.length; id++)
-      if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
-    this.#turn.clocks.tick({ mayPause: this.isQuiet && this.#turn.roundTrips.areNegligible });
-    const { time } = this.#host.regionState;
-    time.tick();
-    if (time.isSaveDue) this.#saveState();
-    this.#turn.runDeadlines();
-    this.#admin.tick();
-    this.#gossipMembership.tick(this.#admin.members);
-    this.#placementReconciler.tick(this.#admin.members);
-    this.#splitPolicy.tick();
-    this.#splits.tick();
-    this.#places.tick();
-    this.#leaderBalancer.connectivity.tick(this.#admin.members);
-    this.#leaderBalancer.tick();
-    this.#regions.tick();
-    this.#upgrade.tick();
-    this.#voters.tick();
-    this.#lives.tick();
-    this.#watches.tick();
-    this.#readCache.tick();
-    this.#historyReads.tick();
-    this.#router.subRequests.tick();
-  }
-
-  #checkStorage(): void {
-    const { disks, storageStalled } = this.#turn;
-    disks.tick();
-    // Writes to a full disk wait for space, which says nothing about the disk's speed.
-    const stalledMs = storageStalled ? 0 : disks.stalledMs;
-    if (stalledMs === 0 && !this.#wasWriting) return;
-    this.#wasWriting = stalledMs > 0;
-    for (const partition of this.#partitions) partition.checkStorage(stalledMs);
-  }
-
-  /** Batch `id` and all before it are durable. */
-  onDurable(id: number, now: Now): void {
-    this.#turn.now = now;
-    const wasStalled = this.#turn.disks.stalledMs > this.#turn.options.timing.storageStallMs;
-    this.#turn.onDurable(id);
-    // The leader may respond to this write's acknowledgement with a transfer, before the next tick.
-    if (wasStalled) this.#checkStorage();
-  }
-
-  /** See `StorageEvents.onFull`. */
-  setStorageFull(full: boolean, now: Now, isStalled: boolean = full): void {
-    this.#turn.now = now;
-    this.#turn.storageStalled = isStalled;
-    if (this.#turn.storageFull === full) return;
-    this.#turn.storageFull = full;
-    for (const node of this.#turn.connected) this.#turn.send(node, { kind: 'peerState', storageFull: full });
-    const episode = ++this.#fullnessChanges;
-    if (full) this.#turn.at(now.monoMs + fullHandOverMs, () => this.#handOverIfFull(episode));
+  /** The disk has completed none of its waiting writes for `stalledMs`. A node does not campaign with a stalled disk. */
+  checkStorage(stalledMs: number): void {
+    const isHealthy = stalledMs <= this.nodeContext.options.timing.storageStallMs;
+    if (isHealthy !== this.#storageHealthy) this.driveRaft().setStorageHealthy(isHealthy);
+    this.#storageHealthy = isHealthy;
+    if (this.isLeader) this.#diskFailover.tick(stalledMs);
   }
 
   /**
-   * Transfers leadership if the disk is still full, because a leader that cannot write depends entirely on its
-   * followers. The transfer is delayed because disks that fill up together are detected one by one, and a new leader
-   * must write before it can serve reads.
+   * Transfers leadership to `to`, or to the most up-to-date voter. Returns false if there is no such voter or this node
+   * is not the leader.
    */
-  #handOverIfFull(episode: number): void {
-    if (!this.#turn.storageFull) return;
-    for (const partition of this.#partitions) partition.transferLeadership(null);
-    // A node that still writes on its reserve can win a later election.
-    if (episode === this.#fullnessChanges && !this.#turn.storageStalled)
-      this.#turn.at(this.#turn.now.monoMs + fullHandOverMs, () => this.#handOverIfFull(episode));
+  transferLeadership(to: NodeId | null): boolean {
+    if (!this.isLeader) return false;
+    const target = to ?? successorOf(this);
+    if (target === null || this.nodeContext.outOfService.kindOf(target, this.id) !== null) return false;
+    return this.driveRaft().transferLeadership(target);
   }
 
-  /** True if work is left over for another turn, which should run after the events that are already waiting. */
+  /** Takes the replica out of service, or returns it to service with null. */
+  setOutOfService(reason: OutOfService | null): void {
+    this.outOfService = reason;
+    if (reason?.kind === 'diverged') this.#snapshotSender.abortAll();
+    this.nodeContext.schedule.keepAwake(this.id);
+    this.#setLeader(this.raft.status().leader);
+    this.#events.onServiceChanged(this);
+    this.#standBy.review();
+  }
+
+  /** Performs the work that the events of this turn have caused. */
+  flush(): void {
+    const { schedule, now, options } = this.nodeContext;
+    if (schedule.isKeptAwake(this.id)) this.quiet.wake();
+    this.quiet.review();
+    // Heartbeats and their responses need only this step. Any other output of Raft wakes the partition.
+    if (!schedule.isAwake(this.id)) this.#takeOutput();
+    if (schedule.isAwake(this.id)) this.#flushComponents();
+    if (!this.isLeader) return;
+    const ticksToQuietHeartbeat = ticksToMultiple(quietHeartbeatMs, now.monoMs, options.timing.tickMs);
+    this.#raft.heartbeatWithin(schedule.ticksToHeartbeat, ticksToQuietHeartbeat);
+  }
+
+  #flushComponents(): void {
+    // 1. Add this turn's quorum-less writes to the storage batch, as one record.
+    this.pending.flush();
+    // 2. Send durable pending writes to the leader. They go first, because some consistent writes wait for them.
+    this.promotions.sendToLeader();
+    // 3. On the leader, process the messages from other regions.
+    this.links.proposeReceived();
+    // 4. Send waiting consistent writes to the leader.
+    this.pendingWriteBarriers.isBehind = false;
+    this.writes.send();
+    // 5. On the leader, propose all these commands in as few log entries as possible.
+    this.deadlineSweep.correctTimeIfAhead();
+    this.proposals.propose();
+    // 6. Start one ReadIndex round for all waiting consistent reads.
+    this.#reads.ask(this.leader !== null);
+    // 7. Persist and send Raft's output, and apply committed entries.
+    this.#drain();
+    // 8. Send newly applied writes to other regions.
+    this.links.sendApplied();
+    // 9. Send more snapshot chunks, if the turn has time left.
+    this.#snapshotSender.flush();
+    // 10. Work that outlasts this turn depends on the leader, so it ends the quiet.
+    if (!this.hasWork) return;
+    const wasQuiet = this.quiet.isQuiet;
+    this.quiet.wake();
+    if (wasQuiet) this.#drain();
+  }
+
+  /** Applies what the stored log has committed, so that the first local read after a restart sees it. */
+  replay(): void {
+    if (this.log.storedCommit > this.state.applied) this.#drain();
+  }
+
+  /** Runs `effect` once everything written so far is durable. */
+  afterDisk(effect: AfterDisk): void {
+    this.nodeContext.whenDurable(this, effect);
+  }
+
+  onDurable(effect: AfterDisk): void {
+    this.nodeContext.schedule.wake(this.id);
+    runAfterDisk(this, effect);
+    if (effect.kind === 'packWritten') for (const { write } of effect.writes) this.#events.onLocalChange(write.key);
+  }
+
+  /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
-    for (const id of this.#turn.schedule.active) if ((this.#partitions[id] as Partition).isBehind) return true;
+    if (this.split.isDue) return this.split.canProceed;
     return (
-      this.#router.isBehind ||
-      this.#voters.isBehind ||
-      this.#lists.isBehind ||
-      this.#historyReads.isBehind ||
-      this.#watches.isBehind
+      this.#canApply || this.#reads.isBehind || this.#snapshotSender.isBehind || this.pendingWriteBarriers.isBehind
     );
   }
 
   /**
-   * Returns the effects of the events since the last flush, or null if there are none. Call it once per turn, and again
-   * soon if {@link isBehind} is true afterwards. `hasTime` is checked between steps of deferrable work, but at least
-   * one step of each kind runs.
+   * Processes Raft's output and applies committed entries. Output goes first, because it is cheap and other nodes wait
+   * for it.
    */
-  flush(now: Now, hasTime: (slice: TimeSlice) => boolean = () => true): Effects | null {
-    this.#turn.beginFlush(now, hasTime);
-    const { store, schedule } = this.#turn;
-    this.#voters.beginTurn();
-    this.#router.flush();
-    if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
-    this.#transactions.beginTurn();
-    for (const id of schedule.active) (this.#partitions[id] as Partition).flush();
-    for (const { id } of this.#transactions.finishTurn()) this.#partitions[id]?.flush();
-    this.#splits.flush();
-    this.#voters.onApplied();
-    this.#turn.slice = 'listings';
-    this.#lists.flush();
-    this.#historyReads.flush();
-    this.#turn.slice = 'watches';
-    this.#watches.flush();
-    if (this.#saveSchedule.shouldSave(now.monoMs, store, this.#partitions)) this.#saveState();
-    const batch = store.takeBatch();
-    if (batch !== null) this.#turn.disks.onSubmitted(batch.id);
-    const answers = this.#regions.synchronization.markAnswers(this.#router.takeAnswers(), this.#lives);
-    const directory = this.#admin.takeDirectory();
-    if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
-    const messages = this.#turn.takeMessages();
-    if (directory !== null) this.#regions.setMembers(directory);
-    const link = this.#turn.link.take({ isMuted: this.#lives.isRemoved });
-    const regions = this.#regions.takeIfChanged();
-    const lives = this.#lives.takeIfChanged({ hasNewRegions: regions !== null });
-    schedule.endTurn(this.#idleTicksOf);
-    const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions, lives };
-    if (this.status.outdatedBy !== null) return onlyStoring(batch);
-    if (this.status.historyConflict !== null) Object.assign(effects, { messages: new Map(), link: null });
-    return hasNoEffects(effects) ? null : effects;
+  #drain(): void {
+    do {
+      this.#takeOutput();
+      // Raft releases more committed entries once the previous ones are applied.
+    } while (this.#applyCommitted());
+    // Hold back reads at the index of a due split, because the departing keys may since have been written in the new
+    // partition.
+    this.#reads.serve(this.state.applied - (this.split.isDue ? 1 : 0), this.nodeContext.hasTime);
   }
 
-  /** Makes the next status and metrics describe `now`, and not the latest turn, which a quiet node may have had long ago. */
-  observeAt(now: Now): void {
-    this.#turn.now = now;
+  #takeOutput(): void {
+    const raft = this.driveRaft();
+    for (let output = raft.takeOutput(); output !== null; output = raft.takeOutput()) this.#processOutput(output);
   }
 
-  /** The region time in milliseconds (`group/region-time.ts`). Client IDs take their creation time from it. */
-  clusterNowMs(now: Now): number {
-    this.#turn.now = now;
-    return this.#host.regionState.time.nowMs();
-  }
-
-  /** Records what a partition applies from now on, until the recording is stopped. */
-  startRecording(partition: number): OpenRecording {
-    return startRecording(() => (this.#partitions[partition] as Partition).state);
+  #processOutput(output: Output): void {
+    const { schedule } = this.nodeContext;
+    const isChange = output.persist !== null || output.committed.length > 0 || output.config !== null;
+    if (output.soft !== null) schedule.keepAwake(this.id);
+    else if (isChange || output.readStates.length > 0) schedule.wake(this.id);
+    if (output.persist !== null) {
+      const { id, hardState, entries, snapshot } = output.persist;
+      if (snapshot !== null) this.#installSnapshot(snapshot, { keepsLog: false });
+      if (hardState !== null) this.log.putHardState(hardState);
+      this.log.append(entries);
+      if (!isAtLeast(this.state.header.clusterVersion, currentRelease)) this.#recordClusterVersions(entries);
+      this.afterDisk({ kind: 'logWritten', id });
+    }
+    if (output.messagesAfterPersist.length > 0)
+      this.afterDisk({ kind: 'raftMessages', messages: output.messagesAfterPersist });
+    if (output.soft !== null) {
+      this.currentTerm = output.soft.term;
+      this.#setLeader(output.soft.leader);
+    }
+    for (const message of output.messages) {
+      if (message.kind !== 'snapshot') this.nodeContext.send(message.to, this.removal.wrapOutgoing(message));
+      // The state of a halted replica is old, but correct.
+      else if (this.outOfService === null || this.outOfService.kind === 'halted')
+        this.#snapshotSender.start(message.to, message.term);
+      else this.driveRaft().reportSnapshot(message.to, false);
+    }
+    this.#committed.add(output);
+    if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
+    for (const { context, index } of output.readStates) this.#reads.onReadIndex(context, index);
   }
 
   /**
-   * Makes the applied state durable with the next flush. Automatic saves happen only after a key has changed, and some
-   * writes change no key.
+   * Raises the node's cluster version when the entry is appended, before it commits. Any replica that has the entry may
+   * become the leader, and must then not send it to a node of an earlier release.
    */
-  saveApplied(now: Now): void {
-    this.#turn.now = now;
-    this.#saveState();
+  #recordClusterVersions(entries: readonly Entry[]): void {
+    for (const { kind, data } of entries) {
+      const version = kind === 'normal' ? clusterVersionIn(data) : null;
+      if (version !== null) this.nodeContext.versions.raise(version);
+    }
   }
 
-  #saveState(): void {
-    this.#saveSchedule.recordSave(this.#turn.now.monoMs);
-    for (const { state } of this.#partitions) state.save();
-    this.#host.regionState.time.save();
-    this.#turn.store.saveDeferred();
-    for (const partition of this.#partitions) {
-      const { applied } = partition.state;
-      if (applied > partition.appliedDurable) partition.afterDisk({ kind: 'stateSaved', applied });
+  get #canApply(): boolean {
+    return !this.#committed.isEmpty && !this.#isHalted;
+  }
+
+  /** Applies committed entries. Returns true if there were any and all of them were applied. */
+  #applyCommitted(): boolean {
+    if (this.split.isDue || !this.#canApply) return false;
+    const { changedIndex } = this.state;
+    if (!this.#committed.apply((entry, config) => this.#applyOrHalt(entry, config))) return false;
+    // Renewals leave `changedIndex` alone.
+    if (this.isLeader && this.state.changedIndex !== changedIndex) {
+      this.nodeContext.schedule.keepAwake(this.id);
+      this.quiet.wake();
     }
+    this.driveRaft().applied(logIndex(this.#committed.takenIndex));
+    this.newerRemoteValues.clearIfCaughtUp(this.state.applied);
+    return this.#committed.isEmpty;
+  }
+
+  /** Applies one entry. Returns false if the replica has halted before it (I35), or the next entry must wait for a split. */
+  #applyOrHalt(entry: Entry, config: ConfigState | null): boolean {
+    // The snapshot that repaired this replica includes the entry.
+    if (entry.index <= this.state.applied) return true;
+    const { applyWatch } = this.nodeContext.options;
+    if (applyWatch?.enter(this.id, entry.index) === false)
+      return this.#haltBefore(entry, null, 'the process has died twice while applying it');
+    try {
+      this.#apply(entry, config);
+    } catch (error) {
+      applyWatch?.leave();
+      if (error instanceof StorageCorruptError || error instanceof StorageFailedError) throw error;
+      const failedWrite = failedWriteOf(this.state);
+      this.#setState(this.#rollback.stateBefore(entry.index, (initial) => this.#newState(initial)));
+      this.#events.onRolledBack(this);
+      return this.#haltBefore(entry, failedWrite, causeOf(error));
+    }
+    applyWatch?.leave();
+    return !this.split.isDue;
+  }
+
+  #haltBefore(entry: Entry, failedWrite: Suspect | null, cause: string): false {
+    this.#isHalted = true;
+    // A halted replica serves local reads and gives snapshots, which a diverged one must not.
+    if (!this.divergence.isStopped) this.setOutOfService(haltedBefore(entry, this.state, { failedWrite, cause }));
+    // A restart then tries the entry again at once, without an election, and so before any cluster time passes.
+    this.persistCommit(entry.index);
+    this.#host.saveState();
+    return false;
+  }
+
+  #apply(entry: Entry, config: ConfigState | null): void {
+    if (entry.kind === 'normal') {
+      const decoded = decodeBatch(entry.data);
+      this.links.outbound.commitTimes.resetIfReplaced(this.state);
+      const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
+      this.#events.onChanges(this, batch);
+      this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
+      if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
+      this.deadlineSweep.onApplied(decoded.commands);
+      this.links.antiEntropy.onApplied(decoded.commands);
+      this.clock.observe(this.state.header.clock);
+      this.nodeContext.versions.raise(this.state.header.clusterVersion);
+      // An earlier leader's entry also resets the cluster time of a new leader, whose own count may have run ahead.
+      if (this.isLeader && entry.term === this.currentTerm) this.clusterTime.appliedOwn(entry.index);
+      else this.#continueTimeFromState();
+      for (const { id, result } of batch.results) this.writes.onApplied(id, result);
+      for (const { dot } of batch.settled) this.#settle(dot);
+      // Anti-entropy, which ends with `adopt`, can bring writes that other regions received before this region lost its
+      // disks.
+      if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleApplied();
+      this.lockedKeyReads.onApplied();
+      this.expiryBarrier.review();
+      this.#events.onApplied(this, batch);
+      this.causality.wakeSatisfied();
+    } else this.state.skip(entry.index, entry.term, config);
+    if (config === null) return;
+    this.#rollback.onConfigApplied(entry.index, config);
+    this.#setConfig(config);
+  }
+
+  #continueTimeFromState(): void {
+    const { applied: index, clusterMs } = this.state.header;
+    this.clusterTime.applied({ index, clusterMs }, this.nodeContext.now.monoMs);
+  }
+
+  /**
+   * A new leader proposes before it has applied its whole log. It continues from the last such entry, whose leader may have
+   * counted less idle time. Otherwise a lease that this entry grants would expire early.
+   */
+  #continueTimeFromLog(): void {
+    const { log, state, clusterTime, nodeContext } = this;
+    for (let index = log.lastIndex(); index > state.applied && !clusterTime.covers(index); index--) {
+      const [entry] = log.entries(logIndex(index), logIndex(index + 1), Number.POSITIVE_INFINITY);
+      if (entry?.kind === 'normal')
+        return clusterTime.reset(
+          Math.max(state.header.clusterMs, decodeBatch(entry.data).clusterMs),
+          nodeContext.now.monoMs,
+        );
+    }
+  }
+
+  /** Releases the pending write, whose outcome is now decided, and resumes the requests that wait for it. */
+  #settle(dot: Dot): void {
+    const pendingWrite = this.pending.count === 0 ? null : this.pending.release(dot);
+    this.promotions.onSettled(dot, pendingWrite);
+    if (pendingWrite !== null) this.#events.onLocalChange(pendingWrite.write.key);
+    if (pendingWrite !== null && !this.pendingWriteBarriers.isEmpty) this.pendingWriteBarriers.onSettled(pendingWrite);
+  }
+
+  #settleApplied(): void {
+    for (const { write } of [...this.pending.all()]) if (this.context.has(write.op.dot)) this.#settle(write.op.dot);
+  }
+
+  #setLeader(raftLeader: NodeId | null): void {
+    const wasLeader = this.isLeader;
+    const { node } = this.nodeContext.options;
+    const leader = raftLeader === node && this.outOfService !== null ? null : raftLeader;
+    const isLeader = leader === node;
+    this.clusterTime.setRunning(leader !== null, this.nodeContext.now.monoMs);
+    this.leader = leader;
+    this.isLeader = isLeader;
+    if (wasLeader && !isLeader) {
+      this.proposals.onResigned();
+      this.links.onResigned();
+      const { commit, lastIndex } = this.raft.status();
+      // Without `dotTerm`, the next leader may reuse the dots of these uncommitted entries (see `skipped-dots.ts`).
+      if (lastIndex > commit && this.state.header.dotTerm === undefined)
+        recordResignation(this.nodeContext, this.id, { term: this.#ledTerm, commit });
+    }
+    if (!wasLeader && isLeader) {
+      this.#ledTerm = this.raft.status().term;
+      this.#continueTimeFromLog();
+      this.proposals.onElected();
+      this.deadlineSweep.onElected();
+      this.links.onElected();
+    }
+    this.#resendToLeader();
+    this.#events.onTopology(this);
+  }
+
+  /** Resends everything that waits for the leader, because earlier messages may have been lost. */
+  #resendToLeader(): void {
+    this.writes.onLeaderChanged();
+    this.promotions.leaderChanged();
+    this.#reads.restart();
+  }
+
+  #setConfig(config: ConfigState): void {
+    this.config = config;
+    this.isConfigDurable = false;
+    this.afterDisk({ kind: 'configWritten', config });
+    this.#events.onTopology(this);
+  }
+
+  /**
+   * True if this node has the partition's state, and false if the partition is only a placeholder or is still joining.
+   */
+  get hasState(): boolean {
+    return !isJoining(this.config);
+  }
+
+  /**
+   * Requests removal from the group, once pending writes, consistent writes and outgoing snapshots have finished. The
+   * caller repeats this until {@link ReplicaEvents.onRemoved} fires.
+   */
+  leave(leader: NodeId | null): void {
+    if (this.pending.count + this.writes.waitingCount + this.#snapshotSender.activeCount > 0) return;
+    this.nodeContext.schedule.wake(this.id);
+    if (this.receiver.clearStaging()) this.removal.requestRemoval(leader);
+  }
+
+  /** Discards the replica's state and log, but keeps its term and vote. This object must not be used afterwards. */
+  clear(): void {
+    this.split.restart();
+    this.#host.saveState();
+    this.nodeContext.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
+    this.log.deleteKeepingVote(this.raft.status());
+    this.divergence.onStateReplaced();
+  }
+
+  /** Returns true if the staged snapshot was installed. */
+  #onSnapshotReceived(message: SnapshotMessage): boolean {
+    this.#snapshotInstalled = false;
+    const adjusted = this.split.adjustSnapshot(message, { log: this.log, generation: this.receiver.stagedGeneration });
+    this.driveRaft().step(adjusted);
+    this.#drain();
+    if (!this.#snapshotInstalled && adjusted === message && this.#repair.isRepairedBy(message.meta))
+      this.#installSnapshot(message.meta, { keepsLog: true });
+    return this.#snapshotInstalled;
+  }
+
+  /** Installs a snapshot: the staged generation becomes the active state, in the same batch that resets the log. */
+  #installSnapshot(snapshot: SnapshotMessage['meta'], { keepsLog }: { readonly keepsLog: boolean }): void {
+    const { store } = this.nodeContext;
+    this.#host.saveState();
+    // The snapshot includes all committed entries that are still unapplied.
+    if (!keepsLog) this.#committed.clear(snapshot.index);
+    this.#generation = this.receiver.stagedGeneration;
+    store.put(raftKeys(this.id).generation, Uint8Array.of(this.#generation));
+    if (!keepsLog) this.log.reset(snapshot);
+    this.receiver.switchGenerations();
+    this.#snapshotInstalled = true;
+    const hadState = this.hasState;
+    this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
+    this.state.startFeed();
+    this.divergence.onStateReplaced();
+    // Otherwise this node, if elected, would continue from its older cluster time, and leases would expire late.
+    this.#continueTimeFromState();
+    this.nodeContext.versions.raise(this.state.header.clusterVersion);
+    // Save in the same batch, so that a restart does not mistake the sender's feed (the changes that watches read) for
+    // this node's.
+    this.#host.saveState();
+    this.clock.observe(this.state.header.clock);
+    this.#setConfig(snapshot.config);
+    // Handle a missed split first, because a write that is settled in this half may still be pending in the other.
+    if (this.slice.modulus > this.nodeContext.slices.of(this.id).modulus) this.#events.onMissedSplit(this, hadState);
+    this.#settleApplied();
+    this.promotions.onSnapshotInstalled();
+    this.writes.onSnapshotInstalled();
+    this.links.positionsChanged();
+    this.lockedKeyReads.onApplied();
+    this.expiryBarrier.review();
+    this.causality.wakeSatisfied();
+    this.#events.onInstalled(this);
+    this.#isHalted = false;
+    if (this.outOfService !== null && this.outOfService.kind !== 'conflicting') this.setOutOfService(null);
+  }
+
+  /**
+   * Completes the due split. This partition keeps one half of its keys, and the partition for the other half can then
+   * be opened.
+   */
+  completeSplit(): void {
+    if (this.isLeader) this.links.onResigned();
+    this.split.finish();
+    this.#openState(this.state.header);
+    if (this.isLeader) this.links.onElected();
+  }
+
+  #openState(initial: StateOptions['initial']): void {
+    this.#setState(this.#newState(initial));
+    this.#rollback = new Rollback(this);
+  }
+
+  #setState(state: StateMachine): void {
+    this.state = state;
+    this.split.restart();
+    this.regionState.hashes.onStateOpened();
+  }
+
+  #newState(initial: StateOptions['initial']): StateMachine {
+    const { store, options } = this.nodeContext;
+    return new StateMachine(store, {
+      region: options.region,
+      partition: this.id,
+      generation: this.#generation,
+      initial,
+    });
+  }
+
+  #pruneIfDue(): void {
+    if (this.nodeContext.now.monoMs - this.#lastPruneMs < pruneEveryMs) return;
+    this.#lastPruneMs = this.nodeContext.now.monoMs;
+    this.#reads.prune();
+    this.pendingWriteBarriers.prune();
+    this.causality.prune();
+    this.expiryBarrier.review();
+    this.promotions.prune();
+  }
+
+  #compactIfDue(): void {
+    const to = Math.min(this.appliedDurable, this.#committed.takenIndex, this.#retention.compactableIndex(this.#raft));
+    if (to < this.log.firstIndex()) return;
+    this.log.compact(logIndex(to));
+    this.driveRaft().compacted(logIndex(to));
+    this.state.trimFeed(to);
+  }
+
+  get counts(): { readonly snapshotsUnderWay: number; readonly logBytes: number; readonly readsWaiting: number } {
+    return {
+      snapshotsUnderWay: this.#snapshotSender.activeCount,
+      logBytes: this.log.bytes,
+      readsWaiting: this.#reads.waitingCount,
+    };
+  }
+
+  /** The dots of the writes whose outcome the applied state has decided. */
+  get context(): CausalContext {
+    return this.state.header.context;
   }
 }

@@ -73,7 +73,7 @@ export interface LmdbStorageParts extends OpenFolder {
   readonly groupCommitLimits: GroupCommitLimits;
 }
 
-/** The identity record is stored among the replica's records, and is excluded from the record count. */
+/** The identity record is stored among the core's records, and is excluded from the record count. */
 const ownRecordCount = 1;
 
 /** Implements `Storage` directly on LMDB. `JournalStorage` uses it as the tree behind the journal. */

@@ -13,7 +13,7 @@ import { compress, inflate } from './compression.ts';
  * A compressed payload is marked by inverting all bits of its checksum. The marker takes no space, and every record of
  * formats 7 and 8 remains a valid uncompressed record, whatever bytes it starts with.
  *
- * The namespace byte separates the storage's own records, such as the identity, from the replica's. It also permits the
+ * The namespace byte separates the storage's own records, such as the identity, from the core's. It also permits the
  * empty key, which LMDB forbids. A second LMDB database would cost more, because every commit would write its root.
  */
 const spaceOwn = 0;

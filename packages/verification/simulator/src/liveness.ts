@@ -44,9 +44,9 @@ export async function becomeWhole(system: System, counts: Counts): Promise<strin
 /** Returns true if some node still stores a lease. If it is overdue, the final checks find its key. */
 function holdsLease({ machines, plan }: System): boolean {
   if (plan.users === null && !(plan.options.includes('keys') && plan.operations.includes('lease'))) return false;
-  return machines.some(({ replica }) =>
-    replica?.partitionsForTests.some(({ turn, state }) => {
-      for (const _ of turn.store.scan({ ...state.keys.range('e'), limit: 1 })) return true;
+  return machines.some(({ core }) =>
+    core?.replicasForTests.some(({ nodeContext, state }) => {
+      for (const _ of nodeContext.store.scan({ ...state.keys.range('e'), limit: 1 })) return true;
       return false;
     }),
   );
@@ -84,7 +84,7 @@ export function unsettledIn(world: World, count: number): string | null {
     }
     const states = [...machines.values()].flatMap((machine) => {
       if (!members.has(machine.name) || !holders.includes(machine.name)) return [];
-      const found = machine.replica?.status.node().partitions[partition];
+      const found = machine.core?.status.node().partitions[partition];
       return found === undefined ? [] : [found];
     });
     const leader = states.find(({ role }) => role === 'leader');
@@ -104,7 +104,7 @@ function unknownRegion(all: readonly World[]): string | null {
   const gone = new Set(all.filter(({ isGone }) => isGone).map(({ region }) => region));
   for (const { region, machines, members } of worlds) {
     for (const name of members) {
-      const status = machines.get(name)?.replica?.status.regions() ?? [];
+      const status = machines.get(name)?.core?.status.regions() ?? [];
       const others = status.filter((one) => one.state !== 'self' && !gone.has(one.region));
       if (others.length !== worlds.length - 1) return `${name} of ${region} knows of ${others.length} other regions`;
       const wrong = others.find(({ state }) => state !== 'up');
@@ -130,7 +130,7 @@ export function difference(worlds: readonly World[], count: number): string | nu
     for (const world of worlds) {
       const { machines } = world;
       for (const name of holdersIn(world, partition)) {
-        const state = machines.get(name)?.replica?.partitionsForTests[partition]?.state;
+        const state = machines.get(name)?.core?.replicasForTests[partition]?.state;
         if (state === undefined) return `${name} is down`;
         found.set(fingerprintOf(state), name);
       }
@@ -145,7 +145,7 @@ function describeNodes({ machines }: System): string {
   return machines
     .map(
       (machine) =>
-        `${machine.label} ${JSON.stringify(machine.replica?.status.node().partitions)} ${JSON.stringify(machine.replica?.status.metrics())}`,
+        `${machine.label} ${JSON.stringify(machine.core?.status.node().partitions)} ${JSON.stringify(machine.core?.status.metrics())}`,
     )
     .join('\n');
 }

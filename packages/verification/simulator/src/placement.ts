@@ -15,7 +15,7 @@ import type { World } from './world.ts';
 /** Returns the members that the placement table assigns to a partition, or all members if there is no assignment. */
 export function holdersIn({ machines, members }: World, partition: number): NodeId[] {
   for (const name of members) {
-    const table = machines.get(name)?.replica?.partitionsForTests[0]?.state.placement.table() ?? null;
+    const table = machines.get(name)?.core?.replicasForTests[0]?.state.placement.table() ?? null;
     const holders = table?.holders.get(partition as never);
     if (holders !== undefined) return holders.filter((node) => members.has(node));
   }
@@ -37,8 +37,8 @@ export function copiesLeftWithout(world: World, node: NodeId): number {
 }
 
 /** True if the node has the partition. */
-export function holds({ replica }: Machine, partition: number): boolean {
-  return replica?.partitionsForTests[partition]?.hasState === true;
+export function holds({ core }: Machine, partition: number): boolean {
+  return core?.replicasForTests[partition]?.hasState === true;
 }
 
 /**
@@ -47,7 +47,7 @@ export function holds({ replica }: Machine, partition: number): boolean {
  */
 export function copiesIn({ machines, members }: World): number | null {
   for (const name of members) {
-    const rules = machines.get(name)?.replica?.partitionsForTests[0]?.state.placement.table() ?? null;
+    const rules = machines.get(name)?.core?.replicasForTests[0]?.state.placement.table() ?? null;
     if (rules !== null) return Math.min(rules.copies, members.size);
   }
   return null;
@@ -73,7 +73,7 @@ export function storedCopies(world: World): { readonly node: NodeId; readonly fo
 export function newestEntries(world: World): StoredEntry[] | null {
   const entries: StoredEntry[] = [];
   for (let partition = 0; partition < partitionCountIn(world); partition++) {
-    const appliedOn = ({ replica }: Machine): number => replica?.partitionsForTests[partition]?.state.applied ?? 0;
+    const appliedOn = ({ core }: Machine): number => core?.replicasForTests[partition]?.state.applied ?? 0;
     const holders = [...world.machines.values()].filter((machine) => holds(machine, partition));
     const [newest] = holders.sort((a, b) => appliedOn(b) - appliedOn(a));
     if (newest === undefined) return null;
@@ -96,10 +96,10 @@ function stored<T>(
   { name, partition }: { readonly name: NodeId; readonly partition: number },
   read: (store: StorageReader, partition: StoredPartition) => T[],
 ): T[] {
-  const found = world.machines.get(name)?.replica?.partitionsForTests[partition];
+  const found = world.machines.get(name)?.core?.replicasForTests[partition];
   if (found === undefined) return [];
-  const { turn, state } = found;
-  return read(turn.store, {
+  const { nodeContext, state } = found;
+  return read(nodeContext.store, {
     partition,
     applied: state.applied,
     keys: state.keys,

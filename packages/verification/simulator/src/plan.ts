@@ -1,4 +1,4 @@
-import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
+import type { NodeLimits, CoreOptions, NodeTiming } from '@skerry/replica';
 import type { Range } from '@skerry/testing/internal';
 import type { AgePlan } from './age/plan.ts';
 import type { LoadPlan } from './load/plan.ts';
@@ -70,7 +70,7 @@ export interface Plan extends RegionsPlan {
   /** The number of nodes that exist but are not members initially. */
   readonly spareCount: number;
   readonly partitionCount: number;
-  /** The replication factor; see `ReplicaOptions`. If absent, every node hosts every partition. */
+  /** The replication factor; see `CoreOptions`. If absent, every node hosts every partition. */
   readonly replication?: number | null;
   /**
    * The number of zones over which the nodes are spread. It also gives them different weights. If absent, nodes have no
@@ -99,8 +99,8 @@ export interface Plan extends RegionsPlan {
   readonly callsMax: number;
   /** The maximum number of concurrent calls per client. */
   readonly pipelineMax: number;
-  readonly timing: Partial<ReplicaTiming>;
-  readonly limits: Partial<ReplicaLimits>;
+  readonly timing: Partial<NodeTiming>;
+  readonly limits: Partial<NodeLimits>;
   readonly faults: ReadonlySet<FaultKind>;
   readonly faultEveryMs: number;
   readonly delayMs: Range;
@@ -131,7 +131,7 @@ export interface Plan extends RegionsPlan {
 }
 
 /** Timing with half as many ticks, but the usual heartbeat interval and election timeouts. */
-export const coarseTicks: Partial<ReplicaTiming> = {
+export const coarseTicks: Partial<NodeTiming> = {
   tickMs: 20,
   heartbeatTicks: 3,
   electionTicksMin: 10,
@@ -146,7 +146,7 @@ export function calmLeftMs({ calmMs = 0 }: Plan, nowMs: number): number {
 export function traitsOf(
   { zoneCount, laterReplication }: Plan,
   { number, life }: { readonly number: number; readonly life: number },
-): Pick<ReplicaOptions, 'zone' | 'weight' | 'replication'> {
+): Pick<CoreOptions, 'zone' | 'weight' | 'replication'> {
   return {
     ...(zoneCount === undefined ? {} : { zone: `zone-${number % zoneCount}`, weight: [1, 1, 2, 0.5][number % 4] ?? 1 }),
     ...(laterReplication === undefined || life === 1 ? {} : { replication: laterReplication }),

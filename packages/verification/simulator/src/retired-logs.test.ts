@@ -15,7 +15,7 @@ async function rebuildInTurn(cluster: ScriptedCluster): Promise<void> {
   const reportedLogs = (): number[] =>
     worlds
       .flatMap(({ machines }) => [...machines.values()])
-      .flatMap(({ replica }) => replica?.status.seen().partitions ?? [])
+      .flatMap(({ core }) => core?.status.seen().partitions ?? [])
       .flatMap(({ positions }) => positions.map(({ origin }) => origin));
   const earlier = new Set(reportedLogs());
   for (const world of worlds) {

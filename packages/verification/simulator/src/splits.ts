@@ -32,7 +32,7 @@ export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
 
 /** Returns the highest partition count that any member knows. */
 export function partitionCountIn({ machines, members, plan }: World): number {
-  const known = [...members].map((name) => machines.get(name)?.replica?.partitionsForTests.length ?? 0);
+  const known = [...members].map((name) => machines.get(name)?.core?.replicasForTests.length ?? 0);
   return Math.max(plan.partitionCount, ...known);
 }
 
@@ -42,13 +42,13 @@ export function partitionCountIn({ machines, members, plan }: World): number {
  */
 export function stillSplitting(world: World, count: number): string | null {
   for (const name of world.members) {
-    const partitions = world.machines.get(name)?.replica?.partitionsForTests ?? [];
-    const [first] = partitions;
+    const replicas = world.machines.get(name)?.core?.replicasForTests ?? [];
+    const [first] = replicas;
     if (first === undefined) continue;
-    const known = first.turn.slices.all().length;
+    const known = first.nodeContext.slices.all().length;
     if (known < Math.max(count, first.state.header.split.wanted, partitionCountIn(world)))
       return `${name} knows of ${known} partitions`;
-    if (partitions.some(({ split: division }) => division.hasWork)) return `${name} is not done with a split`;
+    if (replicas.some(({ split: division }) => division.hasWork)) return `${name} is not done with a split`;
   }
   return null;
 }

@@ -64,6 +64,6 @@ export class Finalizer {
   }
 }
 
-export function isFinalized({ replica }: Machine): boolean {
-  return replica?.status.upgradeStatus().state === 'finalized';
+export function isFinalized({ core }: Machine): boolean {
+  return core?.status.upgradeStatus().state === 'finalized';
 }

@@ -189,7 +189,7 @@ export class World extends Region {
       this.#open.set(handle, open);
       this.trace.line(`${machine.name} < #${handle} ${describeRequest(request)}`);
       machine.receive(life, () => {
-        const keepsAuthor = (): boolean => machine.replica?.partitionsForTests[0]?.regionState.wantsHistory === true;
+        const keepsAuthor = (): boolean => machine.core?.replicasForTests[0]?.regionState.wantsHistory === true;
         const onAnswer = (_: number, answer: Answer): void => {
           if (machine.life === life && machine.survivesStep()) this.#answered(machine, handle, answer);
         };
@@ -203,7 +203,7 @@ export class World extends Region {
   /** Passes the latest changes to the observer. It otherwise sees them when a node saves them, which a busy node delays for 2 s. */
   observeUnsaved(): void {
     for (const machine of this.machines.values())
-      for (const { state, appliedDurable } of machine.replica?.partitionsForTests ?? []) {
+      for (const { state, appliedDurable } of machine.core?.replicasForTests ?? []) {
         const unsaved = { ...state.keys.range('f'), from: state.keys.feed(appliedDurable + 1) };
         this.observer.written(machine, [...state.store.scan(unsaved)]);
       }
@@ -243,7 +243,7 @@ export class World extends Region {
       return;
     }
     const label = machine.hasOlderDisk ? `${machine.label} (older disk)` : machine.label;
-    const seen = this.plan.others.length > 0 ? (machine.replica?.status.seen() ?? null) : null;
+    const seen = this.plan.others.length > 0 ? (machine.core?.status.seen() ?? null) : null;
     // Streamed responses use a fixed delay, so that they arrive in order, as on a real connection.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>
       open.caller.onAnswer(answer, label, seen),

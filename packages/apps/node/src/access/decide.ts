@@ -41,9 +41,9 @@ const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 export type ResponseFilter = (answer: NodeAnswer, rights: Rights) => NodeAnswer | null;
 
 export type Decision =
-  /** Pass `request` to the replica. If `responseFilter` is null, the response is returned unfiltered. */
+  /** Pass `request` to the core. If `responseFilter` is null, the response is returned unfiltered. */
   | { readonly kind: 'pass'; readonly request: ClientRequest; readonly responseFilter: ResponseFilter | null }
-  /** Respond directly, without the replica. */
+  /** Respond directly, without the core. */
   | { readonly kind: 'answer'; readonly answer: Answer }
   /** Reject the request. `why` is shown to the caller, and `action` is the right that it lacks. */
   | { readonly kind: 'refuse'; readonly why: string; readonly action?: AccessAction };
@@ -80,7 +80,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   return { ...decision, responseFilter: (answer, current) => responseFilter(answer, current.withRecords) };
 }
 
-/** Checks a bypass, and removes the fields that the replica does not know. */
+/** Checks a bypass, and removes the fields that the core does not know. */
 function decideRuleFields(request: ClientRequest, rights: Rights): Decision {
   const { operation } = request;
   const decision = decide({ ...request, operation: withoutRuleFields(operation) }, rights);
@@ -117,7 +117,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
       // Access to the lease itself is checked in `leases.ts`.
       if (operation.key !== '') return requireKeys(request, rights, [['write', operation.key]]);
       return rights.allowedPrefixes('write', '').length > 0 ? pass(request) : { kind: 'refuse', why: needsWrite };
-    // The replica omits the leases and keys that the caller may not read (see `withViewer`).
+    // The core omits the leases and keys that the caller may not read (see `withViewer`).
     case 'leases':
       return pass(request);
     // A failed swap returns the current value, so it needs read access too.

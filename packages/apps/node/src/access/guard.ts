@@ -33,13 +33,13 @@ export interface RequestAccess {
   readonly nowMs: () => number;
 }
 
-/** The result of authorization: either a request to pass to the replica, or an immediate response. */
+/** The result of authorization: either a request to pass to the core, or an immediate response. */
 export type AccessResult =
   | { readonly request: ClientRequest; readonly responseFilter: ResponseFilter | null }
   | { readonly answer: Answer };
 
 /**
- * An authorization that first needs the replica's responses to `queries`. `conclude` receives them in the same order.
+ * An authorization that first needs the core's responses to `queries`. `conclude` receives them in the same order.
  */
 export interface PendingAccessCheck {
   readonly queries: readonly ClientRequest[];

@@ -11,7 +11,7 @@ import type { KeyAction, Rights } from '../callers/rights.ts';
 export type IntervalOperation = RangeOperation | ChangesOperation;
 
 /**
- * The operation as the replica may serve it, or the reason to refuse it. A filtered one is narrowed to the readable prefixes, so that
+ * The operation as the core may serve it, or the reason to refuse it. A filtered one is narrowed to the readable prefixes, so that
  * neither its count nor its index reveals other keys.
  */
 export function allowedPartOf<T extends IntervalOperation>(operation: T, rights: Rights): T | string {

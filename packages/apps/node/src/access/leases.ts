@@ -52,7 +52,7 @@ export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Ri
 /**
  * Attaching, renewing and revoking need write access to the key that the lease was granted with. A lease without a record of that key
  * needs write access to all of its keys, unless the caller's token granted it without a key.
- * A lease that does not exist is left for the replica to report.
+ * A lease that does not exist is left for the core to report.
  */
 export function decideLeases(request: ClientRequest, answers: readonly Answer[], user: LeaseCaller): Decision {
   const failure = answers.find((answer) => answer.kind !== 'renewed' || answer.timeout);

@@ -9,7 +9,7 @@ interface TrackedWatch {
   /** The operation as the caller sent it. */
   readonly operation: ChangesOperation;
   readonly caller: Caller;
-  /** The prefixes that the replica was given, as text. */
+  /** The prefixes that the core was given, as text. */
   readonly within: string;
   /** The most recent rights that were found to allow the watch. */
   rights: Rights | null;

@@ -14,7 +14,7 @@ export interface OpenWatch {
 }
 
 interface TrackedWatch extends OpenWatch {
-  /** Each restart uses a new handle at the replica, so that late responses to the previous one are dropped. */
+  /** Each restart uses a new handle at the core, so that late responses to the previous one are dropped. */
   replicaHandle: RequestHandle;
   rights: Rights;
   /** See {@link tagOf}. */
@@ -39,7 +39,7 @@ export class WatchRights {
   }
 
   /**
-   * Tracks the watch, and returns the operation for the replica. Its cursor has no tag, and is reset to resend the
+   * Tracks the watch, and returns the operation for the core. Its cursor has no tag, and is reset to resend the
    * state if it was issued under other rights.
    */
   add(watch: OpenWatch): WatchOperation {
@@ -77,7 +77,7 @@ export class WatchRights {
     return this.#byHandle.get(handle)?.replicaHandle ?? handle;
   }
 
-  /** The owner's handle for a response of the replica, or null if the watch has been restarted since. */
+  /** The owner's handle for a response of the core, or null if the watch has been restarted since. */
   handleOf(replicaHandle: RequestHandle): RequestHandle | null {
     if (this.#byReplicaHandle.size === 0) return replicaHandle;
     if (this.replicaHandleOf(replicaHandle) !== replicaHandle) return null;

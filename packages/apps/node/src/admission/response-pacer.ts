@@ -14,7 +14,7 @@ export interface PacerHost<R> {
 }
 
 /**
- * Spreads the responses to consistent reads of keys over turns, as the replica does with listings and watches. Thousands of reads can
+ * Spreads the responses to consistent reads of keys over turns, as the core does with listings and watches. Thousands of reads can
  * share one ReadIndex round, and sending all their responses in one turn would delay heartbeats and writes. A read keeps its admission
  * slot while it waits here, so the concurrency limit bounds this queue.
  */

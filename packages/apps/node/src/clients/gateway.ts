@@ -8,7 +8,7 @@ import {
   type SeenMessage,
   type ServerMessage,
 } from '@skerry/protocol';
-import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, ReplicaLimits, Seen } from '@skerry/replica';
+import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, NodeLimits, Seen } from '@skerry/replica';
 import type { Caller } from '../callers/table.ts';
 import type { ClientLimits } from './limits.ts';
 import type { OpenRequests } from '../requests/requests.ts';
@@ -44,7 +44,7 @@ export interface ClientGatewayOptions {
   readonly node: NodeId;
   readonly partitionCount: number;
   readonly limits: ClientLimits;
-  readonly replicaLimits: ReplicaLimits;
+  readonly nodeLimits: NodeLimits;
   readonly requests: OpenRequests;
   /** Maps a token (null if the client sent none) to a caller. */
   readonly callerOf: (token: string | null) => Caller;
@@ -271,7 +271,7 @@ export class ClientGateway implements ConnectionHost {
   }
 
   welcome(): ServerMessage {
-    const { cluster, region, node, partitionCount, limits, replicaLimits } = this.#options;
+    const { cluster, region, node, partitionCount, limits, nodeLimits } = this.#options;
     const { members, leaders, regions } = this.#members.message;
     return {
       kind: 'welcome',
@@ -282,10 +282,10 @@ export class ClientGateway implements ConnectionHost {
       partitionCount,
       nowMs: this.#options.clusterNowMs(),
       limits: {
-        keyBytesMax: replicaLimits.keyBytesMax,
-        valueBytesMax: replicaLimits.valueBytesMax,
-        txnOperationsMax: replicaLimits.txnOperationsMax,
-        listLimitMax: replicaLimits.listLimitMax,
+        keyBytesMax: nodeLimits.keyBytesMax,
+        valueBytesMax: nodeLimits.valueBytesMax,
+        txnOperationsMax: nodeLimits.txnOperationsMax,
+        listLimitMax: nodeLimits.listLimitMax,
         frameBytesMax: limits.frameBytesMax,
         // Clients expect one limit that covers both calls and watches.
         requestsOpenMax: limits.requestsOpenMax + limits.watchesMax,
@@ -297,7 +297,7 @@ export class ClientGateway implements ConnectionHost {
   }
 
   scheduleFlush(connection: ClientConnection): void {
-    // Messages that do not come from the replica, such as refusals, must also be flushed at the end of this turn.
+    // Messages that do not come from the core, such as refusals, must also be flushed at the end of this turn.
     this.#flushSoon();
     this.#unflushed.add(connection);
   }

@@ -27,7 +27,7 @@ export class MembersView {
   #isRegionRemoved = false;
   #members: readonly Member[] = [];
   #leaders: readonly (NodeId | null)[];
-  /** Null until the replica has reported the regions. */
+  /** Null until the core has reported the regions. */
   #regions: readonly RegionClients[] | null = null;
 
   constructor(region: RegionId, partitionCount: number) {

@@ -17,12 +17,12 @@ import type {
 } from '@skerry/replica';
 import { fatalOf, type Fatal } from '../runtime/fatal.ts';
 import { LoadMeter } from './load.ts';
-import type { ReplicaLike } from './replica-like.ts';
+import type { NodeCoreLike } from './core-like.ts';
 import { Ticker } from './ticker.ts';
 import { readClocks, type NodeRuntime } from '../runtime/runtime.ts';
 
 export interface TurnLoopOptions {
-  readonly replica: ReplicaLike;
+  readonly core: NodeCoreLike;
   readonly storage: Pick<Storage, 'submit'>;
   readonly runtime: NodeRuntime;
   readonly tickMs: number;
@@ -49,38 +49,38 @@ export interface TurnLoopOptions {
 const recentWriteMs = 100;
 
 /**
- * Drives the `Replica` of a node. Events from sockets, the disk and the clock are passed to the replica as they arrive.
- * Once per iteration of the event loop (a *turn*), after all its events, the loop flushes the replica and performs the
+ * Drives the `NodeCore` of a node. Events from sockets, the disk and the clock are passed to the core as they arrive.
+ * Once per iteration of the event loop (a *turn*), after all its events, the loop flushes the core and performs the
  * resulting effects. A turn therefore produces one storage batch (group commit), and one frame per peer and per client.
  * A turn stays short under any load.
- * An exception from the replica or a storage failure stops the loop permanently, before anything else is sent.
+ * An exception from the core or a storage failure stops the loop permanently, before anything else is sent.
  */
 export class TurnLoop {
   readonly #options: TurnLoopOptions;
-  readonly #replica: ReplicaLike;
+  readonly #core: NodeCoreLike;
   readonly #runtime: NodeRuntime;
   /** The callbacks through which the link to other regions reports its events. */
   readonly linkEvents: LinkEvents = {
-    receive: (from, frame) => this.handleEvent((now) => this.#replica.receiveFrame(from, frame, now)),
-    receiving: (from) => this.handleEvent((now) => this.#replica.receiving(from, now)),
-    entries: (batch) => this.handleEvent((now) => this.#replica.receiveEntries(batch, now)),
+    receive: (from, frame) => this.handleEvent((now) => this.#core.receiveFrame(from, frame, now)),
+    receiving: (from) => this.handleEvent((now) => this.#core.receiving(from, now)),
+    entries: (batch) => this.handleEvent((now) => this.#core.receiveEntries(batch, now)),
     published: (partition, origin, last) =>
-      this.handleEvent((now) => this.#replica.published(partition, origin, last, now)),
-    regionUp: (region) => this.handleEvent((now) => this.#replica.regionUp(region, now)),
-    introduce: (region) => this.#replica.introduce(region),
+      this.handleEvent((now) => this.#core.published(partition, origin, last, now)),
+    regionUp: (region) => this.handleEvent((now) => this.#core.regionUp(region, now)),
+    introduce: (region) => this.#core.introduce(region),
     admit: (caller) => {
       let verdict: LinkVerdict = { code: 'NOT_ADMITTED', detail: 'the node is shutting down' };
-      this.handleEvent((now) => (verdict = this.#replica.admit(caller, now)));
+      this.handleEvent((now) => (verdict = this.#core.admit(caller, now)));
       return verdict;
     },
-    regionDown: (region) => this.handleEvent((now) => this.#replica.regionDown(region, now)),
+    regionDown: (region) => this.handleEvent((now) => this.#core.regionDown(region, now)),
   };
   /** The clocks as read by the first event of this turn, or null between turns. */
   #now: Now | null = null;
   #flushScheduled = false;
   #stopped = false;
   readonly #ticker: Ticker;
-  /** True if the replica received a tick since the last flush. */
+  /** True if the core received a tick since the last flush. */
   #ticked = false;
   #turns = 0;
   #ticks = 0;
@@ -93,7 +93,7 @@ export class TurnLoop {
 
   constructor(options: TurnLoopOptions) {
     this.#options = options;
-    this.#replica = options.replica;
+    this.#core = options.core;
     const runtime = (this.#runtime = options.runtime);
     this.load = new LoadMeter(runtime.activeMs, runtime.nowMs());
     this.#ticker = new Ticker({
@@ -101,11 +101,11 @@ export class TurnLoop {
       tickMs: options.tickMs,
       onDue: () => this.#tick(),
       // A quiet node's work, such as the sync of renewals, ends too soon to be worth regular ticks.
-      restTicks: () => this.#replica.idleTicks() || (this.#replica.isQuiet ? 1 : 0),
+      restTicks: () => this.#core.idleTicks() || (this.#core.isQuiet ? 1 : 0),
     });
   }
 
-  /** The clocks as the replica sees them: all events of a turn share one reading. */
+  /** The clocks as the core sees them: all events of a turn share one reading. */
   get now(): Now {
     return this.#now ?? readClocks(this.#runtime);
   }
@@ -143,7 +143,7 @@ export class TurnLoop {
     try {
       if (this.#now === null && isRenewal(request.operation)) return this.#renew(handle, request);
       if (this.#now === null) this.#deliverTicks((this.#now = readClocks(this.#runtime)), false);
-      this.#replica.request(handle, request, this.#now);
+      this.#core.request(handle, request, this.#now);
       this.#scheduleFlush();
     } catch (error) {
       this.fail(error);
@@ -153,28 +153,28 @@ export class TurnLoop {
   /** Most renewals of a fleet only join a waiting batch. They need neither ticks nor a turn, which would double their cost. */
   #renew(handle: RequestHandle, request: ClientRequest): void {
     const now = readClocks(this.#runtime);
-    if (!this.#replica.request(handle, request, now)) return;
+    if (!this.#core.request(handle, request, now)) return;
     this.#deliverTicks((this.#now = now), false);
     this.#scheduleFlush();
   }
 
   cancel(handle: RequestHandle): void {
-    this.handleEvent(() => this.#replica.cancel(handle));
+    this.handleEvent(() => this.#core.cancel(handle));
   }
 
   /** Requests a progress page from a `changes` watch. */
   watchProgress(handle: RequestHandle): void {
-    this.handleEvent(() => this.#replica.watchProgress(handle));
+    this.handleEvent(() => this.#core.watchProgress(handle));
   }
 
   /** Reports that the watcher has room for the next page of the current state. */
   watchReady(handle: RequestHandle): void {
-    this.handleEvent((now) => this.#replica.watchReady(handle, now));
+    this.handleEvent((now) => this.#core.watchReady(handle, now));
   }
 
-  /** The replica's estimate of the region's cluster time, in milliseconds. */
+  /** The core's estimate of the region's cluster time, in milliseconds. */
   clusterNowMs(): number {
-    return this.#replica.clusterNowMs(this.now);
+    return this.#core.clusterNowMs(this.now);
   }
 
   receive(from: NodeId, messages: readonly PeerMessage[]): void {
@@ -183,22 +183,22 @@ export class TurnLoop {
     this.#guard(() => {
       const now = (this.#now ??= readClocks(this.#runtime));
       this.#deliverTicks(now, false);
-      for (const message of messages) this.#replica.receive(from, message, now);
+      for (const message of messages) this.#core.receive(from, message, now);
       if (isIdle && now.monoMs - this.#lastBatchMs > recentWriteMs) this.#flush();
       else this.#scheduleFlush();
     });
   }
 
   peerUp(node: NodeId, features: ReadonlySet<string>): void {
-    this.handleEvent((now) => this.#replica.peerUp(node, now, features));
+    this.handleEvent((now) => this.#core.peerUp(node, now, features));
   }
 
   peerDown(node: NodeId, reset: boolean): void {
-    this.handleEvent((now) => this.#replica.peerDown(node, reset, now));
+    this.handleEvent((now) => this.#core.peerDown(node, reset, now));
   }
 
   setStorageFull(full: boolean, isStalled: boolean = full): void {
-    this.handleEvent((now) => this.#replica.setStorageFull(full, now, isStalled));
+    this.handleEvent((now) => this.#core.setStorageFull(full, now, isStalled));
   }
 
   /**
@@ -206,21 +206,21 @@ export class TurnLoop {
    * next start replays nothing.
    */
   saveApplied(): void {
-    this.handleEvent((now) => this.#replica.saveApplied(now));
+    this.handleEvent((now) => this.#core.saveApplied(now));
     this.#guard(() => this.#flush());
   }
 
   declareFirstRegion(): void {
-    this.handleEvent((now) => this.#replica.declareFirstRegion(now));
+    this.handleEvent((now) => this.#core.declareFirstRegion(now));
   }
 
   prepareRestore(savedAtMs: number, timeoutMs: number): Promise<Answer> {
     return new Promise((answer) => {
-      this.handleEvent((now) => this.#replica.prepareRestore({ savedAtMs, timeoutMs, answer }, now));
+      this.handleEvent((now) => this.#core.prepareRestore({ savedAtMs, timeoutMs, answer }, now));
     });
   }
 
-  /** Stops the loop as if the replica had thrown `cause`. */
+  /** Stops the loop as if the core had thrown `cause`. */
   fail(cause: unknown): void {
     if (this.#stopped) return;
     this.stop();
@@ -238,7 +238,7 @@ export class TurnLoop {
     });
   }
 
-  /** Passes an event to the replica, after the ticks that are due, and schedules the flush of this turn. */
+  /** Passes an event to the core, after the ticks that are due, and schedules the flush of this turn. */
   handleEvent(handle: (now: Now) => void): void {
     this.#guard(() => {
       this.#now ??= readClocks(this.#runtime);
@@ -253,7 +253,7 @@ export class TurnLoop {
     if (count === 0) return;
     this.#ticks += count;
     this.#ticked = true;
-    this.#replica.tick(now, count);
+    this.#core.tick(now, count);
   }
 
   #scheduleFlush(): void {
@@ -271,27 +271,27 @@ export class TurnLoop {
     this.#turns++;
     const now = this.now;
     this.#now = null;
-    const effects = this.#replica.flush(now, this.#runtime.turnBudget(now.monoMs));
+    const effects = this.#core.flush(now, this.#runtime.turnBudget(now.monoMs));
     this.#options.onFlushed?.(effects);
     if (effects !== null) {
       if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
       this.#performEffects(effects);
     }
-    const { outdatedBy } = this.#replica.status;
+    const { outdatedBy } = this.#core.status;
     if (outdatedBy !== null) {
       this.stop();
       return this.#options.onOutdated?.(outdatedBy);
     }
-    if (this.#replica.status.historyConflict !== null) this.#options.onHistoryConflict?.();
+    if (this.#core.status.historyConflict !== null) this.#options.onHistoryConflict?.();
     if (this.#stopped) return;
     // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
-    if (this.#replica.isBehind) this.#scheduleFlush();
+    if (this.#core.isBehind) this.#scheduleFlush();
     this.#ticker.scheduleNext(now.monoMs, this.#ticked);
     this.#ticked = false;
   }
 
   #performEffects({ batch, messages, answers, parked, directory, regions, lives, link }: Effects): void {
-    // Start the disk write first, because it takes longest. The replica holds back every message that depends on it.
+    // Start the disk write first, because it takes longest. The core holds back every message that depends on it.
     if (batch !== null) this.#submit(batch.id, batch.writes);
     for (const [to, list] of messages) this.#options.send(to, list);
     if (directory !== null) this.#options.onDirectory(directory);
@@ -310,7 +310,7 @@ export class TurnLoop {
         const doneMs = this.#runtime.nowMs();
         this.load.setBatches(--this.#batchesOpen, doneMs);
         this.syncLatency.observe(doneMs - submittedMs);
-        this.handleEvent((now) => this.#replica.onDurable(id, now));
+        this.handleEvent((now) => this.#core.onDurable(id, now));
       },
       (error: unknown) => this.fail(error),
     );

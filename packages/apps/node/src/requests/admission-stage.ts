@@ -106,7 +106,7 @@ export class AdmissionStage {
   admit(open: OpenRequest): void {
     const { source, request } = open;
     const { operation } = request;
-    // The later stages examine each step, and would validate all of its values before the replica counts them.
+    // The later stages examine each step, and would validate all of its values before the core counts them.
     const count =
       operation.kind === 'txn' ? operation.compares.length + operation.then.length + operation.otherwise.length : 0;
     const tooLarge = refusalOfTxnSize(count, this.#options.limits);

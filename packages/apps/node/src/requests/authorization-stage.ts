@@ -23,7 +23,7 @@ export interface AuthorizationOptions {
   readonly partitionCount: number;
   readonly nowMs: () => number;
   readonly localLeaseKeys: Sender['localLeaseKeys'];
-  /** Receives the final verdict: a request for the replica, or a response. */
+  /** Receives the final verdict: a request for the core, or a response. */
   readonly dispatch: (open: OpenRequest, verdict: AccessResult) => void;
 }
 

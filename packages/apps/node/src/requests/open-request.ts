@@ -93,7 +93,7 @@ export class RequestSource {
  * admission control maintains, and {@link Linked} those that link the request into its source's list.
  */
 export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
-  /** The node's ID for the request, unique across all clients. The replica's responses carry it. */
+  /** The node's ID for the request, unique across all clients. The core's responses carry it. */
   readonly handle: RequestHandle;
   readonly source: RequestSource;
   /** The client's ID for the request, unique only within its connection. It is 0 for a request without a connection. */
@@ -107,11 +107,11 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   /** Filters the responses for the caller. Null if the caller may see everything. */
   responseFilter: ResponseFilter | null = null;
   /**
-   * The caller's rights when the request was passed to the replica. `responseFilter` uses them if the token expires
+   * The caller's rights when the request was passed to the core. `responseFilter` uses them if the token expires
    * before the response.
    */
   admittedRights: Rights | null = null;
-  /** True for an administrative operation that reached the replica, or a change of schemas or rules. The audit log records its result. */
+  /** True for an administrative operation that reached the core, or a change of schemas or rules. The audit log records its result. */
   isAudited = false;
   /**
    * The reads that the node issued itself to authorize or validate this request, such as a lookup of a lease's keys.

@@ -8,7 +8,7 @@ import type { RequestTarget } from './request-target.ts';
 
 /**
  * Keeps open watches in line with the access rules. When the keys that its caller may see change, a `watch` restarts
- * at the replica under a new handle, and a `changes` watch fails.
+ * at the core under a new handle, and a `changes` watch fails.
  */
 export class OpenWatches {
   readonly #target: RequestTarget;
@@ -23,7 +23,7 @@ export class OpenWatches {
     this.#access = access;
   }
 
-  /** Tracks an authorized request if it is a client's watch. Returns the request to pass to the replica. */
+  /** Tracks an authorized request if it is a client's watch. Returns the request to pass to the core. */
   track(open: OpenRequest, allowed: ClientRequest): ClientRequest {
     const { handle } = open;
     const { caller } = open.source;
@@ -41,12 +41,12 @@ export class OpenWatches {
     else if (operation.kind === 'changes') this.#changes.remove(handle);
   }
 
-  /** The handle under which the replica knows a request. It differs from the owner's only after a restart. */
+  /** The handle under which the core knows a request. It differs from the owner's only after a restart. */
   replicaHandleOf(handle: RequestHandle): RequestHandle {
     return this.#watches.replicaHandleOf(handle);
   }
 
-  /** The owner's handle for a response of the replica, or null if the watch has been restarted since. */
+  /** The owner's handle for a response of the core, or null if the watch has been restarted since. */
   handleOf(replicaHandle: RequestHandle): RequestHandle | null {
     return this.#watches.handleOf(replicaHandle);
   }

@@ -42,7 +42,7 @@ export function timersOf({ nowMs, nextTurn, setTimer }: NodeRuntime): Pick<OpenR
 
 /**
  * The node's table of open requests, for every API. A request passes {@link AdmissionStage}, {@link AuthorizationStage}
- * and, if a schema applies, {@link ValidationStage}. This class then passes it to the replica, and returns the
+ * and, if a schema applies, {@link ValidationStage}. This class then passes it to the core, and returns the
  * replica's responses to its owner.
  */
 export class OpenRequests implements RequestTable {
@@ -187,7 +187,7 @@ export class OpenRequests implements RequestTable {
     for (const { handle: replicaHandle, answer } of answers) {
       const handle = this.#watches.handleOf(replicaHandle);
       const open = handle === null ? undefined : this.#open.get(handle);
-      // A request can be canceled in the turn in which the replica responds.
+      // A request can be canceled in the turn in which the core responds.
       if (open === undefined) continue;
       if (open.isPaced) this.#pacer.add(open, answer, nowMs);
       else if (open.isAudited) this.#respondOnceInForce(open, answer);

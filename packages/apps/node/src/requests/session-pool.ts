@@ -1,6 +1,6 @@
 import { clientId, type ClientId } from '@skerry/base';
 import { isLargeResult, type Ticket } from '@skerry/protocol';
-import type { Answer, ReplicaTiming, WriteId } from '@skerry/replica';
+import type { Answer, NodeTiming, WriteId } from '@skerry/replica';
 import type { CancelTimer, NodeRuntime } from '../runtime/runtime.ts';
 
 /**
@@ -44,7 +44,7 @@ export interface PooledWrite {
 
 export interface SessionPoolOptions {
   readonly runtime: NodeRuntime;
-  readonly timing: Pick<ReplicaTiming, 'sessionIdleMs' | 'sessionIdleQuorumlessMs'>;
+  readonly timing: Pick<NodeTiming, 'sessionIdleMs' | 'sessionIdleQuorumlessMs'>;
   /** The region's cluster time in milliseconds, as an integer. */
   readonly clusterNowMs: () => number;
   /** Discards the results of a session below this unused sequence number. */

@@ -1,7 +1,7 @@
 import { clientId, utf8Encode } from '@skerry/base';
 import { partitionOf, type RequestMessage } from '@skerry/protocol';
 import { until } from '../testing/until.ts';
-import { Replica } from '@skerry/replica';
+import { NodeCore } from '@skerry/replica';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, TokenClient } from '../testing/secure-region.ts';
 import { TestRegion } from '../testing/region.ts';
@@ -81,7 +81,7 @@ describe('a lease in a region of three nodes', () => {
     const renewal = { kind: 'leaseKeepAlive', lease: 'held', key: 'a/held' } as const;
     await holder.ask({ ...renewal, kind: 'leaseGrant', ttlMs });
     await outcomesOf(holder, [renewal, renewal]);
-    const request = vi.spyOn(Replica.prototype, 'request');
+    const request = vi.spyOn(NodeCore.prototype, 'request');
     const served = (): string[] =>
       request.mock.calls.map(([, { operation }]) => operation.kind).filter((kind) => /lease/i.test(kind));
     expect(await holder.ask(renewal)).toMatchObject({ outcome: 'applied' });

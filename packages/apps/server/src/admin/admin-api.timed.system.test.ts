@@ -57,23 +57,23 @@ describe('the health and status endpoints', () => {
   test('report a node without a quorum as alive and ready for local calls, but not for consistent calls', async () => {
     const server = await start();
     for (const status of [led(null), led('b', false)]) {
-      server.replica.nodeStatus = status;
+      server.core.nodeStatus = status;
       expect((await call(server, '/livez')).status).toBe(200);
       expect((await call(server, '/readyz?mode=local')).status).toBe(200);
       expect(await call(server, '/readyz?mode=consistent')).toMatchObject({ status: 503, body: { code: 'NO_LEADER' } });
     }
-    server.replica.nodeStatus = led('b');
+    server.core.nodeStatus = led('b');
     const reads: RequestHandle[] = [];
-    server.replica.onRequest = (_, handle) => (reads.push(handle) === 1 ? null : emptyList);
+    server.core.onRequest = (_, handle) => (reads.push(handle) === 1 ? null : emptyList);
     expect((await call(server, '/readyz')).body['detail']).toBe('the node is catching up with the region');
-    server.replica.answer(reads[0] as RequestHandle, emptyList);
+    server.core.answer(reads[0] as RequestHandle, emptyList);
     await until('the node is ready', async () => (await call(server, '/readyz')).status === 200);
     expect(await call(server, '/readyz?mode=other')).toMatchObject({ status: 400, body: { code: 'BAD_REQUEST' } });
   });
 
   test('accept HEAD, which load balancers use, and refuse DELETE', async () => {
-    const { adminUrl, replica } = await start();
-    replica.nodeStatus = led(null);
+    const { adminUrl, core } = await start();
+    core.nodeStatus = led(null);
     const ask = (path: string, method: string) => fetch(adminUrl + path, { method });
     expect((await ask('/livez', 'HEAD')).status).toBe(200);
     expect((await ask('/readyz', 'HEAD')).status).toBe(503);
@@ -83,8 +83,8 @@ describe('the health and status endpoints', () => {
 
   test("serve the replica's metrics with the skerry_ prefix and a partition label", async () => {
     const server = await start();
-    server.replica.nodeStatus = led('fake');
-    server.replica.numbers = { commands_applied_total: 7, sessions: 3 };
+    server.core.nodeStatus = led('fake');
+    server.core.numbers = { commands_applied_total: 7, sessions: 3 };
     const text = await (await fetch(`${server.adminUrl}/metrics`)).text();
     const names = text
       .split('\n')
@@ -94,7 +94,7 @@ describe('the health and status endpoints', () => {
     expect(text).toMatch(/skerry_commands_applied_total\{[^}]*node="fake"[^}]*\} 7/);
     expect(text).toMatch(/skerry_partition_leader\{[^}]*partition="0"[^}]*\} 1/);
     expect(text).toMatch(/skerry_nodejs_eventloop_lag_seconds/);
-    server.replica.numbers = { commands_applied_total: 8, sessions: 1 };
+    server.core.numbers = { commands_applied_total: 8, sessions: 1 };
     expect(await (await fetch(`${server.adminUrl}/metrics`)).text()).toMatch(
       /skerry_commands_applied_total\{[^}]*\} 8/,
     );
@@ -117,11 +117,11 @@ describe('the health and status endpoints', () => {
 describe('admin commands', () => {
   test('a membership change and a leadership transfer reach the replica', async () => {
     const server = await start();
-    server.replica.onRequest = () => ({ kind: 'done' });
+    server.core.onRequest = () => ({ kind: 'done' });
     const add = [{ node: 'c', peerUrl: 'ws://c:1', replica: 5 }];
     expect((await call(server, '/admin/members', { add, remove: ['b'] })).status).toBe(200);
     expect((await call(server, '/admin/transfer', { partition: 0, to: 'b' })).status).toBe(200);
-    expect(server.replica.of('request').map(({ request }) => request.operation)).toEqual([
+    expect(server.core.of('request').map(({ request }) => request.operation)).toEqual([
       {
         kind: 'changeMembers',
         add: [{ node: 'c', peerUrl: 'ws://c:1', clientUrl: '', adminUrl: '', learner: false, replica: 5 }],
@@ -141,7 +141,7 @@ describe('admin commands', () => {
   ])('%s %j is refused with %s', async (path, body, code) => {
     const server = await start();
     expect((await call(server, path, body)).body).toMatchObject({ code });
-    expect(server.replica.of('request')).toEqual([]);
+    expect(server.core.of('request')).toEqual([]);
   });
 
   test('injected network cuts are listed and healed, and an empty heal request heals all of them', async () => {
@@ -170,41 +170,41 @@ describe('starting a node', () => {
 
   test('never bootstraps a cluster from a data directory that began to join one, even with other flags', async () => {
     const joining = await start({ join: true, bootstrap: [], peers: [{ node: 'b', peerUrl: 'ws://127.0.0.1:1' }] });
-    expect(joining.replicaOptions.bootstrap).toBeNull();
+    expect(joining.coreOptions.bootstrap).toBeNull();
     const again = await start({}, { get: (key) => (key === 'server/joined' ? Uint8Array.of(1) : undefined) });
-    expect(again.replicaOptions.bootstrap).toBeNull();
-    expect((await start()).replicaOptions.bootstrap).toEqual(['fake']);
+    expect(again.coreOptions.bootstrap).toBeNull();
+    expect((await start()).coreOptions.bootstrap).toEqual(['fake']);
   });
 });
 
 describe('stopping a node', () => {
   test('a graceful stop transfers leadership, completes open requests, and closes connections with STOPPING', async () => {
     const server = await start();
-    server.replica.nodeStatus = led('fake');
+    server.core.nodeStatus = led('fake');
     const busy = await TestClient.greeted(server.clientUrl);
     const idle = await TestClient.greeted(server.clientUrl);
     busy.request(1, { kind: 'get', key: 'k', consistent: true });
-    await until('the request', () => server.replica.of('request').length === 1);
-    const handle = server.replica.of('request')[0]?.handle ?? -1;
+    await until('the request', () => server.core.of('request').length === 1);
+    const handle = server.core.of('request')[0]?.handle ?? -1;
 
     const stopped = server.stop();
     await until('a transfer', () =>
-      server.replica.of('request').some(({ request }) => request.operation.kind === 'transferLeadership'),
+      server.core.of('request').some(({ request }) => request.operation.kind === 'transferLeadership'),
     );
     expect((await call(server, '/readyz?mode=local')).body).toMatchObject({ code: 'STOPPING' });
     // Until another node is the leader, this node serves normally.
-    server.replica.onRequest = ({ operation }) => (operation.kind === 'conflicts' ? { kind: 'done' } : null);
+    server.core.onRequest = ({ operation }) => (operation.kind === 'conflicts' ? { kind: 'done' } : null);
     idle.request(1, { kind: 'conflicts', prefix: '', limit: 1 });
     await until('an answer', () => idle.answers().length === 1);
     expect(idle.answers()).toEqual([{ requestId: 1, kind: 'done' }]);
-    server.replica.nodeStatus = led('b');
+    server.core.nodeStatus = led('b');
     await idle.untilClosed();
     expect(idle.of('goodbye')).toMatchObject([{ code: 'STOPPING' }]);
     expect(busy.closed).toBeNull();
     busy.request(2, { kind: 'status' });
     await until('a refusal', () => busy.answers().length === 1);
     expect(busy.answers()).toEqual([{ requestId: 2, kind: 'error', code: 'STOPPING' }]);
-    server.replica.answer(handle, { kind: 'done' });
+    server.core.answer(handle, { kind: 'done' });
     await stopped;
     await busy.untilClosed();
     expect(busy.answers()[1]).toEqual({ requestId: 1, kind: 'done' });
@@ -213,10 +213,10 @@ describe('stopping a node', () => {
 
   test('a stop finishes within stopMsMax although no node takes over and requests stay open', async () => {
     const server = await start({ stopMsMax: 300 });
-    server.replica.nodeStatus = led('fake');
+    server.core.nodeStatus = led('fake');
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, { kind: 'get', key: 'k', consistent: true });
-    await until('the request', () => server.replica.of('request').length === 1);
+    await until('the request', () => server.core.of('request').length === 1);
     const before = performance.now();
     await server.stop();
     expectTimeBelow(performance.now() - before, 3_000);
@@ -230,10 +230,10 @@ describe('stopping a node', () => {
     const server = await start({}, { submit });
     const client = await TestClient.greeted(server.clientUrl);
     fails = true;
-    server.replica.onRequest = (_request, handle) => {
-      server.replica.write([{ key: 'k', value: null }]);
+    server.core.onRequest = (_request, handle) => {
+      server.core.write([{ key: 'k', value: null }]);
       // Respond in a later turn, like a replica that assumed the write had succeeded.
-      setImmediate(() => setImmediate(() => server.replica.answer(handle, { kind: 'done' })));
+      setImmediate(() => setImmediate(() => server.core.answer(handle, { kind: 'done' })));
       return null;
     };
     client.request(1, { kind: 'status' });
@@ -264,6 +264,6 @@ describe('stopping a node', () => {
     const server = await start();
     server.storageEvents.onFull(true);
     server.storageEvents.onFull(false);
-    expect(server.replica.of('storageFull').map(({ full }) => full)).toEqual([true, false]);
+    expect(server.core.of('storageFull').map(({ full }) => full)).toEqual([true, false]);
   });
 });

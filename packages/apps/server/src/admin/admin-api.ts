@@ -10,7 +10,7 @@ import {
   type NodeAccess,
   type NotReadyReason,
   type TurnLoop,
-  type ReplicaLike,
+  type NodeCoreLike,
   type OpenRequests,
   type Rights,
 } from '@skerry/node';
@@ -38,7 +38,7 @@ import { healthWarnings, notSynchronized, regionHealth } from './region-health.t
 
 /** The parts that exist once the node has started. */
 export interface StartedParts {
-  readonly replica: ReplicaLike;
+  readonly core: NodeCoreLike;
   readonly loop: TurnLoop;
   readonly mesh: PeerMesh;
   readonly links: LinkedRegions;
@@ -48,7 +48,7 @@ export interface AdminApiOptions {
   readonly config: ServerConfig;
   readonly started: () => StartedParts | null;
   /** A node that stands aside has these parts, but no connections. */
-  readonly node: { readonly replica: ReplicaLike | null; readonly loop: TurnLoop | null };
+  readonly node: { readonly core: NodeCoreLike | null; readonly loop: TurnLoop | null };
   readonly log: Logger;
   readonly origins: Origins;
   /** Default: plain connections. */
@@ -58,7 +58,7 @@ export interface AdminApiOptions {
   readonly metrics: Metrics;
   readonly polls: StatusPolls;
   readonly status: () => NodeStatus;
-  /** The fields of `/status` other than the replica's status. */
+  /** The fields of `/status` other than the core's status. */
   readonly describe: (rights: Rights) => object;
   readonly members: () => readonly object[];
   readonly regions: () => readonly RegionStatus[];
@@ -155,7 +155,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   addChaosRoutes(app, options);
   addBackupRoutes(app, {
     save: () => options.node.loop?.saveApplied(),
-    replica: () => options.node.replica,
+    core: () => options.node.core,
     origin: { cluster: config.cluster, region: config.region, node: config.node },
     initialPartitions: config.partitions,
     requests: options.requests,
@@ -169,7 +169,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     regions: options.regions().map(withLagKnown),
     votingRegions:
       started()
-        ?.replica.status.votingRegions()
+        ?.core.status.votingRegions()
         .voters.map(({ region }) => region) ?? [],
     isNatsConnected: started()?.links.carrier.nats?.().connected ?? null,
     storagePendingMs: options.storagePendingMs(),
@@ -188,7 +188,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
       regions,
       synchronized,
       notSynchronized: why,
-      votingRegions: started()?.replica.status.votingRegions() ?? null,
+      votingRegions: started()?.core.status.votingRegions() ?? null,
       nats: started()?.links.carrier.nats?.() ?? null,
       storagePendingMs: options.storagePendingMs(),
       lastEvent: lastEvent(),
@@ -212,7 +212,7 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const rollingReason = mode === 'rolling' ? options.rollingNotReadyReason() : null;
     if (rollingReason !== null) throw new HttpError('NO_LEADER', rollingReason);
     const needsQuorum = mode === 'consistent' || mode === 'synced';
-    const space = started()?.replica.status.spaceStatus();
+    const space = started()?.core.status.spaceStatus();
     const noSpace = space === undefined ? null : spaceProblem(config, space);
     // The other modes pass, because deletes and renewals must still reach the node through a load balancer.
     if (needsQuorum && noSpace !== null) throw new HttpError('STORAGE_FULL', noSpace);
@@ -293,7 +293,7 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const known = regions().find(({ region }) => region === params.region);
     if (known === undefined) throw new HttpError('REGION_UNKNOWN', `region ${params.region} is unknown`);
     const hostsAll = status().partitions.every(({ role }) => role !== 'elsewhere');
-    return collectLeasedKeys(started()?.replica.status.leasedKeys(known.region) ?? [], hostsAll);
+    return collectLeasedKeys(started()?.core.status.leasedKeys(known.region) ?? [], hostsAll);
   });
   app.post('/admin/regions', async (request) => {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
@@ -344,9 +344,9 @@ function addHistoryRoutes(app: FastifyInstance, { requests, started, notReadyRea
 
 function addUpgradeRoutes(app: FastifyInstance, { requests, access, started, notReadyReason }: AdminApiOptions): void {
   const status = (): UpgradeStatus => {
-    const replica = started()?.replica;
-    if (replica === undefined) throw new HttpError('NO_LEADER', notReadyReason()?.detail ?? 'the node is starting');
-    return replica.status.upgradeStatus();
+    const core = started()?.core;
+    if (core === undefined) throw new HttpError('NO_LEADER', notReadyReason()?.detail ?? 'the node is starting');
+    return core.status.upgradeStatus();
   };
   app.get('/admin/upgrade', async () => status());
   app.post('/admin/upgrade', async (request) => {

@@ -8,7 +8,7 @@ import {
   type StoredPartition,
   type UnsettledWrites,
 } from '@skerry/replica';
-import type { ReplicaLike, OpenRequests } from '@skerry/node';
+import type { NodeCoreLike, OpenRequests } from '@skerry/node';
 import { expectAnswer, requireInTime } from '../http/bodies.ts';
 import { HttpError } from '../http/problem.ts';
 import type { BackupHeader } from './backup-lines.ts';
@@ -20,7 +20,7 @@ export interface BackupParts {
   /** Submits all applied state to the disk. */
   readonly save: () => void;
   /** Null until the node has started. */
-  readonly replica: () => Pick<ReplicaLike, 'status' | 'startRecording'> | null;
+  readonly core: () => Pick<NodeCoreLike, 'status' | 'startRecording'> | null;
   readonly initialPartitions: number;
   readonly origin: Pick<BackupHeader, 'cluster' | 'region' | 'node'>;
 }
@@ -76,8 +76,8 @@ export class BackupSnapshot {
 
   /** Starts recording what the wanted partitions apply. */
   record(): void {
-    const replica = this.#soundReplica();
-    for (const partition of this.#partitionIds) this.#recordings.set(partition, replica.startRecording(partition));
+    const core = this.#soundCore();
+    for (const partition of this.#partitionIds) this.#recordings.set(partition, core.startRecording(partition));
   }
 
   /** Opens a view that has everything acknowledged so far. */
@@ -96,7 +96,7 @@ export class BackupSnapshot {
     readonly facts: LocalFacts;
     readonly header: Pick<BackupHeader, 'nodes' | 'isUnsaved' | 'diverged'>;
   }> {
-    const { status } = this.#replica();
+    const { status } = this.#core();
     const { initialPartitions } = this.#parts;
     const facts = { unsettled: status.unsettledWrites(), outOfService: status.outOfService(), initialPartitions };
     const nodes = status
@@ -114,7 +114,7 @@ export class BackupSnapshot {
   async close(): Promise<PartitionHistory[]> {
     await this.#catchUp();
     // Throws if a partition has moved away or diverged meanwhile.
-    this.#soundReplica();
+    this.#soundCore();
     return this.#view().partitions.map(({ partition, applied }) => {
       const open = this.#recordings.get(partition);
       if (open?.stop() !== true)
@@ -148,12 +148,12 @@ export class BackupSnapshot {
   }
 
   /** Throws unless this node hosts all wanted partitions. */
-  #replica(): NonNullable<ReturnType<BackupParts['replica']>> {
-    const replica = this.#parts.replica();
-    if (replica === null) throw new HttpError('NO_LEADER', 'the node is not ready yet');
+  #core(): NonNullable<ReturnType<BackupParts['core']>> {
+    const core = this.#parts.core();
+    if (core === null) throw new HttpError('NO_LEADER', 'the node is not ready yet');
     const appliedIndexes = this.#parts.applied();
     const notHosted = this.#partitionIds.find((partition) => typeof appliedIndexes[partition] !== 'number');
-    if (notHosted === undefined) return replica;
+    if (notHosted === undefined) return core;
     throw new HttpError(
       'BAD_REQUEST',
       `partition ${notHosted} is not hosted on this node; use skerry backup save, which reads from all nodes`,
@@ -161,10 +161,10 @@ export class BackupSnapshot {
   }
 
   /** Only a local backup may have the values of a diverged replica, and its header then says so (I36). */
-  #soundReplica(): NonNullable<ReturnType<BackupParts['replica']>> {
-    const replica = this.#replica();
+  #soundCore(): NonNullable<ReturnType<BackupParts['core']>> {
+    const core = this.#core();
     const [diverged] = this.#divergedPartitions();
-    if (diverged === undefined) return replica;
+    if (diverged === undefined) return core;
     throw new HttpError(
       'BAD_REQUEST',
       `the replica of partition ${diverged} on ${this.#parts.origin.node} has diverged; connect to another node that hosts it`,
@@ -172,7 +172,7 @@ export class BackupSnapshot {
   }
 
   #divergedPartitions(): number[] {
-    return this.#replica()
+    return this.#core()
       .status.outOfService()
       .filter(({ kind, partition }) => kind === 'diverged' && this.#partitionIds.includes(partition))
       .map(({ partition }) => partition);
@@ -190,7 +190,7 @@ export class BackupSnapshot {
     const targetIndexes = this.#parts.applied();
     this.#parts.save();
     for (const untilMs = performance.now() + timeoutMs; performance.now() < untilMs; await pause(10)) {
-      const durable = storedPartitions(this.#replica().status.stored);
+      const durable = storedPartitions(this.#core().status.stored);
       if (
         this.#partitionIds.every((partition) => (durable[partition]?.applied ?? 0) >= (targetIndexes[partition] ?? 0))
       )
@@ -202,7 +202,7 @@ export class BackupSnapshot {
   #openView(): void {
     if (this.#isReleased || this.#opened !== null)
       throw new HttpError('BAD_REQUEST', 'the backup has ended or is already open; retry the backup');
-    const view = this.#replica().status.stored.view();
+    const view = this.#core().status.stored.view();
     const all = storedPartitions(view);
     const partitions = all.filter(({ partition }) => this.#partitionIds.includes(partition));
     this.#opened = { view, partitions };

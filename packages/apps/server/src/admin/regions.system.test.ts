@@ -19,7 +19,7 @@ afterEach(async () => {
 
 async function start(...regions: RegionStatus[]): Promise<TestServer> {
   const server = await startTestServer();
-  server.replica.regionStatus = regions;
+  server.core.regionStatus = regions;
   servers.push(server);
   return server;
 }
@@ -94,7 +94,7 @@ test('/status lists the regions', async () => {
 test('metrics show lag by region and partition, and conflicts by reason and pair of regions', async () => {
   const server = await start(own, region('region-2'), region('region-3', { state: 'down', clockOffsetMs: null }));
   const [reason, loserRegion, winnerRegion] = ['overwrote', 'region-2', ''];
-  server.replica.conflicts = [{ reason, loserRegion, winnerRegion, count: 4 }];
+  server.core.conflicts = [{ reason, loserRegion, winnerRegion, count: 4 }];
   const text = await (await fetch(`${server.adminUrl}/metrics`)).text();
   const lines = text.split('\n').filter((line) => /^skerry_(region|conflicts_rec)/.test(line));
   const values = Object.fromEntries(
@@ -124,12 +124,9 @@ test('no metric of an evicted region can fire an alert, and a removed region has
     return lines.filter((line) => line.includes('remote_region="gone"')).map((line) => line.replace(/\{.*\}/, ''));
   };
   expect(await scrape()).toEqual(expect.arrayContaining(['skerry_region_up 0', 'skerry_region_lag_seconds 1.5']));
-  server.replica.regionStatus = [
-    own,
-    region('gone', { state: 'evicted', unconfirmed: { writes: null, oldestMs: null } }),
-  ];
+  server.core.regionStatus = [own, region('gone', { state: 'evicted', unconfirmed: { writes: null, oldestMs: null } })];
   expect((await scrape()).filter((line) => !/ nan$/i.test(line))).toEqual([]);
-  server.replica.regionStatus = [own];
+  server.core.regionStatus = [own];
   expect(await scrape()).toEqual([]);
 });
 
@@ -137,7 +134,7 @@ test('a region that is reachable only through another is shown as up in every AP
   const indirect = { via: [regionId('region-2')] };
   const regions = [own, region('region-2'), region('region-3', { indirect })];
   const server = await start(...regions);
-  server.replica.onRequest = () => ({ kind: 'regions', regions });
+  server.core.onRequest = () => ({ kind: 'regions', regions });
   expect((await call(server, '/status')).body).toMatchObject({ regions });
   expect(await (await fetch(`${server.clientUrl.replace('ws:', 'http:')}/v1/regions`)).json()).toMatchObject({
     regions,
@@ -169,7 +166,7 @@ test('a region that is reachable only through another is shown as up in every AP
 
 test('commands to add, evict and remove a region reach the replica, and the response lists the regions', async () => {
   const server = await start(own);
-  server.replica.onRequest = () => ({ kind: 'done' });
+  server.core.onRequest = () => ({ kind: 'done' });
   const urls = ['ws://a:1', 'ws://b:1'];
   expect(await call(server, '/admin/regions', { add: { region: 'region-2', urls } })).toMatchObject({
     status: 200,
@@ -178,7 +175,7 @@ test('commands to add, evict and remove a region reach the replica, and the resp
   expect(await call(server, '/admin/regions?timeout=50', { evict: 'region-2' })).toMatchObject({ status: 200 });
   expect(await call(server, '/admin/regions', { remove: 'region-2' })).toMatchObject({ status: 200 });
   expect(await call(server, '/admin/regions')).toMatchObject({ status: 200, body: { regions: [own] } });
-  expect(server.replica.of('request').map(({ request }) => request)).toEqual([
+  expect(server.core.of('request').map(({ request }) => request)).toEqual([
     { operation: { kind: 'addRegion', region: 'region-2', urls }, timeoutMs: 10_000 },
     { operation: { kind: 'evictRegion', region: 'region-2' }, timeoutMs: 50 },
     { operation: { kind: 'removeRegion', region: 'region-2' }, timeoutMs: 10_000 },
@@ -187,11 +184,11 @@ test('commands to add, evict and remove a region reach the replica, and the resp
 
 test("commands that add a non-voting region or change a region's vote reach the replica", async () => {
   const server = await start(own);
-  server.replica.onRequest = () => ({ kind: 'done' });
+  server.core.onRequest = () => ({ kind: 'done' });
   const added = { region: 'region-2', urls: ['ws://a:1'] };
   await call(server, '/admin/regions', { add: { ...added, voting: false } });
   await call(server, '/admin/regions', { setVoting: { region: 'region-2', voting: true } });
-  expect(server.replica.of('request').map(({ request }) => request.operation)).toEqual([
+  expect(server.core.of('request').map(({ request }) => request.operation)).toEqual([
     { kind: 'addNonVoter', ...added },
     { kind: 'setVoting', region: 'region-2', voting: true },
   ]);
@@ -199,7 +196,7 @@ test("commands that add a non-voting region or change a region's vote reach the 
 
 test("a region command that the replica refuses returns the replica's error", async () => {
   const server = await start(own);
-  server.replica.onRequest = () => ({ kind: 'error', code: 'REGION_UNKNOWN', detail: 'region-9 is not known' });
+  server.core.onRequest = () => ({ kind: 'error', code: 'REGION_UNKNOWN', detail: 'region-9 is not known' });
   expect(await call(server, '/admin/regions', { evict: 'region-9' })).toMatchObject({
     status: 404,
     body: { code: 'REGION_UNKNOWN' },
@@ -216,7 +213,7 @@ test.each([
 ])('the invalid region command %j is refused with 400', async (body) => {
   const server = await start(own);
   const { status } = await call(server, '/admin/regions', body);
-  expect([status, server.replica.of('request')]).toEqual([400, []]);
+  expect([status, server.core.of('request')]).toEqual([400, []]);
 });
 
 test('a node whose region has not synchronized with the others passes /readyz but fails /readyz?mode=synced, and /status says why', async () => {
@@ -224,8 +221,8 @@ test('a node whose region has not synchronized with the others passes /readyz bu
   const n1 = nodeId('n1');
   const log = { term: 1, commit: 1, applied: 1, firstIndex: 1, lastIndex: 1, pending: 0 };
   const led = { partition: 0, role: 'leader', leader: n1, voters: [n1], learners: [], quorum: true, ...log };
-  server.replica.nodeStatus = { ...server.replica.nodeStatus, partitions: [led] };
-  server.replica.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false });
+  server.core.nodeStatus = { ...server.core.nodeStatus, partitions: [led] };
+  server.core.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false });
   const why = expect.stringContaining('has not synchronized with another region (region-2 is down)') as unknown;
   expect(await call(server, '/readyz')).toMatchObject({ status: 200 });
   expect(await call(server, '/readyz?mode=synced')).toMatchObject({

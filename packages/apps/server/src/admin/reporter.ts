@@ -1,31 +1,31 @@
 import type { Logger } from 'pino';
-import type { ReplicaLike } from '@skerry/node';
+import type { NodeCoreLike } from '@skerry/node';
 import { statusChanges, type StatusSnapshot } from './status-changes.ts';
 import type { StatusPolls } from './status-polls.ts';
 
 const everyMs = 1_000;
 
 /** `replica` is null until the node has started. */
-export function statusSnapshotOf(status: StatusSnapshot['status'], replica: ReplicaLike | null): StatusSnapshot {
-  const metrics = replica?.status.metrics() ?? {};
+export function statusSnapshotOf(status: StatusSnapshot['status'], core: NodeCoreLike | null): StatusSnapshot {
+  const metrics = core?.status.metrics() ?? {};
   const conflictsDropped = metrics['conflicts_dropped_total'] ?? 0;
   // The age of the oldest write would include the pauses of this process, and fall to 0 between two slow syncs.
   const diskWaitsMs = 1_000 * (metrics['storage_slow_sync_seconds'] ?? 0);
-  const stalls = replica?.status.housekeepingStalls() ?? [];
-  const mismatches = replica?.status.mismatches() ?? [];
-  const catchUps = replica?.status.catchUps() ?? [];
-  const outOfService = replica?.status.outOfService() ?? [];
+  const stalls = core?.status.housekeepingStalls() ?? [];
+  const mismatches = core?.status.mismatches() ?? [];
+  const catchUps = core?.status.catchUps() ?? [];
+  const outOfService = core?.status.outOfService() ?? [];
   return {
     status,
     outOfService,
     mismatches,
-    regions: replica?.status.regions() ?? [],
+    regions: core?.status.regions() ?? [],
     diskWaitsMs,
     conflictsDropped,
     stalls,
     catchUps,
-    differingPeers: replica?.status.differingPeers ?? [],
-    restoreAwaits: replica?.status.restoreAwaits ?? [],
+    differingPeers: core?.status.differingPeers ?? [],
+    restoreAwaits: core?.status.restoreAwaits ?? [],
   };
 }
 

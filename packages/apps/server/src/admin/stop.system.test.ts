@@ -8,7 +8,7 @@ import { observeEveryMs } from './console/events.ts';
 test('a stopping node reads no state once its storage is closed, while an admin request is still open', async () => {
   const close = vi.fn<() => Promise<void>>(async () => {});
   const server = await startTestServer({}, { close });
-  const reads = vi.spyOn(server.replica.status, 'votingRegions');
+  const reads = vi.spyOn(server.core.status, 'votingRegions');
   const { hostname, port } = new URL(server.adminUrl);
   const socket = connect(Number(port), hostname);
   const head = ['Host: 127.0.0.1', 'Content-Type: application/json', 'Content-Length: 9', 'Expect: 100-continue'];

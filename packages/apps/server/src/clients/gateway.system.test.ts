@@ -46,7 +46,7 @@ async function counter(server: TestServer, line: RegExp): Promise<number> {
 describe('a client', () => {
   test('receives the limits, members and leaders in the welcome message', async () => {
     const server = await start();
-    server.replica.announce([
+    server.core.announce([
       {
         node: nodeId('a'),
         role: 'voter',
@@ -62,7 +62,7 @@ describe('a client', () => {
       region: 'region-1',
       node: 'fake',
       partitionCount: 1,
-      nowMs: server.replica.clusterMs,
+      nowMs: server.core.clusterMs,
       leaders: [null],
       limits: { keyBytesMax: 1_024, requestsOpenMax: 1_024 + 4_096 },
     });
@@ -71,7 +71,7 @@ describe('a client', () => {
 
   test('gets all responses of one turn in one frame, each with its request ID', async () => {
     const server = await start();
-    server.replica.onRequest = ({ operation }) => (operation.kind === 'get' ? value(3) : { kind: 'done' });
+    server.core.onRequest = ({ operation }) => (operation.kind === 'get' ? value(3) : { kind: 'done' });
     const client = await TestClient.greeted(server.clientUrl);
     client.send(
       ...[7, 8, 9].map((requestId) => ({ kind: 'request', requestId, operation: get, timeoutMs: null }) as const),
@@ -84,8 +84,8 @@ describe('a client', () => {
   test('is notified of a new leader', async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
-    server.replica.nodeStatus = {
-      ...server.replica.nodeStatus,
+    server.core.nodeStatus = {
+      ...server.core.nodeStatus,
       partitions: [
         {
           partition: 0,
@@ -103,7 +103,7 @@ describe('a client', () => {
         },
       ],
     };
-    server.replica.announce([]);
+    server.core.announce([]);
     client.request(1, { kind: 'status' });
     await until('the leader', () => client.of('members').some(({ leaders }) => leaders[0] === 'b'));
   });
@@ -113,20 +113,20 @@ describe('a client', () => {
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, get);
     client.request(2, watch);
-    await until('both requests', () => server.replica.of('request').length === 2);
+    await until('both requests', () => server.core.of('request').length === 2);
     client.socket.terminate();
-    await until('both cancelled', () => server.replica.of('cancel').length === 2);
+    await until('both cancelled', () => server.core.of('cancel').length === 2);
   });
 
   test('gets no late response to a request that it canceled', async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, get);
-    await until('the request', () => server.replica.of('request').length === 1);
-    const handle = server.replica.of('request')[0]?.handle ?? -1;
+    await until('the request', () => server.core.of('request').length === 1);
+    const handle = server.core.of('request')[0]?.handle ?? -1;
     client.send({ kind: 'cancel', requestId: 1 });
-    await until('cancelled', () => server.replica.of('cancel').length === 1);
-    server.replica.answer(handle, value(1));
+    await until('cancelled', () => server.core.of('cancel').length === 1);
+    server.core.answer(handle, value(1));
     client.send({ kind: 'ping', nonce: 5 });
     await until('a pong', () => client.of('pong').length === 1);
     expect(client.of('answer')).toEqual([]);
@@ -165,7 +165,7 @@ describe('bad input', () => {
     client.socket.send(frame);
     await client.untilClosed();
     expect(client.of('goodbye')).toMatchObject([{ code }]);
-    server.replica.onRequest = () => ({ kind: 'done' });
+    server.core.onRequest = () => ({ kind: 'done' });
     bystander.request(1, { kind: 'status' });
     await until('an answer', () => bystander.of('answer').length === 1);
   });
@@ -194,7 +194,7 @@ describe('bad input', () => {
     ['an unknown field of an operation', '91960101c0c0920dc0c0', 'UNKNOWN_FIELD'],
   ])('%s fails only that request, and the connection stays open', async (_, frame, code) => {
     const server = await start();
-    server.replica.onRequest = () => ({ kind: 'done' });
+    server.core.onRequest = () => ({ kind: 'done' });
     const client = await TestClient.greeted(server.clientUrl);
     client.socket.send(Buffer.from(frame, 'hex'));
     client.request(2, { kind: 'status' });
@@ -220,7 +220,7 @@ describe('bad input', () => {
     for (const requestId of [1, 2, 3]) client.request(requestId, get);
     await until('a refusal', () => client.of('answer').length === 1);
     expect(client.answers()).toEqual([{ requestId: 3, kind: 'error', code: 'OVERLOADED' }]);
-    expect(server.replica.of('request')).toHaveLength(2);
+    expect(server.core.of('request')).toHaveLength(2);
   });
 
   test('watches do not count as open requests, and are refused with LIMIT_EXCEEDED beyond their own limit', async () => {
@@ -230,7 +230,7 @@ describe('bad input', () => {
     for (const requestId of [5, 6]) client.request(requestId, get);
     await until('a refusal', () => client.of('answer').length === 1);
     expect(client.answers()).toEqual([{ requestId: 4, kind: 'error', code: 'LIMIT_EXCEEDED' }]);
-    expect(server.replica.of('request')).toHaveLength(5);
+    expect(server.core.of('request')).toHaveLength(5);
   });
 
   test('connections beyond the limit are refused with 503', async () => {
@@ -274,11 +274,11 @@ describe('connections that stall', () => {
     const server = await start({
       clientLimits: { unreadBytesPause: 1_000_000, unreadBytesMax: 8_000_000, slowConsumerMs: 500 },
     });
-    server.replica.onRequest = () => value(500_000);
+    server.core.onRequest = () => value(500_000);
     const client = await TestClient.greeted(server.clientUrl);
     client.socket.pause();
     for (let i = 0; i < 60; i++) client.request(i, get);
-    await until('the goodbye is counted', () => server.replica.of('request').length > 0);
+    await until('the goodbye is counted', () => server.core.of('request').length > 0);
     let closed = 0;
     while (closed === 0) closed = await counter(server, /goodbyes_total\{.*SLOW_CONSUMER/);
     expect(closed).toBe(1);
@@ -287,7 +287,7 @@ describe('connections that stall', () => {
 
   test('a client that reads late gets every response, however many requests it sent together', async () => {
     const server = await start({ clientLimits: { unreadBytesPause: 1_000_000, unreadBytesMax: 4_000_000 } });
-    server.replica.onRequest = () => value(500_000);
+    server.core.onRequest = () => value(500_000);
     const client = await TestClient.greeted(server.clientUrl);
     client.socket.pause();
     const requests = Array.from(
@@ -295,7 +295,7 @@ describe('connections that stall', () => {
       (_, requestId) => ({ kind: 'request', requestId, operation: get, timeoutMs: null }) as const,
     );
     client.send(...requests);
-    await until('some requests', () => server.replica.of('request').length > 0);
+    await until('some requests', () => server.core.of('request').length > 0);
     client.socket.resume();
     await until('all answers', () => client.of('answer').length === 40);
     expect(client.closed).toBeNull();
@@ -305,17 +305,17 @@ describe('connections that stall', () => {
     const server = await start({ clientLimits: { unreadBytesPause: 500_000, unreadBytesMax: 2_000_000 } });
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, watch);
-    await until('the watch', () => server.replica.of('request').length === 1);
-    const handle = server.replica.of('request')[0]?.handle ?? -1;
+    await until('the watch', () => server.core.of('request').length === 1);
+    const handle = server.core.of('request')[0]?.handle ?? -1;
     client.socket.pause();
     const pushing = setInterval(() => {
       const events = [{ key: 'k', value: new Uint8Array(400_000), version: '1' }];
-      server.replica.answer(handle, { kind: 'watch', events, cursor: '1' });
+      server.core.answer(handle, { kind: 'watch', events, cursor: '1' });
     }, 1);
     let closed = 0;
     while (closed === 0) closed = await counter(server, /goodbyes_total\{.*SLOW_CONSUMER/);
     clearInterval(pushing);
-    expect(server.replica.of('cancel')).toEqual([{ kind: 'cancel', handle }]);
+    expect(server.core.of('cancel')).toEqual([{ kind: 'cancel', handle }]);
   });
 
   /** Makes the replica serve `count` pages of the current state or of missed changes, each on request. */
@@ -328,8 +328,8 @@ describe('connections that stall', () => {
       if (of === 'missed') return { kind: 'watch', events, cursor: `${rest}`, ...(rest > 0 ? { more: true } : {}) };
       return { kind: 'watch', events, cursor: rest > 0 ? '' : 'c', reset: rest > 0 ? 'more' : 'last' };
     };
-    server.replica.onRequest = (_, handle) => page(handle);
-    server.replica.onWatchReady = page;
+    server.core.onRequest = (_, handle) => page(handle);
+    server.core.onWatchReady = page;
   }
 
   test.each(['state', 'missed'] as const)('pages of a watch (%s) wait for a client that reads late', async (of) => {
@@ -340,8 +340,8 @@ describe('connections that stall', () => {
     client.request(1, watch);
     let asked = -1;
     // Pages that fit in the kernel's buffers do not count as a backlog.
-    while (server.replica.of('watchReady').length > asked) {
-      asked = server.replica.of('watchReady').length;
+    while (server.core.of('watchReady').length > asked) {
+      asked = server.core.of('watchReady').length;
       // No event shows that the server has stopped requesting pages, so the test has to wait.
       await new Promise((resolve) => setTimeout(resolve, 300));
     }
@@ -349,7 +349,7 @@ describe('connections that stall', () => {
     client.socket.resume();
     await until('all pages', () => client.of('answer').length === 100);
     expect(client.closed).toBeNull();
-    expect(server.replica.of('watchReady').length).toBe(99);
+    expect(server.core.of('watchReady').length).toBe(99);
   });
 
   test('the initial states of many watches all arrive without exceeding the limit of unread bytes', async () => {

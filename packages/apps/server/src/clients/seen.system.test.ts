@@ -77,8 +77,8 @@ async function start(): Promise<TestServer> {
 describe('a client', () => {
   test('receives the applied positions after the welcome, and before the first response of a turn that changed them', async () => {
     const server = await start();
-    server.replica.onRequest = () => ({ kind: 'done' });
-    server.replica.applied = seen(1, [3, 0]);
+    server.core.onRequest = () => ({ kind: 'done' });
+    server.core.applied = seen(1, [3, 0]);
     const other = await TestClient.greeted(server.clientUrl);
     other.request(1, { kind: 'status' });
     await until('an answer', () => other.of('answer').length === 1);
@@ -94,7 +94,7 @@ describe('a client', () => {
       );
     ask(1);
     await until('an answer', () => client.of('answer').length === 1);
-    server.replica.applied = seen(2, [4, 0]);
+    server.core.applied = seen(2, [4, 0]);
     ask(2, 3);
     await until('the other answers', () => client.of('answer').length === 3);
     expect(client.messages.map(({ kind }) => kind)).toEqual(['welcome', 'seen', 'answer', 'seen', 'answer', 'answer']);
@@ -112,13 +112,13 @@ describe('a client', () => {
     };
     const operation = { kind: 'read', key: 'k', type: 'counter', consistent: false } as const;
     client.send({ kind: 'request', requestId: 1, operation, timeoutMs: 50, after });
-    await until('the request', () => server.replica.of('request').length === 1);
-    expect(server.replica.of('request')[0]?.request).toMatchObject({ operation, timeoutMs: 50, after });
+    await until('the request', () => server.core.of('request').length === 1);
+    expect(server.core.of('request')[0]?.request).toMatchObject({ operation, timeoutMs: 50, after });
   });
 
   test('gets the feature list, and the behind flag of a listing, only if it has announced support', async () => {
     const server = await start();
-    server.replica.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false, behind: true });
+    server.core.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false, behind: true });
     const [old, current] = [await TestClient.greeted(server.clientUrl), await TestClient.open(server.clientUrl)];
     current.send({ kind: 'hello', protocolVersion, cluster: null }, knowsAddedFields);
     for (const client of [old, current]) {
@@ -148,7 +148,7 @@ describe('a client', () => {
     });
     const client = await TestClient.greeted(server.clientUrl);
     expect(client.of('welcome')[0]?.regions).toEqual([{ region: 'region-1', clientUrls: [] }]);
-    server.replica.announceRegions([
+    server.core.announceRegions([
       region('region-1', 'ws://a'),
       region('gone', 'ws://b'),
       region('region-2', 'ws://c', ''),

@@ -1,6 +1,6 @@
 import { isHttpUrl, isName, isSocketUrl } from '@skerry/base';
 import { defaultDirectLinkLimits, type DirectLinkLimits } from '@skerry/link-direct';
-import { defaultLimits, defaultTiming, type ReplicaLimits, type ReplicaTiming } from '@skerry/replica';
+import { defaultLimits, defaultTiming, type NodeLimits, type NodeTiming } from '@skerry/replica';
 import { isProxyUrl } from '@skerry/sockets';
 import { z } from 'zod';
 import { defaultClientLimits, type ClientLimits } from '@skerry/node';
@@ -75,8 +75,8 @@ export interface ServerConfig {
   readonly auditPrefixes: readonly string[];
   readonly logLevel: LogLevel;
   readonly logBufferBytes: number;
-  readonly timing: ReplicaTiming;
-  readonly limits: ReplicaLimits & typeof limitsWithoutEffect;
+  readonly timing: NodeTiming;
+  readonly limits: NodeLimits & typeof limitsWithoutEffect;
   readonly clientLimits: ClientLimits;
   readonly peerLimits: PeerLimits;
   readonly linkLimits: DirectLinkLimits;

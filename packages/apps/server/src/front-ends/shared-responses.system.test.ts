@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { GrpcClient } from '../../../../store/etcd/src/testing/grpc-client.ts';
 import { base64 } from '../../../../store/etcd/src/testing/reflection.ts';
-import { Turn } from '../../../../store/replica/src/turn/turn.ts';
+import { NodeContext } from '../../../../store/replica/src/turn/node-context.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, SecureRegion, setOf } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
@@ -48,10 +48,10 @@ function keysIn(response: unknown): string[] {
 /** Counts how often a field of `app/a` that only an encoder needs is read, in all results that the node makes from now on. */
 function countEncodings(): () => number {
   // oxlint-disable-next-line typescript/unbound-method -- It is called on the turn below.
-  const { answer } = Turn.prototype;
+  const { answer } = NodeContext.prototype;
   const seen = new WeakSet<object>();
   let count = 0;
-  vi.spyOn(Turn.prototype, 'answer').mockImplementation(function (this: Turn, handle, given) {
+  vi.spyOn(NodeContext.prototype, 'answer').mockImplementation(function (this: NodeContext, handle, given) {
     const item = ('entries' in given ? given.entries : 'events' in given ? given.events : [])[0];
     if (item !== undefined && 'key' in item && item.key === 'app/a' && !seen.has(item)) {
       seen.add(item);

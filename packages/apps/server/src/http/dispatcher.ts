@@ -75,7 +75,7 @@ const catchUpMs = 1_000;
 const stopping = { kind: 'error', code: 'STOPPING', detail: 'the node is shutting down' } as const;
 
 /**
- * Submits the operations of HTTP requests to the replica, and handles write IDs and session tokens for them. If the
+ * Submits the operations of HTTP requests to the core, and handles write IDs and session tokens for them. If the
  * client disconnects, the operation is canceled and its promise never settles.
  */
 export class HttpDispatcher {

@@ -43,7 +43,7 @@ export async function continueAsSoleSurvivor(
   log.warn('continuing as the sole survivor and removing all other members: data that only they had is lost');
   while (!isStopped()) {
     const remove = members().flatMap((member) => (member.node === node ? [] : [member.node]));
-    // The member list is empty until the replica has run for one turn.
+    // The member list is empty until the core has run for one turn.
     if (remove.length === 0 && members().length > 0) {
       await setSoleSurvivorDone(storage, true);
       log.info('this node is now the only member: omit --sole-survivor from future starts');

@@ -12,7 +12,7 @@ import type { Contact } from '../peers/bootstrap-check.ts';
 import { peerProtocolVersion, type PeerHello } from '../peers/handshake.ts';
 import { randomProcessId } from '../runtime/random.ts';
 
-/** The replica's storage interface, plus the methods that only the server needs. */
+/** The core's storage interface, plus the methods that only the server needs. */
 export type NodeStorage = Storage & Pick<FolderStorage, 'identity' | 'stats' | 'scrub' | 'pendingForMs'>;
 
 export interface Urls {

@@ -145,7 +145,7 @@ test('injected cuts reach the link, and are listed until they are healed', () =>
 test('the replica is given the configured regions, and whether the inter-region link stores messages in a log', async () => {
   const server = await startTestServer({ regions: 'region-2=ws://127.0.0.1:1' });
   servers.push(server);
-  expect(server.replicaOptions).toMatchObject({
+  expect(server.coreOptions).toMatchObject({
     regions: [{ region: r2, urls: ['ws://127.0.0.1:1'] }],
     linkHasLog: false,
   });

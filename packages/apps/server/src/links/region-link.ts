@@ -17,7 +17,7 @@ import { VersionGate } from './version-gate.ts';
 /** Regions announce themselves every second, so a region that was upgraded while it was down is accepted within this time. */
 const announcedWithinMs = 3_000;
 
-/** True if the configured kind of link stores region logs itself. The replica needs this before the link is created. */
+/** True if the configured kind of link stores region logs itself. The core needs this before the link is created. */
 export function linkHasLog({ link }: ServerConfig): boolean {
   return link === 'nats';
 }
@@ -36,7 +36,7 @@ export async function loadLink(config: ServerConfig): Promise<MakeLink> {
 }
 
 /**
- * This node's connection to the other regions. Passes the replica's effects to the link, and tracks which regions are
+ * This node's connection to the other regions. Passes the core's effects to the link, and tracks which regions are
  * up, rejected or disconnected by fault injection.
  */
 export class LinkedRegions {

@@ -1,7 +1,7 @@
 import { ByteReader, type RegionId } from '@skerry/base';
 import type { LinkEvents, LogBatch, PeerMessage } from '@skerry/replica';
 
-/** The limit per region for frames and entries that wait for its first announcement. The replica requests dropped ones again. */
+/** The limit per region for frames and entries that wait for its first announcement. The core requests dropped ones again. */
 export const heldBytesMax: number = 16 * 1_024 * 1_024;
 
 interface RemoteRegion {
@@ -13,8 +13,8 @@ interface RemoteRegion {
 }
 
 /**
- * Holds a region's traffic until the replica has that region's first announcement, on every kind of link. The link handshake
- * carries no cluster version, and the replica may reject the region for it.
+ * Holds a region's traffic until the core has that region's first announcement, on every kind of link. The link handshake
+ * carries no cluster version, and the core may reject the region for it.
  */
 export class VersionGate implements Omit<LinkEvents, 'published' | 'receiving' | 'introduce' | 'admit'> {
   readonly #events: LinkEvents;
@@ -85,7 +85,7 @@ function hold(remote: RemoteRegion, bytes: number, deliver: () => void): void {
 /*
  * A frame of link protocol 5 starts with that number, two bytes for the partition and one byte for the kind of message.
  * At cluster version 0.3, a region sends its features before its announcement, as a log pull with origin 1. Only these
- * bytes are read here, because the replica decodes every frame anyway.
+ * bytes are read here, because the core decodes every frame anyway.
  */
 const frameVersion = 5;
 const headerBytes = 4;
@@ -95,7 +95,7 @@ const featuresOrigin = 1;
 /** A beat carries the announcement, and a region sends parcels only to regions with which it exchanges beats. */
 const announcingKinds: ReadonlySet<number | undefined> = new Set([kinds.announcement, kinds.beat, kinds.parcels]);
 
-/** `passing` frames carry no writes, so they do not wait. The replica only counts a malformed one. */
+/** `passing` frames carry no writes, so they do not wait. The core only counts a malformed one. */
 function kindOf(frame: Uint8Array): 'announcing' | 'passing' | 'other' {
   if (frame.length < headerBytes || frame[0] !== frameVersion) return 'passing';
   if (announcingKinds.has(frame[3])) return 'announcing';

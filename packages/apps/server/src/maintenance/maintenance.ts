@@ -34,7 +34,7 @@ export interface MaintenanceSources {
   readonly mesh: () => PeerMesh | null;
   readonly isServing: () => boolean;
   readonly isRemoved: () => boolean;
-  /** See `Replica.stoppedPartitions`. */
+  /** See `CoreStatus.stoppedPartitions`. */
   readonly stoppedPartitions: () => readonly number[];
 }
 

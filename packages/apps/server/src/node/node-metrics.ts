@@ -5,7 +5,7 @@ import {
   type NodeAccess,
   type ClientGateway,
   type TurnLoop,
-  type ReplicaLike,
+  type NodeCoreLike,
   type OpenRequests,
 } from '@skerry/node';
 import { Metrics } from '../admin/metrics.ts';
@@ -30,7 +30,7 @@ export interface MetricSources {
   readonly status: () => NodeStatus;
   /** These parts are null until the node joins its region. */
   readonly started: () => {
-    readonly replica: ReplicaLike | null;
+    readonly core: NodeCoreLike | null;
     readonly loop: TurnLoop | null;
     readonly mesh: PeerMesh | null;
     readonly links: LinkedRegions | null;
@@ -42,15 +42,15 @@ export interface MetricSources {
 export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Metrics {
   const { config, storage } = parts;
   const { requests, gateway, started } = sources;
-  const regions = (): readonly RegionStatus[] => started().replica?.status.regions() ?? [];
+  const regions = (): readonly RegionStatus[] => started().core?.status.regions() ?? [];
   const stated: StatedInstances = new Map();
-  const freshness = new CensusFreshness({ status: sources.status, isQuiet: () => started().replica?.isQuiet === true });
+  const freshness = new CensusFreshness({ status: sources.status, isQuiet: () => started().core?.isQuiet === true });
   return new Metrics({
     labels: { region: config.region, node: config.node },
     status: sources.status,
     regions,
-    outOfService: () => started().replica?.status.outOfService() ?? [],
-    conflicts: () => started().replica?.status.conflictCounts() ?? [],
+    outOfService: () => started().core?.status.outOfService() ?? [],
+    conflicts: () => started().core?.status.conflictCounts() ?? [],
     storage: () => storage.stats(),
     census: () =>
       takeCensus({
@@ -71,18 +71,18 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
       request_duration_seconds: () => requests.latencies,
       admission_queue_seconds: () => requests.queueTime,
       storage_sync_duration_seconds: () => started().loop?.syncLatency,
-      commit_duration_seconds: () => started().replica?.status.commitLatency,
+      commit_duration_seconds: () => started().core?.status.commitLatency,
     },
     numbers: () => {
-      const { replica, loop, mesh, links } = started();
-      if (loop !== null) replica?.observeAt(loop.now);
+      const { core, loop, mesh, links } = started();
+      if (loop !== null) core?.observeAt(loop.now);
       return {
-        ...replica?.status.metrics(),
+        ...core?.status.metrics(),
         ...mesh?.metrics(),
         ...sources.maintenance.metrics(),
         ...links?.metrics(),
         ...certificateMetrics(parts.certificates),
-        clock_time_seconds: (replica?.status.clockStatus().nowMs ?? Date.now()) / 1_000,
+        clock_time_seconds: (core?.status.clockStatus().nowMs ?? Date.now()) / 1_000,
         issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
         protections: sources.access.changeRules.countInForce('protection'),
         freezes_in_force: sources.access.changeRules.countInForce('freeze'),

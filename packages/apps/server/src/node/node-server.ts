@@ -10,7 +10,7 @@ import {
   type NodeAccess,
   type Fatal,
   type NotReadyReason,
-  type ReplicaLike,
+  type NodeCoreLike,
   type Rights,
   type TurnLoop,
 } from '@skerry/node';
@@ -53,12 +53,12 @@ export type { NodeStorage, Urls } from '../lifecycle/node-parts.ts';
 const haltedDrainMsMax = 250;
 
 /**
- * Connects a {@link SkerryNode} to its ports, its peers and the other regions. The replica is created last, because it
+ * Connects a {@link SkerryNode} to its ports, its peers and the other regions. The core is created last, because it
  * announces addresses that are known only once the ports are open.
  */
 export class NodeServer {
   readonly #parts: NodeServerParts;
-  readonly #core: SkerryNode;
+  readonly #node: SkerryNode;
   readonly access: NodeAccess;
   readonly origins: Origins;
   readonly maintenance: Maintenance;
@@ -68,7 +68,7 @@ export class NodeServer {
   readonly #admin: FastifyInstance;
   readonly #scrub: BackgroundScrub;
   readonly #polls = new StatusPolls(systemRuntime);
-  readonly #node: NodeId;
+  readonly #nodeId: NodeId;
   readonly #adminErrorCounts: Map<ErrorCode, number> = new Map();
   #mesh: PeerMesh | null = null;
   /** Checks with the other voters whether a node without data may start. Null if no check was started. */
@@ -90,27 +90,27 @@ export class NodeServer {
     const { config, storage, log, version, certificates } = parts;
     const tls = (callers: ServerTls['callers']): ServerTls | null =>
       certificates === null ? null : { certificates, callers };
-    this.#node = nodeId(config.node);
-    const core = new SkerryNode(config, { ...accessPartsOf(config, log), storage });
-    this.#core = core;
-    this.access = core.access;
-    const { clusterNowMs } = core;
+    this.#nodeId = nodeId(config.node);
+    const node = new SkerryNode(config, { ...accessPartsOf(config, log), storage });
+    this.#node = node;
+    this.access = node.access;
+    const { clusterNowMs } = node;
     const { partitions: partitionCount, clientLimits } = config;
     const origins = new Origins(config.allowedOrigins, {
       onForeign: (why) => log.warn(`rejected a request: ${why}`),
-      consoles: () => consoleOrigins(core.replica?.status.regions() ?? []),
+      consoles: () => consoleOrigins(node.core?.status.regions() ?? []),
       trustsMachine: isUnsecured(config),
     });
     this.origins = origins;
-    this.#webSockets = new WebSocketApi(core.gateway, origins);
+    this.#webSockets = new WebSocketApi(node.gateway, origins);
     const forApis = {
-      requests: core.requests,
+      requests: node.requests,
       access: this.access,
       origins,
       timing: config.timing,
       clusterNowMs,
-      countRequest: (operation: string) => core.gateway.countRequest(operation),
-      countError: (code: ErrorCode) => core.gateway.countError(code),
+      countRequest: (operation: string) => node.gateway.countRequest(operation),
+      countError: (code: ErrorCode) => node.gateway.countError(code),
     };
     this.#http = new HttpApi({
       ...forApis,
@@ -121,61 +121,61 @@ export class NodeServer {
       limits: clientLimits,
       valueBytesMax: config.limits.valueBytesMax,
       rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
-      seen: () => core.replica?.status.seen() ?? { version: -1, partitions: [] },
+      seen: () => node.core?.status.seen() ?? { version: -1, partitions: [] },
       log,
     });
     this.#frontEnds = new FrontEnds(parts, {
       ...forApis,
       status: () => this.status(),
-      isRegionRemoved: () => core.isRegionRemoved,
-      stalenessMs: () => core.observeReplica()?.status.stalenessMs,
-      directory: () => core.directory,
+      isRegionRemoved: () => node.isRegionRemoved,
+      stalenessMs: () => node.observeCore()?.status.stalenessMs,
+      directory: () => node.directory,
       regions: () => this.#regions(),
     });
-    core.readiness.addApis([this.#http, this.#frontEnds]);
+    node.readiness.addApis([this.#http, this.#frontEnds]);
     this.maintenance = new Maintenance(parts, {
-      requests: core.requests,
+      requests: node.requests,
       status: () => this.status(),
-      directory: () => core.directory,
+      directory: () => node.directory,
       mesh: () => this.#mesh,
-      isServing: () => core.readiness.notReadyReason === null,
+      isServing: () => node.readiness.notReadyReason === null,
       isRemoved: () => this.#isRemoved,
-      stoppedPartitions: () => core.replica?.status.stoppedPartitions() ?? [],
+      stoppedPartitions: () => node.core?.status.stoppedPartitions() ?? [],
     });
     this.#admin = makeAdminApi({
       config,
-      node: core,
+      node,
       polls: this.#polls,
       started: () => {
-        const [replica, loop, mesh, links] = [core.replica, core.loop, this.#mesh, this.#links];
-        return replica && loop && mesh && links && { replica, loop, mesh, links };
+        const [core, loop, mesh, links] = [node.core, node.loop, this.#mesh, this.#links];
+        return core && loop && mesh && links && { core, loop, mesh, links };
       },
       log,
       // Process supervisors run health checks on this port, and have no client certificates.
       tls: tls('none'),
       origins,
-      requests: core.requests,
+      requests: node.requests,
       access: this.access,
       metrics: nodeMetrics(parts, {
-        requests: core.requests,
+        requests: node.requests,
         access: this.access,
-        gateway: core.gateway,
+        gateway: node.gateway,
         http: this.#http,
         frontEnds: this.#frontEnds,
         maintenance: this.maintenance,
         adminErrorCounts: this.#adminErrorCounts,
         status: () => this.status(),
-        started: () => ({ replica: core.replica, loop: core.loop, mesh: this.#mesh, links: this.#links }),
+        started: () => ({ core: node.core, loop: node.loop, mesh: this.#mesh, links: this.#links }),
         recordsScrubbed: () => this.#scrub.recordsChecked,
       }),
       status: () => this.status(),
       describe: (rights) => this.#describe(rights),
-      members: () => core.directory,
+      members: () => node.directory,
       regions: () => this.#regions(),
       storagePendingMs: () => Math.round(storage.pendingForMs()),
       countError: (code) => this.#adminErrorCounts.set(code, (this.#adminErrorCounts.get(code) ?? 0) + 1),
       stopping: () => this.#stopped !== null,
-      notReadyReason: () => core.notReadyReason,
+      notReadyReason: () => node.notReadyReason,
       hasCaughtUp: () => this.maintenance.hasCaughtUp(),
       rollingNotReadyReason: () => this.maintenance.rollingNotReadyReason(),
     });
@@ -186,7 +186,7 @@ export class NodeServer {
       upgrade: (request, socket, head) => this.#webSockets.upgrade(request, socket, head),
       admits: async (request) =>
         origins.classify(request) !== 'foreign' && this.access.admits(tokenOf(request.headers)),
-      members: () => core.directory,
+      members: () => node.directory,
       regions: () => this.#regions(),
       certificates,
       warn: (message) => this.#parts.log.warn(message),
@@ -194,7 +194,7 @@ export class NodeServer {
     this.#scrub = new BackgroundScrub({
       scrub: (options) => storage.scrub(options),
       intervalMs: config.scrubIntervalMs,
-      onRepeat: () => core.replica?.scrubValues(),
+      onRepeat: () => node.core?.scrubValues(),
       onFailure: (cause) => this.fail(cause),
     });
   }
@@ -206,12 +206,12 @@ export class NodeServer {
 
   /** The feature words that this node currently sends in its peer handshake. */
   get features(): readonly string[] {
-    const version = `cluster-version=${releaseText(this.#core.replica?.status.clusterVersion ?? unversionedRelease)}`;
+    const version = `cluster-version=${releaseText(this.#node.core?.status.clusterVersion ?? unversionedRelease)}`;
     const words = [
       ...handshakeFeatures,
       version,
       ...this.#frontEnds.handshakeFeatures,
-      ...(this.#core.replica?.admissionTokens() ?? []),
+      ...(this.#node.core?.admissionTokens() ?? []),
     ];
     if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.stateFeature];
     if (!this.#isJoining) return words;
@@ -244,18 +244,18 @@ export class NodeServer {
 
   /** Checks that the region is new, before this node votes or serves. `lost` is an earlier start's result. */
   checkBootstrap(lost: NotReadyReason | null, events: BootstrapEvents): void {
-    const reject = (notReadyReason: NotReadyReason): void => this.#core.readiness.setNotReady(notReadyReason);
+    const reject = (notReadyReason: NotReadyReason): void => this.#node.readiness.setNotReady(notReadyReason);
     this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lost, reject });
   }
 
-  /** Starts the replica. With `onCaughtUp`, the node is joining: it catches up, calls `onCaughtUp`, and only then serves. */
-  start(replica: ReplicaLike, onCaughtUp: (() => Promise<void>) | null = null): void {
+  /** Starts the core. With `onCaughtUp`, the node is joining: it catches up, calls `onCaughtUp`, and only then serves. */
+  start(core: NodeCoreLike, onCaughtUp: (() => Promise<void>) | null = null): void {
     const { config, storage, log, certificates, makeLink } = this.#parts;
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
-    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#core.replica);
+    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#node.core);
     logStatusChanges({ ...snapshot(), restoreAwaits: [] }, snapshot, { log, polls: this.#polls });
-    const loop = this.#core.attach(replica, {
+    const loop = this.#node.attach(core, {
       send: (to, messages) => this.#mesh?.send(to, messages),
       link: (effects) => this.#links?.performEffects(effects),
       onDirectory: (entries) => {
@@ -278,16 +278,16 @@ export class NodeServer {
       onFlushed: (effects) => this.#polls.onTurn(effects),
       onFatal: (fatal) => this.#abort(fatal),
     });
-    if (replica.status.historyConflict !== null) return this.#standAside(loop);
+    if (core.status.historyConflict !== null) return this.#standAside(loop);
     this.#mesh = new PeerMesh({
       own: helloOf(this.#parts),
       certificates,
       features: () => this.features,
       contacts: contactsOf(config),
       incarnations: new Incarnations(storage),
-      isMember: (node) => mayBeMember(node, replica.status.node(), this.#core.directory),
-      isReplacement: (hello, theirs) => replica.acceptsReplacement(hello, theirs),
-      clusterVersion: () => replica.status.clusterVersion,
+      isMember: (node) => mayBeMember(node, core.status.node(), this.#node.directory),
+      isReplacement: (hello, theirs) => core.acceptsReplacement(hello, theirs),
+      clusterVersion: () => core.status.clusterVersion,
       limits: config.peerLimits,
       events: {
         peerUp: (node, theirs) => {
@@ -299,7 +299,7 @@ export class NodeServer {
           loop.peerDown(node, reset);
         },
         receive: (from, messages) => {
-          // The replica must have a relayed announcement before the gate releases that region's frames.
+          // The core must have a relayed announcement before the gate releases that region's frames.
           loop.receive(from, messages);
           this.#links?.gate.inspectRelayed(messages);
         },
@@ -310,7 +310,7 @@ export class NodeServer {
         linksChanged: () => this.maintenance.announce(),
         fail: (cause) => loop.fail(cause),
         // After a replacement, a peer that was down may wrongly report that this node has lost its data.
-        incarnationRejectedBy: (by) => this.#core.readiness.setNotReady(lostDataDirectory(config, by)),
+        incarnationRejectedBy: (by) => this.#node.readiness.setNotReady(lostDataDirectory(config, by)),
       },
       random: cryptoRandom(),
       log,
@@ -328,8 +328,8 @@ export class NodeServer {
 
   status(): NodeStatus {
     return (
-      this.#core.replica?.status.node() ?? {
-        node: this.#node,
+      this.#node.core?.status.node() ?? {
+        node: this.#nodeId,
         partitions: [],
         storageFull: this.#storageFull,
         peers: [],
@@ -343,29 +343,29 @@ export class NodeServer {
     this.#storageStalled = isStalled;
     const effect = isStalled ? 'rejecting writes, and its reserve is used up' : 'rejecting writes that need space';
     this.#parts.log.warn({ full }, full ? `the disk is full: ${effect}` : 'the disk has free space again');
-    this.#core.loop?.setStorageFull(full, isStalled);
+    this.#node.loop?.setStorageFull(full, isStalled);
   }
 
   /** Stops the node immediately; see {@link Fatal}. */
   fail(cause: unknown): void {
     this.#failure ??= cause;
-    this.#core.loop?.fail(cause);
+    this.#node.loop?.fail(cause);
   }
 
   /** Removes all other members from the region (`--sole-survivor`), and resolves when that is done. */
   async recoverAsSoleSurvivor(): Promise<void> {
     const isStopped = (): boolean => this.#stopped !== null;
     this.maintenance.isRecovering = true;
-    await continueAsSoleSurvivor(this.#core.requests, {
-      node: this.#node,
-      members: () => this.#core.directory,
+    await continueAsSoleSurvivor(this.#node.requests, {
+      node: this.#nodeId,
+      members: () => this.#node.directory,
       isStopped,
       ...this.#parts,
     });
     this.maintenance.isRecovering = false;
   }
 
-  /** Like {@link fail}, for errors that occur before the replica exists. */
+  /** Like {@link fail}, for errors that occur before the core exists. */
   failBeforeStart(cause: unknown): void {
     if (this.#stopped === null) this.#abort(fatalOf(cause));
   }
@@ -383,7 +383,7 @@ export class NodeServer {
     await this.#parts.storage.close();
   }
 
-  /** Runs the replica for status and backups only. Without connections, the peers count the node as down. */
+  /** Runs the core for status and backups only. Without connections, the peers count the node as down. */
   #standAside(loop: TurnLoop): void {
     loop.start();
     if (this.#failure !== null) loop.fail(this.#failure);
@@ -391,14 +391,14 @@ export class NodeServer {
   }
 
   async #serve(): Promise<void> {
-    await this.#core.serve();
-    this.#core.trackDepartures();
+    await this.#node.serve();
+    this.#node.trackDepartures();
     const exposed = this.#exposureWarning();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
   }
 
   async #serveWhenCaughtUp(onCaughtUp: () => Promise<void>): Promise<void> {
-    await this.#core.catchUp();
+    await this.#node.catchUp();
     await onCaughtUp();
     this.#isJoining = false;
     this.#parts.log.info('the node has caught up with the region and is ready');
@@ -410,23 +410,23 @@ export class NodeServer {
     const startedMs = performance.now();
     const leftMs = (): number => Math.max(0, config.stopMsMax - (performance.now() - startedMs));
     log.info('stopping: transferring leadership');
-    this.#core.readiness.stop();
+    this.#node.readiness.stop();
     this.maintenance.stop();
-    const isStopped = (): boolean => this.#core.loop?.stopped !== false;
-    const transfer = { node: this.#node, status: () => this.status(), isStopped, log };
-    await transferAllLeadership(this.#core.requests, {
+    const isStopped = (): boolean => this.#node.loop?.stopped !== false;
+    const transfer = { node: this.#nodeId, status: () => this.status(), isStopped, log };
+    await transferAllLeadership(this.#node.requests, {
       ...transfer,
       msMax: Math.min(leadershipTransferMsMax, leftMs()),
     });
     const apis = [this.#webSockets, this.#http, this.#frontEnds];
     // A call that waits for a halted partition never finishes, and a long outage would make clients fail over.
-    const isHalted = (this.#core.replica?.status.stoppedPartitions().length ?? 0) > 0;
+    const isHalted = (this.#node.core?.status.stoppedPartitions().length ?? 0) > 0;
     const drainMs = isHalted ? Math.min(haltedDrainMsMax, leftMs()) : leftMs();
     await Promise.all(apis.map((api) => api.stop(drainMs, () => this.#isRemoved)));
     this.#stopBackground();
-    this.#core.loop?.saveApplied();
+    this.#node.loop?.saveApplied();
     this.#mesh?.stop();
-    this.#core.loop?.stop();
+    this.#node.loop?.stop();
     await Promise.all([this.#links?.carrier.link.close(), this.#admin.close(), this.#parts.storage.close()]);
     log.info({ tookMs: Math.round(performance.now() - startedMs) }, 'stopped');
   }
@@ -442,7 +442,7 @@ export class NodeServer {
     this.#scrub.stop();
     this.#polls.stop();
     this.#parts.certificates?.stop();
-    this.#core.stopBackground();
+    this.#node.stopBackground();
     this.#peerListener?.close();
     this.#bootstrapCheck?.stop();
   }
@@ -450,8 +450,8 @@ export class NodeServer {
   #closeConnections(): void {
     this.maintenance.stop();
     this.#stopBackground();
-    this.#core.loop?.stop();
-    this.#core.gateway.terminate();
+    this.#node.loop?.stop();
+    this.#node.gateway.terminate();
     this.#mesh?.terminate();
     this.#links?.carrier.terminate();
     void this.#http.terminate();
@@ -461,7 +461,7 @@ export class NodeServer {
   }
 
   get #isRemoved(): boolean {
-    return this.#core.replica?.status.isRemoved === true;
+    return this.#node.core?.status.isRemoved === true;
   }
 
   #logUnconfiguredRegions(): void {
@@ -478,9 +478,9 @@ export class NodeServer {
   #describe(rights: Rights): object {
     const { config, version, storage, openFiles, memoryLimitBytes } = this.#parts;
     const { replica, incarnation } = storage.identity;
-    const upgrade = this.#core.replica?.status.upgradeStatus() ?? null;
-    const outOfService = this.#core.replica?.status.outOfService().map((one) => visibleTo(rights, one)) ?? [];
-    const started = { outOfService, replica: this.#core.replica, links: this.#links, mesh: this.#mesh };
+    const upgrade = this.#node.core?.status.upgradeStatus() ?? null;
+    const outOfService = this.#node.core?.status.outOfService().map((one) => visibleTo(rights, one)) ?? [];
+    const started = { outOfService, core: this.#node.core, links: this.#links, mesh: this.#mesh };
     return {
       version,
       upgrade,
@@ -495,8 +495,8 @@ export class NodeServer {
       warnings: nodeWarnings(config, { ...started, access: this.access, upgrade, openFiles, memoryLimitBytes }),
       outOfService,
       configuredRegions: configuredRegions(config),
-      notReady: this.#core.notReadyReason?.detail ?? null,
-      clients: this.#core.gateway.connectionCount,
+      notReady: this.#node.notReadyReason?.detail ?? null,
+      clients: this.#node.gateway.connectionCount,
       connectedPeers: this.#mesh?.connected() ?? [],
       cut: this.#mesh?.cutNodes() ?? [],
       link: config.link,
@@ -507,7 +507,7 @@ export class NodeServer {
     };
   }
 
-  #regions(): ReturnType<ReplicaLike['status']['regions']> {
-    return this.#core.replica?.status.regions() ?? [];
+  #regions(): ReturnType<NodeCoreLike['status']['regions']> {
+    return this.#node.core?.status.regions() ?? [];
   }
 }

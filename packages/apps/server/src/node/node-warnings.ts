@@ -1,5 +1,5 @@
 import type { OutOfServiceReplica, UpgradeStatus } from '@skerry/replica';
-import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
+import { keyWarnings, type NodeAccess, type NodeCoreLike, type Warning } from '@skerry/node';
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { differingPeersWarnings } from '../admin/differing-peers.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
@@ -21,7 +21,7 @@ interface WarningSources {
   readonly outOfService: readonly OutOfServiceReplica[];
   readonly openFiles: OpenFiles;
   readonly memoryLimitBytes: number;
-  readonly replica: ReplicaLike | null;
+  readonly core: NodeCoreLike | null;
   readonly links: LinkedRegions | null;
   readonly mesh: PeerMesh | null;
   readonly upgrade: UpgradeStatus | null;
@@ -30,17 +30,17 @@ interface WarningSources {
 /** The warnings in a node's `/status`, which `skerry status` and the console show. */
 export function nodeWarnings(
   config: ServerConfig,
-  { access, outOfService, replica, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
+  { access, outOfService, core, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
 ): Warning[] {
-  const regions = replica?.status.regions() ?? [];
+  const regions = core?.status.regions() ?? [];
   return [
     ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
-    ...(replica === null ? [] : spaceWarnings(config, replica.status.spaceStatus())),
-    ...mismatchWarnings(config.node, replica?.status.mismatches() ?? []),
-    ...differingPeersWarnings(config.node, replica?.status.differingPeers ?? []),
-    ...(replica?.status.placementWarnings() ?? []),
-    ...(replica?.status.housekeepingStalls().map(housekeepingWarning) ?? []),
-    ...(replica === null ? [] : clockWarnings(config.node, replica.status.clockStatus())),
+    ...(core === null ? [] : spaceWarnings(config, core.status.spaceStatus())),
+    ...mismatchWarnings(config.node, core?.status.mismatches() ?? []),
+    ...differingPeersWarnings(config.node, core?.status.differingPeers ?? []),
+    ...(core?.status.placementWarnings() ?? []),
+    ...(core?.status.housekeepingStalls().map(housekeepingWarning) ?? []),
+    ...(core === null ? [] : clockWarnings(config.node, core.status.clockStatus())),
     ...regionClockWarnings(config.region, regions),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),

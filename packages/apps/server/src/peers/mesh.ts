@@ -334,7 +334,7 @@ export class PeerMesh {
     if (existing !== undefined) {
       const restarted = existing.process !== link.process;
       existing.close('DUPLICATE', 'replaced by a newer connection');
-      // Messages in flight on the old connection are lost, so the replica must resend them.
+      // Messages in flight on the old connection are lost, so the core must resend them.
       events.peerDown(link.node, restarted);
     }
     log.info({ peer: link.node, dialledHere: link.dialledHere }, 'connected to a peer');

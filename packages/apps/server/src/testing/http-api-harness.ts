@@ -19,7 +19,7 @@ export class HttpApiHarness {
   cancelled = 0;
   /** Error codes that were counted. */
   readonly codes: string[] = [];
-  /** Produces the replica's response. Null leaves the request open. */
+  /** Produces the core's response. Null leaves the request open. */
   reply: (request: ClientRequest) => Answer | null;
   seen: Seen = { version: 0, partitions: [] };
   readonly api: HttpApi;

@@ -1,18 +1,18 @@
 import { replicaId } from '@skerry/base';
-import { MemoryStorage, type ReplicaOptions, type StorageEvents } from '@skerry/replica';
+import { MemoryStorage, type CoreOptions, type StorageEvents } from '@skerry/replica';
 import { loadConfig } from '../config/config.ts';
 import type { Fatal } from '../../../node/src/runtime/fatal.ts';
 import type { NodeStorage } from '../node/node-server.ts';
 import { startServer, type RunningServer } from '../server.ts';
-import { FakeReplica } from '../../../node/src/testing/fake-replica.ts';
+import { FakeCore } from '../../../node/src/testing/fake-core.ts';
 import { silentLog } from '../../../node/src/testing/logs.ts';
 import { instantStorage } from './mesh-harness.ts';
 
 export interface TestServer extends RunningServer {
-  readonly replica: FakeReplica;
+  readonly core: FakeCore;
   readonly fatals: Fatal[];
   readonly storageEvents: StorageEvents;
-  readonly replicaOptions: ReplicaOptions;
+  readonly coreOptions: CoreOptions;
   /** The client port as an HTTP URL: `http://127.0.0.1:port`. */
   readonly httpUrl: string;
 }
@@ -22,10 +22,10 @@ export async function startTestServer(
   options: Readonly<Record<string, unknown>> = {},
   storageChange: Partial<NodeStorage> = {},
 ): Promise<TestServer> {
-  const replica = new FakeReplica();
+  const core = new FakeCore();
   const fatals: Fatal[] = [];
   let storageEvents: StorageEvents | null = null;
-  let replicaOptions: ReplicaOptions | null = null;
+  let coreOptions: CoreOptions | null = null;
   const config = loadConfig({
     file: {
       node: 'fake',
@@ -52,19 +52,19 @@ export async function startTestServer(
         storageEvents = events;
         return { ...testStorage(), ...storageChange };
       },
-      makeReplica: (made) => {
-        replicaOptions = made;
-        return replica;
+      makeCore: (made) => {
+        coreOptions = made;
+        return core;
       },
     },
   );
-  if (storageEvents === null || replicaOptions === null) throw new Error('the parts were not made');
+  if (storageEvents === null || coreOptions === null) throw new Error('the parts were not made');
   return {
     ...server,
-    replica,
+    core,
     fatals,
     storageEvents,
-    replicaOptions,
+    coreOptions,
     httpUrl: server.clientUrl.replace('ws:', 'http:'),
   };
 }

@@ -25,8 +25,8 @@ test.for([1, 3])(
     cluster.stop('north');
     for (const region of cluster.regions) for (const machine of region.machines.values()) region.start(machine);
     await cluster.advance(5_000);
-    for (const { replica } of cluster.regions[0]?.machines.values() ?? [])
-      expect(replica?.status.outOfService()).toMatchObject([{ kind: 'halted', partition: 0 }]);
+    for (const { core } of cluster.regions[0]?.machines.values() ?? [])
+      expect(core?.status.outOfService()).toMatchObject([{ kind: 'halted', partition: 0 }]);
 
     await expect(cluster.connect('north', { accessToken: `${accessToken.slice(0, -4)}AAAA` })).rejects.toMatchObject({
       code: 'UNAUTHENTICATED',

@@ -30,7 +30,7 @@ export class PublishQueue {
 
   /** Records that the replica offers a batch. Returns false if the queue has its entries, whose acknowledgment is only late. */
   offer({ first, last }: LogBatch): boolean {
-    // The replica starts again at the first entry that it still needs to publish.
+    // The core starts again at the first entry that it still needs to publish.
     if (first <= this.#lastOffered || first <= this.#accepted + 1) this.#hasGap = this.#isQueued(last) && this.#hasGap;
     this.#lastOffered = last;
     return !this.#isQueued(last);

@@ -2,16 +2,16 @@ import type { Responder } from '../turn/responder.ts';
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
 import { isJoining, joiningConfig } from '../group/membership.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { changedTraits } from '../placement/traits.ts';
-import type { DirectoryEntry } from '../replica-api.ts';
+import type { DirectoryEntry } from '../core-api.ts';
 import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes, type Command } from '../state/command.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 import { usableAddresses, addressFields } from '../validation/addresses.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { changeTimedOut } from '../writes/answers.ts';
 import { QuorumGuard } from './quorum-guard.ts';
@@ -35,8 +35,8 @@ const remoteStatusFields = { role: 'elsewhere', commit: 0, applied: 0, firstInde
 /** Manages the member directory, membership changes and leadership transfers, and reports the node's status. */
 export class Admin {
   readonly replacements: Replacements;
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   readonly #removal: RemovalDetector;
   readonly #guard: QuorumGuard;
@@ -46,23 +46,23 @@ export class Admin {
   readonly #lastKnownMembers: Map<NodeId, MemberRecord> = new Map();
   #lastAnnounceMs = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
-    this.#removal = new RemovalDetector(turn, partitions);
-    this.#guard = new QuorumGuard(turn, { partitions, places, members: () => this.#directory });
-    this.replacements = new Replacements(turn, partitions, places);
+    this.#removal = new RemovalDetector(nodeContext, replicas);
+    this.#guard = new QuorumGuard(nodeContext, { replicas, places, members: () => this.#directory });
+    this.replacements = new Replacements(nodeContext, replicas, places);
   }
 
   membersChanged(): void {
     for (const member of this.#directory) this.#lastKnownMembers.set(member.node, member);
-    this.#directory = this.#partitions[0]?.state.members.all() ?? [];
+    this.#directory = this.#replicas[0]?.state.members.all() ?? [];
     this.replacements.membersChanged(this.#directory);
-    const table = this.#partitions[0]?.state.placement.table() ?? null;
+    const table = this.#replicas[0]?.state.placement.table() ?? null;
     this.#places.setTable(table, this.#directory);
     // A partition that a split created keeps its current voters until the placement table lists it.
-    for (const { id, membership, config } of this.#partitions)
+    for (const { id, membership, config } of this.#replicas)
       membership.setDesired(
         this.#directory,
         table === null || id === 0 ? null : (table.holders.get(id) ?? config.voters),
@@ -92,7 +92,7 @@ export class Admin {
   takeDirectory(): readonly DirectoryEntry[] | null {
     if (!this.#isDirectoryChanged) return null;
     this.#isDirectoryChanged = false;
-    const config = this.#partitions[0]?.config;
+    const config = this.#replicas[0]?.config;
     return [...this.#directory, ...this.#leavingMembers()].map((member) => {
       const { node, learner } = member;
       const isVoter = config?.voters.includes(node) ?? !learner;
@@ -133,7 +133,7 @@ export class Admin {
 
   /** Proposes this node's identity, addresses and traits until the directory has them. */
   tick(): void {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     if (now.monoMs - this.#lastAnnounceMs < retryEveryMs) return;
     this.#lastAnnounceMs = now.monoMs;
     this.#removal.tick(this.#directory);
@@ -154,17 +154,17 @@ export class Admin {
     if (refusal === null) return null;
     // Confirm the refusal after a linearizable read. This node may be stale, and a client that retries a removal treats
     // `MEMBER_UNKNOWN` as success.
-    const startMs = this.#turn.now.monoMs;
+    const startMs = this.#nodeContext.now.monoMs;
     let isRechecked = false;
     const serve = (): void => {
       isRechecked = true;
-      const leftMs = timeoutMs === null ? null : timeoutMs - (this.#turn.now.monoMs - startMs);
+      const leftMs = timeoutMs === null ? null : timeoutMs - (this.#nodeContext.now.monoMs - startMs);
       const confirmed = responder.isOpen() ? this.#changeMembers(operation, leftMs, responder) : null;
       if (confirmed !== null) responder.answer({ ...confirmed, kind: 'error' });
     };
-    this.#partitions[0]?.linearize({ serve, isOpen: responder.isOpen });
+    this.#replicas[0]?.linearize({ serve, isOpen: responder.isOpen });
     if (timeoutMs !== null)
-      this.#turn.atDeadline(startMs + timeoutMs, responder.isOpen, () => {
+      this.#nodeContext.atDeadline(startMs + timeoutMs, responder.isOpen, () => {
         if (!isRechecked)
           responder.answer({
             kind: 'error',
@@ -177,44 +177,44 @@ export class Admin {
 
   status(): NodeStatus {
     return {
-      node: this.#turn.options.node,
-      storageFull: this.#turn.storageFull,
-      peers: [...this.#turn.connected].filter((node) => this.#turn.canReach(node)).sort(),
-      partitions: this.#partitions.map((partition) => this.#statusOf(partition)),
-      timeMs: Math.max(0, Math.floor(this.#turn.clocks.wallMs())),
-      ...(isAtLeast(this.#turn.versions.cluster, 7) && { acceptsDeadlines: true }),
+      node: this.#nodeContext.options.node,
+      storageFull: this.#nodeContext.storageFull,
+      peers: [...this.#nodeContext.connected].filter((node) => this.#nodeContext.canReach(node)).sort(),
+      partitions: this.#replicas.map((replica) => this.#statusOf(replica)),
+      timeMs: Math.max(0, Math.floor(this.#nodeContext.clocks.wallMs())),
+      ...(isAtLeast(this.#nodeContext.versions.cluster, 7) && { acceptsDeadlines: true }),
     };
   }
 
-  #statusOf(partition: Partition): NodeStatus['partitions'][number] {
-    const { slices } = this.#turn;
-    if (!slices.has(partition.id)) {
+  #statusOf(replica: Replica): NodeStatus['partitions'][number] {
+    const { slices } = this.#nodeContext;
+    if (!slices.has(replica.id)) {
       // This partition awaits a split, so its parent still serves its keys.
-      const parentStatus = this.#statusOf(this.#partitions[parentOf(partition.id, slices.roots).id] as Partition);
-      return { ...parentStatus, ...remoteStatusFields, partition: partition.id, pending: 0 };
+      const parentStatus = this.#statusOf(this.#replicas[parentOf(replica.id, slices.roots).id] as Replica);
+      return { ...parentStatus, ...remoteStatusFields, partition: replica.id, pending: 0 };
     }
-    const { role, term, commit, firstIndex, lastIndex, config } = partition.driveRaft().status();
-    if (!this.#places.isHosted(partition.id)) return this.#remoteStatus(partition);
+    const { role, term, commit, firstIndex, lastIndex, config } = replica.driveRaft().status();
+    if (!this.#places.isHosted(replica.id)) return this.#remoteStatus(replica);
     return {
-      partition: partition.id,
-      role: partition.outOfService?.kind ?? role,
+      partition: replica.id,
+      role: replica.outOfService?.kind ?? role,
       term,
-      leader: partition.leader,
+      leader: replica.leader,
       commit,
-      applied: partition.state.applied,
+      applied: replica.state.applied,
       firstIndex,
       lastIndex,
-      pending: partition.pending.count,
+      pending: replica.pending.count,
       voters: config.voters,
       learners: config.learners,
-      quorum: partition.canPropose,
+      quorum: replica.canPropose,
     };
   }
 
   /** The status of a partition that this node does not host, as its leader last reported it. */
-  #remoteStatus({ id, pending }: Partition): NodeStatus['partitions'][number] {
+  #remoteStatus({ id, pending }: Replica): NodeStatus['partitions'][number] {
     const group = this.#places.groupOf(id);
-    const leader = group === null || this.#turn.dead?.has(group.leader) === true ? null : group.leader;
+    const leader = group === null || this.#nodeContext.dead?.has(group.leader) === true ? null : group.leader;
     return {
       partition: id,
       ...remoteStatusFields,
@@ -223,7 +223,7 @@ export class Admin {
       pending: pending.count,
       voters: group?.voters ?? [],
       learners: group?.learners ?? [],
-      quorum: leader !== null && this.#turn.canReach(leader),
+      quorum: leader !== null && this.#nodeContext.canReach(leader),
     };
   }
 
@@ -264,7 +264,7 @@ export class Admin {
   #nextRemovalCommand(node: NodeId): Command {
     const { table } = this.#places;
     const isMember = this.#directory.some((member) => member.node === node);
-    if (table === null || !isMember || this.#partitions.every(({ id }) => id === 0 || this.#places.isDrained(id, node)))
+    if (table === null || !isMember || this.#replicas.every(({ id }) => id === 0 || this.#places.isDrained(id, node)))
       return { kind: 'memberRemove', node };
     return { kind: 'placementRules', rules: { copies: table.copies, drained: [...new Set([...table.drained, node])] } };
   }
@@ -276,11 +276,11 @@ export class Admin {
   #hasLeft(node: NodeId): boolean {
     if (this.#directory.some((member) => member.node === node)) return false;
     return (
-      node === this.#turn.options.node ||
+      node === this.#nodeContext.options.node ||
       (this.#places.hosted.every(
         ({ config, isConfigDurable }) => isConfigDurable && !membersOf(config).includes(node),
       ) &&
-        this.#partitions.every(({ id }) => this.#places.isHosted(id) || this.#places.isRemovedFrom(id, node)))
+        this.#replicas.every(({ id }) => this.#places.isHosted(id) || this.#places.isRemovedFrom(id, node)))
     );
   }
 
@@ -289,9 +289,9 @@ export class Admin {
     timeoutMs: number | null,
     responder: Responder,
   ): Refusal | null {
-    const named = this.#partitions.filter(({ id, leader, config }) => {
+    const named = this.#replicas.filter(({ id, leader, config }) => {
       if (partition !== null) return id === partition;
-      if (to === null) return leader === this.#turn.options.node;
+      if (to === null) return leader === this.#nodeContext.options.node;
       return this.#places.isHosted(id) && config.voters.includes(to);
     });
     if (partition !== null && named.length === 0)
@@ -304,14 +304,14 @@ export class Admin {
       };
     if (to !== null && !chosen.some(({ config }) => config.voters.includes(to)))
       return { code: 'MEMBER_UNKNOWN', detail: `${to} is not a voter` };
-    const before: Map<Partition, NodeId | null> = new Map(chosen.map((one) => [one, one.leader]));
-    const isMoved = (one: Partition): boolean =>
+    const before: Map<Replica, NodeId | null> = new Map(chosen.map((one) => [one, one.leader]));
+    const isMoved = (one: Replica): boolean =>
       one.leader !== null && (to === null ? one.leader !== before.get(one) : one.leader === to);
     const act = (): void => {
       for (const one of chosen) {
         if (isMoved(one)) continue;
         if (one.isLeader) one.transferLeadership(to);
-        else if (one.leader !== null) this.#turn.send(one.leader, { kind: 'transfer', partition: one.id, to });
+        else if (one.leader !== null) this.#nodeContext.send(one.leader, { kind: 'transfer', partition: one.id, to });
       }
     };
     this.retryUntil({ isDone: () => chosen.every(isMoved), act, timeoutMs, responder });
@@ -320,10 +320,10 @@ export class Admin {
 
   /** Repeats `act` until `isDone`, which is checked every `pollMs` (by default, in every tick). Responds then, or at the deadline. */
   retryUntil({ isDone, act, timeoutMs, responder, pollMs = 0 }: RetryGoal): void {
-    const startMs = this.#turn.now.monoMs;
+    const startMs = this.#nodeContext.now.monoMs;
     let lastAttemptMs = Number.NEGATIVE_INFINITY;
     const step = (): void => {
-      const { monoMs } = this.#turn.now;
+      const { monoMs } = this.#nodeContext.now;
       if (!responder.isOpen()) return;
       if (isDone()) return responder.answer({ kind: 'done' });
       if (timeoutMs !== null && monoMs - startMs >= timeoutMs) return responder.answer(changeTimedOut);
@@ -331,20 +331,20 @@ export class Admin {
         lastAttemptMs = monoMs;
         act();
       }
-      this.#turn.at(monoMs + pollMs, step);
+      this.#nodeContext.at(monoMs + pollMs, step);
     };
     step();
   }
 
   /** Proposes a command to partition 0 through its leader. */
   propose(command: Command): void {
-    const partition = this.#partitions[0];
-    if (partition === undefined || !partition.canPropose || partition.leader === null) return;
-    if (partition.isLeader) partition.proposals.proposeOwn(command);
+    const replica = this.#replicas[0];
+    if (replica === undefined || !replica.canPropose || replica.leader === null) return;
+    if (replica.isLeader) replica.proposals.proposeOwn(command);
     else
-      this.#turn.send(partition.leader, {
+      this.#nodeContext.send(replica.leader, {
         kind: 'forward',
-        partition: partition.id,
+        partition: replica.id,
         number: 0,
         commands: [commandBytes(command)],
       });

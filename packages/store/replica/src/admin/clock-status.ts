@@ -1,4 +1,4 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Clocks } from '../timing/clocks.ts';
 import type { ClockJump } from '../timing/steady-clock.ts';
 
@@ -10,8 +10,8 @@ export interface ClockStatus {
   readonly jump: ClockJump | null;
 }
 
-export function clockStatus(clocks: Clocks, partitions: readonly Partition[]): ClockStatus {
+export function clockStatus(clocks: Clocks, replicas: readonly Replica[]): ClockStatus {
   const nowMs = clocks.wallMs();
-  const newestMs = partitions.reduce((latest, { state }) => Math.max(latest, state.header.clock.wallMs), nowMs);
+  const newestMs = replicas.reduce((latest, { state }) => Math.max(latest, state.header.clock.wallMs), nowMs);
   return { nowMs, stampsAheadMs: newestMs - nowMs, jump: clocks.jump };
 }

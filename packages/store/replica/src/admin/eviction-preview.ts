@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 
@@ -7,11 +7,11 @@ import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 const recordsPerStep = 1_024;
 
 /** Finds the keys that are attached to a region's leases, which its eviction deletes. Yields the keys of each step. */
-export function* leasedKeys(partitions: readonly Partition[], region: RegionId): Generator<readonly string[], void> {
-  for (const partition of partitions) {
+export function* leasedKeys(replicas: readonly Replica[], region: RegionId): Generator<readonly string[], void> {
+  for (const replica of replicas) {
     for (let after: string | null = ''; after !== null;) {
       // A snapshot may replace the state between two steps.
-      const { state } = partition;
+      const { state } = replica;
       const { userFrom, userTo } = state.keys;
       const found: string[] = [];
       const from: string = userFrom + after;

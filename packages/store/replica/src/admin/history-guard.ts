@@ -1,8 +1,8 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { HistoryDifference, HistoryNotice, PartitionMarks } from '../messages/history-notices.ts';
 import { isRaftGroupMessage, type PeerMessage } from '../messages/peer-message.ts';
-import type { Partition } from '../partition.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Replica } from '../replica.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 const repeatEveryMs = 200;
 /** A leader that was deposed or paused stops claiming a majority within an election timeout. A claim must last this many. */
@@ -28,16 +28,16 @@ interface Difference {
  *    while its own has had none.
  */
 export class HistoryGuard {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #differences: Map<NodeId, Map<PartitionId, Difference>> = new Map();
   /** The peers that are ignored in a partition while this node leads it in `term`; see {@link #doubt}. */
-  #doubts: { readonly peer: NodeId; readonly partition: Partition; readonly term: number }[] = [];
+  #doubts: { readonly peer: NodeId; readonly replica: Replica; readonly term: number }[] = [];
   #reportedMs = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   /** The connected peers whose histories conflict with this node's. */
@@ -48,10 +48,10 @@ export class HistoryGuard {
   /** Call it before anything else is sent on the connection. */
   peerUp(peer: NodeId): void {
     this.forget(peer);
-    const partitions = this.#partitions
+    const partitions = this.#replicas
       .map(({ id, raft }) => ({ partition: id, marks: raft.historyMarks() }))
       .filter(({ marks }) => marks.length > 0);
-    this.#turn.send(peer, { kind: 'history', partitions });
+    this.#nodeContext.send(peer, { kind: 'history', partitions });
   }
 
   /** The peer may return with another data directory. */
@@ -67,12 +67,11 @@ export class HistoryGuard {
 
   #receiveMarks(from: NodeId, partitions: readonly PartitionMarks[]): void {
     for (const { partition: id, marks } of partitions) {
-      const partition = this.#partitions[id];
-      if (partition === undefined) continue;
-      const index = partition.raft.conflictWith(marks);
+      const replica = this.#replicas[id];
+      if (replica === undefined) continue;
+      const index = replica.raft.conflictWith(marks);
       if (index !== null) this.recordConflict(from, id, index);
-      else if (partition.isLeader && (marks[0]?.index ?? 0) > partition.raft.lastPosition.index)
-        this.#doubt(from, partition);
+      else if (replica.isLeader && (marks[0]?.index ?? 0) > replica.raft.lastPosition.index) this.#doubt(from, replica);
     }
   }
 
@@ -80,27 +79,27 @@ export class HistoryGuard {
    * The peer has compacted its log beyond the end of this leader's, so they have no entry to compare. Either this node is
    * deposed, or the histories differ. A majority that still confirms its leadership proves the latter.
    */
-  #doubt(peer: NodeId, partition: Partition): void {
-    if (!partition.canPropose) return;
-    const doubt = { peer, partition, term: partition.currentTerm };
-    const index = partition.raft.lastPosition.index + 1;
+  #doubt(peer: NodeId, replica: Replica): void {
+    if (!replica.canPropose) return;
+    const doubt = { peer, replica, term: replica.currentTerm };
+    const index = replica.raft.lastPosition.index + 1;
     this.#doubts.push(doubt);
-    const isOpen = (): boolean => this.#doubts.includes(doubt) && leadsIn(partition, doubt.term);
+    const isOpen = (): boolean => this.#doubts.includes(doubt) && leadsIn(replica, doubt.term);
     const serve = (): void => {
-      if (isOpen()) this.recordConflict(peer, partition.id, index);
+      if (isOpen()) this.recordConflict(peer, replica.id, index);
     };
-    partition.linearize({ serve, isOpen });
+    replica.linearize({ serve, isOpen });
   }
 
   recordConflict(peer: NodeId, partition: PartitionId, index: number): void {
     const differences = this.#differences.get(peer) ?? new Map<PartitionId, Difference>();
-    if (differences.has(partition) || !this.#turn.connected.has(peer)) return;
+    if (differences.has(partition) || !this.#nodeContext.connected.has(peer)) return;
     this.#differences.set(peer, differences.set(partition, { index, claim: null }));
     this.#report(peer, differences);
   }
 
   #receiveDifferences(from: NodeId, differences: readonly HistoryDifference[]): void {
-    const known = differences.filter(({ partition }) => partition < this.#partitions.length);
+    const known = differences.filter(({ partition }) => partition < this.#replicas.length);
     for (const { partition, index } of known) this.recordConflict(from, partition, index);
     for (const { partition, leader } of known) this.#recordClaim(from, partition, leader);
   }
@@ -113,21 +112,21 @@ export class HistoryGuard {
     if (this.#differences.has(from)) return false;
     if (!isRaftGroupMessage(message) || !('partition' in message)) return true;
     return !this.#doubts.some(
-      ({ peer, partition, term }) => peer === from && partition.id === message.partition && leadsIn(partition, term),
+      ({ peer, replica, term }) => peer === from && replica.id === message.partition && leadsIn(replica, term),
     );
   }
 
   /** A leader that has compacted the conflict must not overwrite a replica in which another peer has seen it. */
   #admitsSnapshot(from: NodeId, { partition, meta }: Extract<PeerMessage, { kind: 'chunk' }>): boolean {
-    const index = this.#partitions[partition]?.raft.conflictWith([{ ...meta, checksum: null }]) ?? null;
+    const index = this.#replicas[partition]?.raft.conflictWith([{ ...meta, checksum: null }]) ?? null;
     if (index !== null) this.recordConflict(from, partition, index);
     return ![...this.#differences.values()].some((differences) => differences.has(partition));
   }
 
   tick(): void {
-    if (this.#doubts.length > 0) this.#doubts = this.#doubts.filter(({ partition, term }) => leadsIn(partition, term));
-    if (this.#differences.size === 0 || this.#turn.now.monoMs - this.#reportedMs < repeatEveryMs) return;
-    this.#reportedMs = this.#turn.now.monoMs;
+    if (this.#doubts.length > 0) this.#doubts = this.#doubts.filter(({ replica, term }) => leadsIn(replica, term));
+    if (this.#differences.size === 0 || this.#nodeContext.now.monoMs - this.#reportedMs < repeatEveryMs) return;
+    this.#reportedMs = this.#nodeContext.now.monoMs;
     for (const [peer, differences] of this.#differences) this.#report(peer, differences);
   }
 
@@ -137,12 +136,12 @@ export class HistoryGuard {
       index,
       leader: this.#workingLeaderOf(partition),
     }));
-    this.#turn.send(peer, { kind: 'historyDiffers', differences });
+    this.#nodeContext.send(peer, { kind: 'historyDiffers', differences });
   }
 
   /** The partition's leader, if it has a majority and this node shares its history. */
   #workingLeaderOf(id: PartitionId): NodeId | null {
-    const { leader, canPropose, raft } = this.#partitions[id] as Partition;
+    const { leader, canPropose, raft } = this.#replicas[id] as Replica;
     return leader !== null && canPropose && raft.isCurrent && !this.#differences.has(leader) ? leader : null;
   }
 
@@ -153,7 +152,7 @@ export class HistoryGuard {
       difference.claim = null;
       return;
     }
-    const { now, options, roundTrips } = this.#turn;
+    const { now, options, roundTrips } = this.#nodeContext;
     const { claim } = difference;
     const firstMs = claim !== null && now.monoMs - claim.lastMs <= gapMsMax ? claim.firstMs : now.monoMs;
     difference.claim = { leader, firstMs, lastMs: now.monoMs };
@@ -168,19 +167,21 @@ export class HistoryGuard {
         if (claim !== null && index < (conflicts.get(partition)?.index ?? Number.POSITIVE_INFINITY))
           conflicts.set(partition, { index, leader: claim.leader });
     this.#differences.clear();
-    this.#turn.historyConflict.record(Array.from(conflicts, ([partition, conflict]) => ({ partition, ...conflict })));
+    this.#nodeContext.historyConflict.record(
+      Array.from(conflicts, ([partition, conflict]) => ({ partition, ...conflict })),
+    );
     // The stored commit index lags, and a later start with a recovery flag must know how far this history is committed.
-    for (const partition of this.#partitions) partition.persistCommit();
+    for (const replica of this.#replicas) replica.persistCommit();
     this.markConflictingReplicas();
   }
 
   /** Takes the replicas out of service for which the node stands aside, if it does. */
   markConflictingReplicas(): void {
-    for (const { partition, index, leader } of this.#turn.historyConflict.value ?? [])
-      this.#partitions[partition]?.setOutOfService({ kind: 'conflicting', index, leader });
+    for (const { partition, index, leader } of this.#nodeContext.historyConflict.value ?? [])
+      this.#replicas[partition]?.setOutOfService({ kind: 'conflicting', index, leader });
   }
 }
 
-function leadsIn({ isLeader, currentTerm }: Partition, term: number): boolean {
+function leadsIn({ isLeader, currentTerm }: Replica, term: number): boolean {
   return isLeader && currentTerm === term;
 }

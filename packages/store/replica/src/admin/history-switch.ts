@@ -1,5 +1,5 @@
 import type { Answer } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Refusal } from '../validation/validate.ts';
 import type { Admin } from './admin.ts';
@@ -9,7 +9,7 @@ const pollMs = 20;
 
 export interface HistorySwitchParts {
   /** Partition 0. */
-  readonly first: Partition;
+  readonly first: Replica;
   readonly admin: Admin;
   /** Makes a consistent read of every partition's history status. */
   readonly status: (responder: Responder) => void;
@@ -24,8 +24,8 @@ export function switchHistory(
   isEnabled: boolean,
   { timeoutMs, responder }: { readonly timeoutMs: number | null; readonly responder: Responder },
 ): Refusal | null {
-  const { turn } = first;
-  const frontEnd = isEnabled ? null : frontEndIn([turn.options.region], first);
+  const { nodeContext } = first;
+  const frontEnd = isEnabled ? null : frontEndIn([nodeContext.options.region], first);
   if (frontEnd !== null)
     return {
       code: 'BAD_REQUEST',
@@ -38,12 +38,12 @@ export function switchHistory(
       answer(answer) {
         if (answer.kind === 'historyStatus' && answer.partitions.every(({ enabled }) => enabled === isEnabled))
           finalStatus = answer;
-        else turn.at(turn.now.monoMs + pollMs, () => responder.isOpen() && poll());
+        else nodeContext.at(nodeContext.now.monoMs + pollMs, () => responder.isOpen() && poll());
       },
     });
   const act = (): void => {
     const { generation, isEnabled: now } = first.regionState.history;
-    const bytesMax = Math.floor(turn.options.limits.historyBytesMax / turn.slices.count);
+    const bytesMax = Math.floor(nodeContext.options.limits.historyBytesMax / nodeContext.slices.count);
     if (now !== isEnabled) admin.propose({ kind: 'historySwitch', generation: generation + 1, isEnabled, bytesMax });
   };
   const answer = (fallback: Answer): void => responder.answer(finalStatus ?? fallback);

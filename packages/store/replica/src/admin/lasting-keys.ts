@@ -1,6 +1,6 @@
 import { prefixEnd } from '@skerry/api';
 import { valueVersion, valueType } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
 import { versionOf } from '../state/public-ids.ts';
 import type { StateMachine } from '../state/state-machine.ts';
@@ -22,14 +22,14 @@ const recordsPerStep = 256;
 
 /** Finds the keys that no lease will delete in time, in the partitions that this node leads. Yields the keys of each step. */
 export function* lastingKeys(
-  partitions: readonly Partition[],
+  replicas: readonly Replica[],
   { prefix, ttlMsMax }: LastingKeysQuery,
 ): Generator<readonly LastingKey[], void> {
   const end = prefixEnd(prefix);
-  for (const partition of partitions) {
-    for (let after: string | null = prefix; after !== null && partition.isLeader;) {
+  for (const replica of replicas) {
+    for (let after: string | null = prefix; after !== null && replica.isLeader;) {
       // A snapshot may replace the state between two steps.
-      const { state } = partition;
+      const { state } = replica;
       const { userFrom, userTo } = state.keys;
       const from: string = userFrom + after;
       const range = { from, to: end === null ? userTo : userFrom + end, limit: recordsPerStep };

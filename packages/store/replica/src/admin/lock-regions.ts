@@ -1,11 +1,11 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import type { Answer, LockRegionOperation } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
 import { lockRegionRules } from '../state/lock-regions/status.ts';
 import { frontEndsOf, hasUnsavedLockState, readLockState } from '../state/lock-regions/stored.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { changeTimedOut, errorAnswer, writeAnswer } from '../writes/answers.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';
@@ -22,8 +22,8 @@ const ownCommandTimeoutMs = 2_000;
  * records which nodes serve the etcd or Consul API.
  */
 export class LockRegions {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #admin: Admin;
   #lastCheckMs = Number.NEGATIVE_INFINITY;
   /** The applied index at which the leader last found no step to take. */
@@ -32,14 +32,14 @@ export class LockRegions {
   #withoutRulesAt = '';
   #isWriting = false;
 
-  constructor(turn: Turn, partitions: readonly Partition[], admin: Admin) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], admin: Admin) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#admin = admin;
   }
 
   tick(): void {
-    const { now } = this.#turn;
+    const { now } = this.#nodeContext;
     if (this.#isWriting || now.monoMs - this.#lastCheckMs < checkEveryMs || !this.#isSinglePartition) return;
     this.#lastCheckMs = now.monoMs;
     const { canPropose, writes } = this.#partitionZero;
@@ -58,11 +58,11 @@ export class LockRegions {
     // The shared IDs keep no results, so a request gets a session of its own.
     const id = { client: newInternalClientId(this.#partitionZero), sequence: 1, answeredBelow: 0 };
     const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
-    const startMs = this.#turn.now.monoMs;
+    const startMs = this.#nodeContext.now.monoMs;
     const waiter = new ProxyWaiter(responder.isOpen, (outcome) => {
       if (outcome.kind !== 'error' || outcome.code !== 'SESSION_EXPIRED') return responder.answer(answerOf(outcome));
       // The command waited for longer than a new session is accepted, and had no effect.
-      const leftMs = timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - this.#turn.now.monoMs);
+      const leftMs = timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - this.#nodeContext.now.monoMs);
       const refusal = this.request(operation, leftMs, responder);
       if (refusal !== null) responder.answer(errorAnswer(refusal.code, refusal.detail));
     });
@@ -70,13 +70,13 @@ export class LockRegions {
     return null;
   }
 
-  get #partitionZero(): Partition {
-    return this.#partitions[0] as Partition;
+  get #partitionZero(): Replica {
+    return this.#replicas[0] as Replica;
   }
 
   /** True if the cluster has one partition and no split has begun. */
   get #isSinglePartition(): boolean {
-    return this.#turn.slices.count === 1 && this.#partitionZero.state.header.split.modulus === 0;
+    return this.#nodeContext.slices.count === 1 && this.#partitionZero.state.header.split.modulus === 0;
   }
 
   #list(timeoutMs: number | null, { isOpen, answer }: Responder): void {
@@ -87,7 +87,7 @@ export class LockRegions {
       });
     this.#partitionZero.linearize({ isOpen, serve });
     if (timeoutMs !== null)
-      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
+      this.#nodeContext.atDeadline(this.#nodeContext.now.monoMs + timeoutMs, isOpen, () =>
         answer(errorAnswer('NO_LEADER', 'the region has no quorum')),
       );
   }
@@ -111,7 +111,7 @@ export class LockRegions {
    */
   #frontEndChange(): { readonly node: NodeId; readonly isServing: boolean } | null {
     const { state, isLeader } = this.#partitionZero;
-    const { node: own, region, hasFrontEnd = false } = this.#turn.options;
+    const { node: own, region, hasFrontEnd = false } = this.#nodeContext.options;
     const members = this.#admin.members.map(({ node }) => node);
     if (!members.includes(own)) return null;
     const listed = frontEndsOf(state, region);
@@ -131,8 +131,8 @@ export class LockRegions {
  * Describes, for an error message, the first node in `regions` that serves the etcd or Consul API. Returns null if
  * there is none.
  */
-export function frontEndIn(regions: readonly RegionId[], { state, turn }: Partition): string | null {
-  const { node: own, region: ownRegion, hasFrontEnd } = turn.options;
+export function frontEndIn(regions: readonly RegionId[], { state, nodeContext }: Replica): string | null {
+  const { node: own, region: ownRegion, hasFrontEnd } = nodeContext.options;
   if (hasFrontEnd === true) return `node ${own} of ${ownRegion}`;
   const found = regions.flatMap((region) => frontEndsOf(state, region).map((node) => `node ${node} of ${region}`));
   return found[0] ?? null;

@@ -1,13 +1,12 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 
 /** Sums the metrics of a node's partitions. See `CoreStatus.metrics`. */
 export function partitionMetrics(
-  partitions: readonly Partition[],
+  replicas: readonly Replica[],
 ): Readonly<Record<string, number>> & { readonly region_frames_malformed_total: number } {
-  const sum = (of: (partition: Partition) => number): number =>
-    partitions.reduce((total, partition) => total + of(partition), 0);
+  const sum = (of: (replica: Replica) => number): number => replicas.reduce((total, replica) => total + of(replica), 0);
   const maxSeconds = (ms: readonly number[]): number => Math.max(0, ...ms) / 1_000;
-  const monitors = partitions.map(({ proposals }) => proposals.housekeeping);
+  const monitors = replicas.map(({ proposals }) => proposals.housekeeping);
   return {
     pending_writes: sum(({ pending }) => pending.count),
     writes_waiting: sum(({ writes }) => writes.waitingCount),
@@ -27,7 +26,7 @@ export function partitionMetrics(
     history_bytes: sum(({ state }) => state.header.history.bytes),
     lease_overdue_seconds: maxSeconds(monitors.map(({ leaseOverdueMs }) => leaseOverdueMs)),
     expiry_lag_seconds: maxSeconds(
-      partitions.map(({ isLeader, deadlineSweep }) => (isLeader ? -deadlineSweep.dueInMs : 0)),
+      replicas.map(({ isLeader, deadlineSweep }) => (isLeader ? -deadlineSweep.dueInMs : 0)),
     ),
     housekeeping_stalled_seconds: maxSeconds(monitors.flatMap(({ stalls }) => stalls.map(({ forMs }) => forMs))),
     applied_entries_total: sum(({ state }) => state.applied),

@@ -1,5 +1,5 @@
 import type { NodeId, PartitionId, RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 
 /** A difference that the hashes of one of this node's replicas have shown (I36). It does not say which side is wrong. */
 export type Mismatch =
@@ -15,10 +15,10 @@ export type Mismatch =
   /** These regions have the same writes with other bytes. */
   | { readonly kind: 'regions'; readonly partition: PartitionId; readonly regions: readonly RegionId[] };
 
-export function mismatchesOf({ id: partition, divergence, links, turn }: Partition): Mismatch[] {
+export function mismatchesOf({ id: partition, divergence, links, nodeContext }: Replica): Mismatch[] {
   const { mismatch } = divergence;
   const diverged = (): NodeId[] =>
-    divergence.replicas.filter((node) => turn.outOfService.kindOf(node, partition) === 'diverged');
+    divergence.replicas.filter((node) => nodeContext.outOfService.kindOf(node, partition) === 'diverged');
   const regions = links.payloads.differingRegions;
   return [
     ...(mismatch === null ? [] : [{ kind: 'replicas', partition, ...mismatch, diverged: diverged() } as const]),

@@ -1,5 +1,5 @@
-import type { Partition } from '../partition.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Replica } from '../replica.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /** A write rate must be sustained this long, because a short burst does not justify an irreversible split. */
 const measurementMs = 60_000;
@@ -25,26 +25,26 @@ interface Measurement {
  * `limits.splitAboveWritesPerSecond`.
  */
 export class PartitionLoadMeter {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   /** Keyed by state machine, so that a split or snapshot, which replaces it, starts a new measurement. */
-  readonly #measurements: WeakMap<Partition['state'], Measurement> = new WeakMap();
+  readonly #measurements: WeakMap<Replica['state'], Measurement> = new WeakMap();
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext) {
+    this.#nodeContext = nodeContext;
   }
 
   /**
    * Advances the measurements by one step. Only partitions with the modulus `wanted` count, because the others will
    * split anyway.
    */
-  isAnyTooLarge(partitions: readonly Partition[], wanted: number): boolean {
-    const { splitAboveBytes, splitAboveWritesPerSecond } = this.#turn.options.limits;
+  isAnyTooLarge(replicas: readonly Replica[], wanted: number): boolean {
+    const { splitAboveBytes, splitAboveWritesPerSecond } = this.#nodeContext.options.limits;
     if (splitAboveBytes === 0 && splitAboveWritesPerSecond === 0) return false;
-    return partitions.some((one) => one.isLeader && one.slice.modulus === wanted && this.#isTooLarge(one));
+    return replicas.some((one) => one.isLeader && one.slice.modulus === wanted && this.#isTooLarge(one));
   }
 
-  #isTooLarge({ state }: Partition): boolean {
-    const { now, options } = this.#turn;
+  #isTooLarge({ state }: Replica): boolean {
+    const { now, options } = this.#nodeContext;
     const { splitAboveBytes, splitAboveWritesPerSecond } = options.limits;
     const writes = state.regions.received(state.header.origin);
     const next = splitAboveBytes === 0 ? null : state.keys.userFrom;
@@ -59,7 +59,7 @@ export class PartitionLoadMeter {
   }
 }
 
-function countBytes(state: Partition['state'], measurement: Measurement): void {
+function countBytes(state: Replica['state'], measurement: Measurement): void {
   if (measurement.next === null) return;
   const untilBytes = measurement.bytes + bytesPerStep;
   const records = state.keyRecords({ from: measurement.next, to: state.keys.userTo, limit: recordsPerStep });

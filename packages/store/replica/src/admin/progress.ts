@@ -1,9 +1,9 @@
 import type { RegionStatus } from '@skerry/api';
 import type { PartitionId, RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { ProgressMessage, RegionProgress } from '../messages/progress-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 type Report = Extract<ProgressMessage, { kind: 'progress' }>;
 
@@ -16,35 +16,35 @@ const reportAgeMsMax = 3_000;
  * and the leader of partition 0 reports the clock offsets.
  */
 export class ReplicationProgress {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   readonly #reports: Map<PartitionId, Report & { readonly atMs: number }> = new Map();
   #lastReportMs = Number.NEGATIVE_INFINITY;
 
   constructor(
-    turn: Turn,
-    { partitions, places }: { readonly partitions: readonly Partition[]; readonly places: Places },
+    nodeContext: NodeContext,
+    { replicas, places }: { readonly replicas: readonly Replica[]; readonly places: Places },
   ) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
   }
 
   tick(): void {
-    const { now, connected } = this.#turn;
+    const { now, connected } = this.#nodeContext;
     if (now.monoMs - this.#lastReportMs < reportEveryMs || connected.size === 0) return;
     this.#lastReportMs = now.monoMs;
-    for (const { id, isLeader, links, state } of this.#partitions) {
+    for (const { id, isLeader, links, state } of this.#replicas) {
       if (!isLeader || state.header.regions.size === 0 || (id !== 0 && this.#places.table === null)) continue;
       const regions = Array.from(state.header.regions.values(), (record) => links.outbound.progress(record));
       const report = { kind: 'progress', partition: id, isCaughtUp: links.isCaughtUp(), regions } as const;
-      for (const peer of connected) this.#turn.send(peer, report);
+      for (const peer of connected) this.#nodeContext.send(peer, report);
     }
   }
 
   receive(partition: PartitionId, report: Report): void {
-    this.#reports.set(partition, { ...report, atMs: this.#turn.now.monoMs });
+    this.#reports.set(partition, { ...report, atMs: this.#nodeContext.now.monoMs });
   }
 
   /** True if every partition has reached the positions that some other region once reported. */
@@ -57,10 +57,10 @@ export class ReplicationProgress {
   unconfirmed(region: RegionId): NonNullable<RegionStatus['unconfirmed']> {
     let writes: number | null = 0;
     let oldestMs: number | null = 0;
-    for (const partition of this.#existingPartitions()) {
-      const part = !this.#places.isHosted(partition.id)
-        ? this.#reportedProgress(partition.id, region)
-        : localProgress(partition, region);
+    for (const replica of this.#existingPartitions()) {
+      const part = !this.#places.isHosted(replica.id)
+        ? this.#reportedProgress(replica.id, region)
+        : localProgress(replica, region);
       writes = writes === null || part === null || part.writes === null ? null : writes + part.writes;
       oldestMs =
         oldestMs === null || part === null || part.oldestMs === null ? null : Math.max(oldestMs, part.oldestMs);
@@ -69,28 +69,28 @@ export class ReplicationProgress {
   }
 
   clockOffsetMs(region: RegionId): number | null {
-    const [first] = this.#partitions as [Partition];
+    const [first] = this.#replicas as [Replica];
     return (
       (first.isLeader ? localProgress(first, region) : this.#reportedProgress(first.id, region))?.clockOffsetMs ?? null
     );
   }
 
-  #existingPartitions(): Partition[] {
-    return this.#partitions.filter(({ id }) => this.#turn.slices.has(id));
+  #existingPartitions(): Replica[] {
+    return this.#replicas.filter(({ id }) => this.#nodeContext.slices.has(id));
   }
 
   #reportedProgress(partition: PartitionId, region: RegionId): RegionProgress | null {
     const report = this.#reports.get(partition);
     const progress = report?.regions.find((one) => one.region === region);
     if (report === undefined || progress === undefined) return null;
-    const ageMs = Math.round(this.#turn.now.monoMs - report.atMs);
+    const ageMs = Math.round(this.#nodeContext.now.monoMs - report.atMs);
     if (ageMs > reportAgeMsMax) return null;
     const { writes, oldestMs } = progress;
     return writes === 0 || oldestMs === null ? progress : { ...progress, oldestMs: oldestMs + ageMs };
   }
 }
 
-function localProgress({ state, links }: Partition, region: RegionId): RegionProgress | null {
+function localProgress({ state, links }: Replica, region: RegionId): RegionProgress | null {
   const record = state.header.regions.get(region);
   return record === undefined ? null : links.outbound.progress(record);
 }

@@ -1,15 +1,15 @@
 import type { ControlOperation } from '@skerry/api';
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 export type MemberChange = Extract<ControlOperation, { kind: 'changeMembers' }>;
 
 interface GuardParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly members: () => readonly MemberRecord[];
 }
@@ -32,26 +32,27 @@ const override = 'Nothing was changed; --force (force: true) skips this check';
  * nodes do not count, because they start as learners.
  */
 export class QuorumGuard {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: GuardParts;
 
-  constructor(turn: Turn, parts: GuardParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: GuardParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
   /** Calls `proceed` as soon as enough voters have responded, or else refuses the call. */
   check(change: MemberChange, { timeoutMs, responder, proceed }: GuardedCall): void {
     if (change.force === true) return proceed(timeoutMs);
-    const turn = this.#turn;
-    const startMs = turn.now.monoMs;
-    const isLive = (node: NodeId): boolean => node === turn.options.node || turn.roundTrips.hasResponded(node, startMs);
+    const nodeContext = this.#nodeContext;
+    const startMs = nodeContext.now.monoMs;
+    const isLive = (node: NodeId): boolean =>
+      node === nodeContext.options.node || nodeContext.roundTrips.hasResponded(node, startMs);
     let probedMs = Number.NEGATIVE_INFINITY;
     const step = (): void => {
       if (!responder.isOpen()) return;
-      const { monoMs } = turn.now;
+      const { monoMs } = nodeContext.now;
       const leftMs = timeoutMs === null ? null : timeoutMs - (monoMs - startMs);
-      const isOver = monoMs - startMs >= turn.roundTrips.attemptTimeoutMs(respondMsMin);
+      const isOver = monoMs - startMs >= nodeContext.roundTrips.attemptTimeoutMs(respondMsMin);
       // A node that is down and gets a new data directory is being rebuilt. Its vote is already lost.
       const isRebuilt = (node: NodeId): boolean =>
         isOver && !isLive(node) && change.add.some((spec) => spec.node === node && !spec.learner);
@@ -62,9 +63,10 @@ export class QuorumGuard {
         return responder.answer({ kind: 'error', code: 'BAD_REQUEST', detail: problem });
       if (monoMs - probedMs >= probeEveryMs) {
         probedMs = monoMs;
-        for (const peer of turn.connected) turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(monoMs) });
+        for (const peer of nodeContext.connected)
+          nodeContext.send(peer, { kind: 'clockAsk', sentMs: Math.floor(monoMs) });
       }
-      turn.at(monoMs, step);
+      nodeContext.at(monoMs, step);
     };
     step();
   }
@@ -85,7 +87,7 @@ export class QuorumGuard {
     // An earlier change may have taken further votes, although the groups do not show that yet.
     const stays = (node: NodeId): boolean =>
       !leaving.includes(node) && members().some((member) => member.node === node && !member.learner);
-    for (const id of this.#turn.slices.all()) {
+    for (const id of this.#nodeContext.slices.all()) {
       const voters = this.#votersOf(id);
       if (!voters.some((node) => leaving.includes(node))) continue;
       const remaining = voters.filter(stays);
@@ -102,8 +104,8 @@ export class QuorumGuard {
   }
 
   #votersOf(id: PartitionId): readonly NodeId[] {
-    const { places, partitions } = this.#parts;
-    return !places.isHosted(id) ? places.replicasOf(id) : (partitions[id] as Partition).config.voters;
+    const { places, replicas } = this.#parts;
+    return !places.isHosted(id) ? places.replicasOf(id) : (replicas[id] as Replica).config.voters;
   }
 }
 

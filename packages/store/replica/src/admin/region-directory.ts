@@ -1,15 +1,15 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Responder } from '../turn/responder.ts';
 import { dropCoveredMarks, dropRetiredLogs, sessionPositions } from '../offline/session-marks.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { receivingEveryMs, type LogBatch } from '../ports/link.ts';
-import type { DirectoryEntry, Seen } from '../replica-api.ts';
+import type { DirectoryEntry, Seen } from '../core-api.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import type { ControlOperation, LockRegionOperation, RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import type { Parcel } from '../messages/parcel.ts';
 import { linkSilenceMs } from '../traffic/region-timing.ts';
@@ -33,7 +33,7 @@ type RegionOperation = Extract<
 type Voters = NonNullable<RegionDirectoryEntry['voters']>;
 
 interface RegionDirectoryParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly admin: Admin;
   readonly splitPolicy: SplitPolicy;
@@ -52,8 +52,8 @@ const strandedAfterMs = 1_500;
 export class RegionDirectory {
   readonly progress: ReplicationProgress;
   readonly synchronization: Synchronization;
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   readonly #admin: Admin;
   readonly #splitPolicy: SplitPolicy;
@@ -74,17 +74,17 @@ export class RegionDirectory {
   #leaderReachedAtMs: number;
   #isStranded = false;
 
-  constructor(turn: Turn, { partitions, places, admin, splitPolicy, voters }: RegionDirectoryParts) {
+  constructor(nodeContext: NodeContext, { replicas, places, admin, splitPolicy, voters }: RegionDirectoryParts) {
     this.#voters = voters;
     this.#admin = admin;
     this.#splitPolicy = splitPolicy;
-    this.#lockRegions = new LockRegions(turn, partitions, admin);
-    this.#turn = turn;
-    this.#partitions = partitions;
+    this.#lockRegions = new LockRegions(nodeContext, replicas, admin);
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
-    this.#leaderReachedAtMs = turn.now.monoMs;
-    this.progress = new ReplicationProgress(turn, { partitions, places });
-    this.synchronization = new Synchronization(turn, { partitions, places, progress: this.progress });
+    this.#leaderReachedAtMs = nodeContext.now.monoMs;
+    this.progress = new ReplicationProgress(nodeContext, { replicas, places });
+    this.synchronization = new Synchronization(nodeContext, { replicas, places, progress: this.progress });
   }
 
   changed(): void {
@@ -99,8 +99,8 @@ export class RegionDirectory {
     this.progress.tick();
     this.synchronization.tick();
     this.#lockRegions.tick();
-    const { monoMs } = this.#turn.now;
-    if (this.#partitions.some((partition) => this.#reachesLeaderOf(partition))) this.#leaderReachedAtMs = monoMs;
+    const { monoMs } = this.#nodeContext.now;
+    if (this.#replicas.some((replica) => this.#reachesLeaderOf(replica))) this.#leaderReachedAtMs = monoMs;
     const isStranded = monoMs - this.#leaderReachedAtMs > strandedAfterMs;
     if (isStranded !== this.#isStranded) this.#isChanged = true;
     this.#isStranded = isStranded;
@@ -114,7 +114,7 @@ export class RegionDirectory {
 
   /** Sets this region's members, which are announced to the other regions. */
   setMembers(members: readonly DirectoryEntry[]): void {
-    this.#turn.nodes = members
+    this.#nodeContext.nodes = members
       .filter(({ peerUrl }) => peerUrl !== '')
       .map(({ node, peerUrl, clientUrl, adminUrl }) => ({ node, peerUrl, clientUrl, adminUrl }));
     this.#isChanged = true;
@@ -127,12 +127,12 @@ export class RegionDirectory {
     const voters = this.#voters();
     this.#reportedVoters = voters;
     const own = {
-      region: this.#turn.options.region,
+      region: this.#nodeContext.options.region,
       self: true,
       ...(this.#isStranded && { stranded: true as const }),
       evicted: false,
       voters,
-      nodes: this.#turn.nodes,
+      nodes: this.#nodeContext.nodes,
       urls: [],
     };
     const known = this.#records();
@@ -159,10 +159,10 @@ export class RegionDirectory {
     const {
       restored: { writer: replica },
       slices,
-    } = this.#turn;
+    } = this.#nodeContext;
     return {
       version: this.#seenVersion,
-      partitions: this.#partitions.map(({ id, state, slice, newerRemoteValues: readAhead }) => ({
+      partitions: this.#replicas.map(({ id, state, slice, newerRemoteValues: readAhead }) => ({
         partition: id,
         positions: this.#places.isRemote(id)
           ? Array.from(this.#remotePositions.get(id) ?? [], ([origin, sequence]) => ({ origin, sequence }))
@@ -198,9 +198,9 @@ export class RegionDirectory {
   /** Counts data as a sign of life if the sender's beats are overdue. While they arrive, the data creates no extra work. */
   noteTraffic(from: RegionId, frame: Uint8Array): void {
     if (!isDataFrame(frame)) return;
-    const { now, options } = this.#turn;
-    const partition = this.#partitionOf(partitionOfFrame(frame));
-    const { links } = partition === null || !this.#places.isHosted(partition.id) ? this.#first : partition;
+    const { now, options } = this.#nodeContext;
+    const replica = this.#partitionOf(partitionOfFrame(frame));
+    const { links } = replica === null || !this.#places.isHosted(replica.id) ? this.#first : replica;
     const beatMs = links.heartbeats.of(from)?.atMs ?? now.monoMs;
     const isOverdue = now.monoMs - beatMs > linkSilenceMs(options.timing) / 2;
     if (isOverdue) this.receiving(from);
@@ -208,27 +208,27 @@ export class RegionDirectory {
 
   /** Data of the region is arriving ahead of its beats. Only this node sees that, so it tells its peers. */
   receiving(region: RegionId): void {
-    const { now, routes, connected } = this.#turn;
+    const { now, routes, connected } = this.#nodeContext;
     if (!this.#records().has(region)) return;
     if (now.monoMs - (this.#receivingToldMs.get(region) ?? -Infinity) < receivingEveryMs / 2) return;
     this.#receivingToldMs.set(region, now.monoMs);
     routes.recordData(region);
-    for (const peer of connected) this.#turn.send(peer, { kind: 'receivingFrom', region });
+    for (const peer of connected) this.#nodeContext.send(peer, { kind: 'receivingFrom', region });
   }
 
   /** Any node accepts a frame, and relays it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array): void {
     const number = partitionOfFrame(frame);
-    const partition = this.#partitionOf(number);
-    if (partition === null) {
+    const replica = this.#partitionOf(number);
+    if (replica === null) {
       if (number === null) this.malformedCount++;
-      else this.#splitPolicy.followRegion(from, sliceOf(number, this.#turn.slices.roots).modulus);
+      else this.#splitPolicy.followRegion(from, sliceOf(number, this.#nodeContext.slices.roots).modulus);
       return;
     }
-    const leader = this.#places.leaderOf(partition.id);
-    if (partition.isLeader) partition.links.receive(from, frame);
+    const leader = this.#places.leaderOf(replica.id);
+    if (replica.isLeader) replica.links.receive(from, frame);
     else if (leader !== null)
-      this.#turn.send(leader, { kind: 'relay', partition: partition.id, region: from, frame, note: false });
+      this.#nodeContext.send(leader, { kind: 'relay', partition: replica.id, region: from, frame, note: false });
   }
 
   /** Forwards the parcels for other regions, and returns those for this one. As on a direct link, their sender must be known. */
@@ -239,7 +239,7 @@ export class RegionDirectory {
       return [];
     }
     for (const parcel of message.parcels)
-      if (parcel.path.length > 0 && !this.isRemoved(parcel.from)) this.#turn.link.forward(parcel);
+      if (parcel.path.length > 0 && !this.isRemoved(parcel.from)) this.#nodeContext.link.forward(parcel);
     return message.parcels.filter(({ from, path }) => path.length === 0 && this.#records().has(from));
   }
 
@@ -276,7 +276,8 @@ export class RegionDirectory {
         code: 'REGION_UNKNOWN',
         detail: `region ${region} ${this.isRemoved(region) ? 'was removed' : 'is unknown'}`,
       };
-    if (region === this.#turn.options.region) return { code: 'BAD_REQUEST', detail: 'a region cannot add itself' };
+    if (region === this.#nodeContext.options.region)
+      return { code: 'BAD_REQUEST', detail: 'a region cannot add itself' };
     if (!this.#hasRoomFor(region))
       return {
         code: 'LIMIT_EXCEEDED',
@@ -313,7 +314,7 @@ export class RegionDirectory {
     responder: Responder,
   ): Refusal | null {
     const { region } = choice;
-    if (region !== this.#turn.options.region && !this.#records().has(region))
+    if (region !== this.#nodeContext.options.region && !this.#records().has(region))
       return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
     const refusal = refusalOfRole(this.#first, choice);
     if (refusal !== null) return refusal;
@@ -328,12 +329,12 @@ export class RegionDirectory {
 
   status(): RegionStatus[] {
     const own: RegionStatus = {
-      region: this.#turn.options.region,
+      region: this.#nodeContext.options.region,
       state: 'self',
-      ...this.#roleOf(this.#turn.options.region),
-      nodes: this.#turn.nodes,
+      ...this.#roleOf(this.#nodeContext.options.region),
+      nodes: this.#nodeContext.nodes,
       clockOffsetMs: 0,
-      synchronized: this.#turn.isSynchronized,
+      synchronized: this.#nodeContext.isSynchronized,
       partitions: this.#places.hosted.map(({ id, state }) => {
         const applied = state.regions.applied(state.header.origin);
         return { partition: id, head: applied, applied, lagMs: 0, unacknowledged: 0 };
@@ -343,25 +344,25 @@ export class RegionDirectory {
   }
 
   #rejectionOf(region: RegionId): Pick<RegionDirectoryEntry, 'rejection'> {
-    const rejection = this.#turn.regionVersions.rejectionOf(region);
+    const rejection = this.#nodeContext.regionVersions.rejectionOf(region);
     return rejection === null ? {} : { rejection };
   }
 
   #hasRoomFor(region: RegionId): boolean {
-    const { slices } = this.#turn;
-    const count = Math.max(slices.count, this.#partitions[0]?.state.header.split.wanted ?? 0);
+    const { slices } = this.#nodeContext;
+    const count = Math.max(slices.count, this.#replicas[0]?.state.header.split.wanted ?? 0);
     return this.#records().has(region) || count <= partitionCountMax(slices.roots, this.#records().size + 2);
   }
 
-  #reachesLeaderOf({ id, isLeader }: Partition): boolean {
+  #reachesLeaderOf({ id, isLeader }: Replica): boolean {
     const leader = this.#places.leaderOf(id);
-    return isLeader || (leader !== null && this.#turn.connected.has(leader));
+    return isLeader || (leader !== null && this.#nodeContext.connected.has(leader));
   }
 
   #statusOf(record: RegionRecord): RegionStatus {
     const { region, evicted, nodes } = record;
     const isUp = this.#places.hosted.every(({ links }) => links.heartbeats.isUp(region));
-    const via = isUp && !evicted ? this.#turn.routes.lastRelaysTo(region) : [];
+    const via = isUp && !evicted ? this.#nodeContext.routes.lastRelaysTo(region) : [];
     return {
       region,
       state: evicted ? 'evicted' : isUp ? 'up' : 'down',
@@ -376,17 +377,17 @@ export class RegionDirectory {
     };
   }
 
-  get #first(): Partition {
-    return this.#partitions[0] as Partition;
+  get #first(): Replica {
+    return this.#replicas[0] as Replica;
   }
 
   #records(): ReadonlyMap<RegionId, RegionRecord> {
-    return this.#partitions[0]?.state.header.regions ?? new Map();
+    return this.#replicas[0]?.state.header.regions ?? new Map();
   }
 
   /** `number` identifies a hash range (`Slice`). */
-  #partitionOf(number: PartitionId | null): Partition | null {
-    const id = number === null ? null : this.#turn.slices.idOf(number);
-    return id === null ? null : (this.#partitions[id] ?? null);
+  #partitionOf(number: PartitionId | null): Replica | null {
+    const id = number === null ? null : this.#nodeContext.slices.idOf(number);
+    return id === null ? null : (this.#replicas[id] ?? null);
   }
 }

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { readLockState } from '../state/lock-regions/stored.ts';
 import { isRemoved } from '../state/regions/removals.ts';
@@ -17,7 +17,7 @@ interface RemovalRequest {
 }
 
 /** Serves `removeRegion`. `first` is partition 0. Removing a region that is already removed succeeds. */
-export function removeRegion(first: Partition, admin: Admin, { region, timeoutMs, responder }: RemovalRequest): void {
+export function removeRegion(first: Replica, admin: Admin, { region, timeoutMs, responder }: RemovalRequest): void {
   // The eviction or the reassignment of a prefix may just have been committed through another node.
   let isCurrent = false;
   first.linearize({ isOpen: responder.isOpen, serve: () => void (isCurrent = true) });
@@ -31,10 +31,10 @@ export function removeRegion(first: Partition, admin: Admin, { region, timeoutMs
   admin.retryUntil({ isDone, act, timeoutMs, responder, pollMs });
 }
 
-function refusalOfRemoval({ state, turn }: Partition, region: RegionId): Refusal | null {
+function refusalOfRemoval({ state, nodeContext }: Replica, region: RegionId): Refusal | null {
   const { header } = state;
   const refused = (detail: string): Refusal => ({ code: 'BAD_REQUEST', detail });
-  if (region === turn.options.region)
+  if (region === nodeContext.options.region)
     return refused('a region cannot remove itself; run the command in another region');
   if (!isAtLeast(header.clusterVersion, 5))
     return {

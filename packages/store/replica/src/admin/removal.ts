@@ -1,6 +1,6 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 const notifyEveryMs = 500;
 
@@ -9,15 +9,15 @@ const notifyEveryMs = 500;
  * notify it directly.
  */
 export class RemovalDetector {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   /** The highest index of partition 0 at which a peer's member list lacked this node. */
   #absentAtIndex = 0;
   #lastNotifyMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   /**
@@ -25,29 +25,29 @@ export class RemovalDetector {
    * resumes serving.
    */
   isRemoved(members: readonly MemberRecord[]): boolean {
-    const [first] = this.#partitions as [Partition];
+    const [first] = this.#replicas as [Replica];
     if (!first.hasState) return false;
     if (this.#absentAtIndex > first.state.applied) return true;
     // A bootstrap member has no member list until it has applied the region's first entries.
-    return members.length > 0 && !members.some(({ node }) => node === this.#turn.options.node);
+    return members.length > 0 && !members.some(({ node }) => node === this.#nodeContext.options.node);
   }
 
   /**
    * Records a peer's report that this node was not a member at `index`. Returns true if the report is new information.
    */
   receiveReport(index: number): boolean {
-    const { applied } = (this.#partitions[0] as Partition).state;
+    const { applied } = (this.#replicas[0] as Replica).state;
     const isNew = this.#absentAtIndex <= applied && index > applied;
     this.#absentAtIndex = Math.max(this.#absentAtIndex, index);
     return isNew;
   }
 
   tick(members: readonly MemberRecord[]): void {
-    const { now, connected } = this.#turn;
+    const { now, connected } = this.#nodeContext;
     if (now.monoMs - this.#lastNotifyMs < notifyEveryMs || members.length === 0) return;
     this.#lastNotifyMs = now.monoMs;
-    const { applied } = (this.#partitions[0] as Partition).state;
+    const { applied } = (this.#replicas[0] as Replica).state;
     for (const peer of connected)
-      if (!members.some(({ node }) => node === peer)) this.#turn.send(peer, { kind: 'removed', index: applied });
+      if (!members.some(({ node }) => node === peer)) this.#nodeContext.send(peer, { kind: 'removed', index: applied });
   }
 }

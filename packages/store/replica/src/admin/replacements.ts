@@ -1,11 +1,11 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { isJoining } from '../group/membership.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import { count, decoded, encoded } from '../state/record.ts';
 import { admittedKey } from '../store/keys.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 interface Admission {
   readonly replica: ReplicaId;
@@ -22,8 +22,8 @@ interface Admission {
  * member list has already passed.
  */
 export class Replacements {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   /** The index of this node's own admission, or null until all groups have admitted it. */
   #ownIndex: number | null;
@@ -33,11 +33,11 @@ export class Replacements {
    */
   readonly #accepted: Map<NodeId, Admission> = new Map();
 
-  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
-    this.#ownIndex = decoded(count, turn.store.get(admittedKey));
+    this.#ownIndex = decoded(count, nodeContext.store.get(admittedKey));
   }
 
   /**
@@ -45,19 +45,19 @@ export class Replacements {
    * compared.
    */
   handshakeTokens(): string[] {
-    return this.#ownIndex === null ? [] : [`admitted=${this.#turn.epoch.value}.${this.#ownIndex}`];
+    return this.#ownIndex === null ? [] : [`admitted=${this.#nodeContext.epoch.value}.${this.#ownIndex}`];
   }
 
   tick(members: readonly MemberRecord[]): void {
-    const { node, replica } = this.#turn.options;
+    const { node, replica } = this.#nodeContext.options;
     if (this.#ownIndex !== null || !isListed(members, node, replica)) return;
-    const isAdmittedTo = ({ id, config, state }: Partition): boolean =>
+    const isAdmittedTo = ({ id, config, state }: Replica): boolean =>
       !this.#places.isHosted(id)
         ? this.#places.isRemovedFrom(id, node)
         : !isJoining(config) && state.admittedAs(node) === replica;
-    if (!this.#partitions.every((one) => !this.#turn.slices.has(one.id) || isAdmittedTo(one))) return;
+    if (!this.#replicas.every((one) => !this.#nodeContext.slices.has(one.id) || isAdmittedTo(one))) return;
     this.#ownIndex = this.#applied;
-    this.#turn.store.put(admittedKey, encoded(count, this.#ownIndex));
+    this.#nodeContext.store.put(admittedKey, encoded(count, this.#ownIndex));
   }
 
   /** True if the tokens of the peer's handshake show that it has replaced the incarnation that this node knows. */
@@ -69,8 +69,8 @@ export class Replacements {
     const found = [...tokens].map((token) => /^admitted=(\d{1,15})\.(\d{1,15})$/.exec(token)).find(Boolean);
     if (found == null) return false;
     const [epoch, index] = [Number(found[1]), Number(found[2])];
-    const isFounded = (this.#partitions[0] as Partition).state.header.origin !== 0;
-    if (isFounded && epoch !== this.#turn.epoch.value) return false;
+    const isFounded = (this.#replicas[0] as Replica).state.header.origin !== 0;
+    if (isFounded && epoch !== this.#nodeContext.epoch.value) return false;
     const earlier = this.#accepted.get(node);
     if (earlier !== undefined && earlier.index > index) return false;
     if (index <= this.#applied && !isListed(members, node, replica)) return false;
@@ -89,7 +89,7 @@ export class Replacements {
   }
 
   get #applied(): number {
-    return (this.#partitions[0] as Partition).state.applied;
+    return (this.#replicas[0] as Replica).state.applied;
   }
 }
 

@@ -1,8 +1,8 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { isVoter, logIndex, membersOf, term, type LogPosition } from '@skerry/raft';
 import type { HistoryNotice, PartitionCopy } from '../messages/history-notices.ts';
-import type { Partition } from '../partition.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Replica } from '../replica.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 const repeatEveryMs = 200;
 const emptyLog: LogPosition = { index: logIndex(0), term: term(0) };
@@ -16,38 +16,38 @@ const emptyLog: LogPosition = { index: logIndex(0), term: term(0) };
  * The restriction ends for a partition when the node has the whole log of a leader.
  */
 export class RestoreWait {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #compared: Set<NodeId>;
   readonly #newest: Map<PartitionId, PartitionCopy> = new Map();
   /** The partitions that have got a leader, with the commit index at that time. */
   readonly #electedAt: Map<PartitionId, number> = new Map();
   #reportedMs = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
-    this.#compared = new Set([turn.options.node]);
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
+    this.#compared = new Set([nodeContext.options.node]);
   }
 
   /** Call it once the partitions have replayed their logs. */
   start(): void {
-    const { restored, options } = this.#turn;
-    const isAlone = ({ config }: Partition): boolean =>
+    const { restored, options } = this.#nodeContext;
+    const isAlone = ({ config }: Replica): boolean =>
       [...config.voters, ...config.votersOutgoing].every((voter) => voter === options.node);
     if (options.isSoleVoter === true) restored.endWait();
-    else if (options.restoredAs !== undefined && !this.#replicas().every(isAlone)) restored.beginWait();
+    else if (options.restoredAs !== undefined && !this.#memberReplicas().every(isAlone)) restored.beginWait();
     this.#review();
   }
 
   /** The nodes without which some partition elects no leader. */
   get awaitedNodes(): NodeId[] {
-    if (!this.#turn.restored.isWaiting) return [];
-    const awaited = this.#replicas().flatMap((partition) => {
-      if (this.#electedAt.has(partition.id) || partition.leader !== null) return [];
-      const missing = this.#missingVoters(partition);
-      const newest = this.#newest.get(partition.id)?.node ?? this.#turn.options.node;
-      return missing.length > 0 || newest === this.#turn.options.node || this.#turn.canReach(newest)
+    if (!this.#nodeContext.restored.isWaiting) return [];
+    const awaited = this.#memberReplicas().flatMap((replica) => {
+      if (this.#electedAt.has(replica.id) || replica.leader !== null) return [];
+      const missing = this.#missingVoters(replica);
+      const newest = this.#newest.get(replica.id)?.node ?? this.#nodeContext.options.node;
+      return missing.length > 0 || newest === this.#nodeContext.options.node || this.#nodeContext.canReach(newest)
         ? missing
         : [newest];
     });
@@ -55,11 +55,11 @@ export class RestoreWait {
   }
 
   peerUp(peer: NodeId): void {
-    if (this.#turn.restored.isWaiting) this.#report(peer);
+    if (this.#nodeContext.restored.isWaiting) this.#report(peer);
   }
 
   receive(from: NodeId, { isWaiting, compared, newest }: Extract<HistoryNotice, { kind: 'copies' }>): void {
-    if (this.#turn.restored.isWaiting) {
+    if (this.#nodeContext.restored.isWaiting) {
       for (const node of compared) this.#compared.add(node);
       for (const copy of newest) this.#offer(copy);
       this.#review();
@@ -71,7 +71,7 @@ export class RestoreWait {
 
   /** Call it before the partitions tick, so that one that a split has opened is restricted before it can campaign. */
   tick(): void {
-    const { restored, now, connected } = this.#turn;
+    const { restored, now, connected } = this.#nodeContext;
     if (!restored.isWaiting) return;
     this.#review();
     if (!restored.isWaiting || now.monoMs - this.#reportedMs < repeatEveryMs) return;
@@ -80,38 +80,38 @@ export class RestoreWait {
   }
 
   #review(): void {
-    const { restored } = this.#turn;
+    const { restored } = this.#nodeContext;
     if (!restored.isWaiting) return;
     this.#offerOwnCopies();
-    for (const { id, raft } of this.#partitions)
+    for (const { id, raft } of this.#replicas)
       if (!this.#electedAt.has(id) && raft.isCurrent) this.#electedAt.set(id, raft.status().commit);
     // Entries that are not applied yet may split a partition, and the new one must wait too.
-    const isDone = ({ id, state, split }: Partition): boolean =>
+    const isDone = ({ id, state, split }: Replica): boolean =>
       state.applied >= (this.#electedAt.get(id) ?? Number.POSITIVE_INFINITY) && !split.isDue;
-    if (this.#replicas().every(isDone)) restored.endWait();
-    for (const partition of this.#partitions) partition.driveRaft().setElectionFloor(this.#floorOf(partition));
+    if (this.#memberReplicas().every(isDone)) restored.endWait();
+    for (const replica of this.#replicas) replica.driveRaft().setElectionFloor(this.#floorOf(replica));
   }
 
-  #floorOf(partition: Partition): LogPosition | 'closed' | null {
-    if (!this.#turn.restored.isWaiting || this.#electedAt.has(partition.id)) return null;
-    return this.#missingVoters(partition).length > 0 ? 'closed' : (this.#newest.get(partition.id) ?? emptyLog);
+  #floorOf(replica: Replica): LogPosition | 'closed' | null {
+    if (!this.#nodeContext.restored.isWaiting || this.#electedAt.has(replica.id)) return null;
+    return this.#missingVoters(replica).length > 0 ? 'closed' : (this.#newest.get(replica.id) ?? emptyLog);
   }
 
-  #missingVoters({ id, config, hasState }: Partition): NodeId[] {
+  #missingVoters({ id, config, hasState }: Replica): NodeId[] {
     const voters = this.#newest.get(id)?.voters ?? (hasState ? config.voters : []);
     return voters.filter((voter) => !this.#compared.has(voter));
   }
 
   /** The partitions of which this node is a member. */
-  #replicas(): Partition[] {
-    const { slices, options } = this.#turn;
-    return this.#partitions.filter(({ id, config }) => slices.has(id) && membersOf(config).includes(options.node));
+  #memberReplicas(): Replica[] {
+    const { slices, options } = this.#nodeContext;
+    return this.#replicas.filter(({ id, config }) => slices.has(id) && membersOf(config).includes(options.node));
   }
 
   /** A learner's copy does not count, because it cannot be elected. */
   #offerOwnCopies(): void {
-    const { node } = this.#turn.options;
-    for (const { id, config, raft, state } of this.#replicas()) {
+    const { node } = this.#nodeContext.options;
+    for (const { id, config, raft, state } of this.#memberReplicas()) {
       const voters = [...new Set([...config.voters, ...config.votersOutgoing])];
       if (isVoter(config, node))
         this.#offer({ partition: id, node, ...raft.lastPosition, voters, applied: state.applied });
@@ -125,8 +125,8 @@ export class RestoreWait {
   }
 
   #report(peer: NodeId): void {
-    const { isWaiting } = this.#turn.restored;
-    this.#turn.send(peer, {
+    const { isWaiting } = this.#nodeContext.restored;
+    this.#nodeContext.send(peer, {
       kind: 'copies',
       isWaiting,
       compared: [...this.#compared],

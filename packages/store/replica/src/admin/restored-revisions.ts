@@ -1,4 +1,4 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { awaitsFinalization } from '../regions/earlier-incarnations.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Admin } from './admin.ts';
@@ -15,13 +15,13 @@ export interface BackupRestore {
  * earlier incarnation, whose revisions etcd and Consul clients may still hold. The region skips those revisions, so
  * that such clients' watches fail as compacted (I16).
  */
-export function skipEarlierRevisions(first: Partition, admin: Admin, restore: BackupRestore): void {
-  const { turn, regionState } = first;
-  const startMs = turn.now.monoMs;
+export function skipEarlierRevisions(first: Replica, admin: Admin, restore: BackupRestore): void {
+  const { nodeContext, regionState } = first;
+  const startMs = nodeContext.now.monoMs;
   const isDone = (): boolean => {
     const { generation, baseMs, restoredRevision } = regionState.header.history;
     // Watches by revision need history and a single partition.
-    if (!regionState.wantsHistory || turn.slices.count > 1) return true;
+    if (!regionState.wantsHistory || nodeContext.slices.count > 1) return true;
     return generation > 0 && (restoredRevision > 0 || baseMs <= restore.savedAtMs);
   };
   const act = (): void => {

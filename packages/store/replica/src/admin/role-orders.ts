@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
 import { compareRoles, orderedRole, roleOf } from '../state/regions/region-roles.ts';
@@ -18,23 +18,26 @@ export interface RoleOrder {
 }
 
 /** `first` returns partition 0. */
-export function roleOrder(first: () => Partition, { region, voting }: RoleChoice): RoleOrder {
+export function roleOrder(first: () => Replica, { region, voting }: RoleChoice): RoleOrder {
   const current = (): ReturnType<typeof roleOf> => roleOf(first().state.header.roles, region);
-  const role = orderedRole(current(), voting, first().turn.clocks.wallMs());
+  const role = orderedRole(current(), voting, first().nodeContext.clocks.wallMs());
   return {
     command: { kind: 'regionRoles', roles: new Map([[region, role]]) },
     isCommitted: () => compareRoles(current(), role) >= 0,
   };
 }
 
-export function refusalOfRole({ state, turn, regionState }: Partition, { region, voting }: RoleChoice): Refusal | null {
+export function refusalOfRole(
+  { state, nodeContext, regionState }: Replica,
+  { region, voting }: RoleChoice,
+): Refusal | null {
   const { clusterVersion, roles } = state.header;
   if (!isAtLeast(clusterVersion, 5))
     return {
       code: 'UPGRADE_FIRST',
       detail: 'non-voting regions need cluster version 0.5; see skerry upgrade status',
     };
-  const all = [turn.options.region, ...regionState.otherRegions({ withEvicted: false })];
+  const all = [nodeContext.options.region, ...regionState.otherRegions({ withEvicted: false })];
   if (voting || all.some((other) => other !== region && roleOf(roles, other).isVoting)) return null;
   return {
     code: 'BAD_REQUEST',

@@ -1,7 +1,7 @@
 import type { PartitionId, ReplicaId } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import type { QuorumlessWrites } from '../offline/quorumless.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import {
   halvesOf,
@@ -12,12 +12,12 @@ import {
   type Position,
   type Slice,
 } from '../state/slice.ts';
-import type { Seen } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Seen } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 interface Parts {
-  readonly turn: Turn;
-  readonly partitions: readonly Partition[];
+  readonly nodeContext: NodeContext;
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly quorumless: QuorumlessWrites;
 }
@@ -42,14 +42,14 @@ type PositionsByRank = Map<number, Map<ReplicaId, number>>;
  * so their positions would otherwise be ambiguous.
  */
 export function seenByInitialPartition({ version, partitions }: Seen, parts: Parts): Seen {
-  const { slices } = parts.turn;
+  const { slices } = parts.nodeContext;
   const ofRoot = ({ partition: root }: Seen['partitions'][number]): Seen['partitions'][number] => {
     const descendants = slices.descendantsOf(root);
     const ranked: PositionsByRank = new Map();
     // The input positions are already in client form.
     for (const position of descendants.flatMap((id) => partitions[id]?.positions ?? []))
       raisePosition(ranked, fromClientForm.rank(position), fromClientForm.position(position));
-    addSplitRanges(ranked, { id: root, modulus: slices.roots }, parts.turn);
+    addSplitRanges(ranked, { id: root, modulus: slices.roots }, parts.nodeContext);
     const positions = [...ranked].flatMap(([rank, logs]) =>
       Array.from(logs, ([origin, sequence]) => toClientForm.position({ origin, sequence }, rank)),
     );
@@ -69,11 +69,15 @@ function raisePosition(ranked: PositionsByRank, rank: number, { origin, sequence
  * Adds positions for hash ranges that have split, because a session may have seen a range before its split. The
  * position of such a range is the lower of the positions of its halves. Returns the positions of `slice`.
  */
-function addSplitRanges(ranked: PositionsByRank, slice: Slice, turn: Turn): ReadonlyMap<ReplicaId, number> {
-  const rank = rankOf(slice, turn.slices.roots);
+function addSplitRanges(
+  ranked: PositionsByRank,
+  slice: Slice,
+  nodeContext: NodeContext,
+): ReadonlyMap<ReplicaId, number> {
+  const rank = rankOf(slice, nodeContext.slices.roots);
   // A split doubles a partition's modulus, so a larger current modulus means that `slice` has split.
-  if (turn.slices.of(slice.id).modulus > slice.modulus) {
-    const [keptHalf, movedHalf] = halvesOf(slice).map((half) => addSplitRanges(ranked, half, turn));
+  if (nodeContext.slices.of(slice.id).modulus > slice.modulus) {
+    const [keptHalf, movedHalf] = halvesOf(slice).map((half) => addSplitRanges(ranked, half, nodeContext));
     for (const [origin, sequence] of keptHalf ?? []) {
       const other = movedHalf?.get(origin);
       if (other !== undefined) raisePosition(ranked, rank, { origin, sequence: Math.min(sequence, other) });
@@ -87,11 +91,14 @@ function addSplitRanges(ranked: PositionsByRank, slice: Slice, turn: Turn): Read
  * Raft has committed (promoted) them, so a client can stop tracking them individually.
  *
  * Each hash range numbers its writes from 1, and the client form sorts them by rank first. A later write in a range of
- * lower rank can therefore lower the result, so `Replica` raises `Seen.version` in every turn that accepts such a
+ * lower rank can therefore lower the result, so `NodeCore` raises `Seen.version` in every turn that accepts such a
  * write.
  */
-function settledWatermark(descendants: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
-  const { slices, restored } = turn;
+function settledWatermark(
+  descendants: readonly PartitionId[],
+  { nodeContext, replicas, places, quorumless }: Parts,
+): Dot {
+  const { slices, restored } = nodeContext;
   // This node's writer ID, which changes only in a recovery. Each hash range derives its own writer ID from it.
   const replica = restored.writer;
   // This node cannot check a partition that it does not host, so it reports no write as settled.
@@ -107,7 +114,7 @@ function settledWatermark(descendants: readonly PartitionId[], { turn, partition
       const writer = writerIdForRank(replica, rank);
       const accepted = quorumless.lastSequenceIn(slice);
       // The partition has committed all of this writer's sequence numbers from 1 to `settled`.
-      const settled = partitions[id]?.context.prefixEndOf(writer) ?? 0;
+      const settled = replicas[id]?.context.prefixEndOf(writer) ?? 0;
       if (settled > 0 || accepted > 0) {
         const { sequence } = toClientForm.dot({ replica: writer, sequence: settled }, rank);
         if (settled < accepted) unsettledMin = Math.min(unsettledMin, sequence);

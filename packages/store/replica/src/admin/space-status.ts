@@ -1,7 +1,7 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import { fullVoters, isPartitionFull } from '../group/space.ts';
-import type { Partition } from '../partition.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Replica } from '../replica.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /** Records without a counter are measured by a scan, which stops at these limits for each partition. */
 const scanCountMax = 1_000;
@@ -44,33 +44,33 @@ export interface SpaceStatus {
 
 type Size = Omit<Retained, 'kind'>;
 
-const sizes: Readonly<Record<RetentionKind, (partition: Partition) => Size>> = {
+const sizes: Readonly<Record<RetentionKind, (replica: Replica) => Size>> = {
   history: ({ state }) => exactly(state.header.history.bytes),
   regionLogs: ({ state }) => exactly([...state.header.origins.values()].reduce((sum, { bytes }) => sum + bytes, 0)),
   raftLog: ({ log }) => exactly(log.bytes),
-  tombstones: (partition) => scanned(partition, 'v'),
+  tombstones: (replica) => scanned(replica, 'v'),
   // The index names each value after its time: `X/TIME/KEY`.
-  expiredValues: (partition) =>
-    scanned(partition, 'X', (name) => partition.state.values.records.storedBytes(name.slice(name.indexOf('/') + 1))),
-  ledger: (partition) => scanned(partition, 'o'),
+  expiredValues: (replica) =>
+    scanned(replica, 'X', (name) => replica.state.values.records.storedBytes(name.slice(name.indexOf('/') + 1))),
+  ledger: (replica) => scanned(replica, 'o'),
   idempotency: ({ state }) => exactly(state.idempotency.bytes),
   pendingWrites: ({ pending }) => exactly(pending.bytes),
 };
 
-export function spaceStatus(turn: Turn, hosted: readonly Partition[]): SpaceStatus {
+export function spaceStatus(nodeContext: NodeContext, hosted: readonly Replica[]): SpaceStatus {
   const full = hosted.filter(isPartitionFull);
   return {
-    disk: turn.storageStalled ? 'stalled' : turn.storageFull ? 'reserve' : 'ok',
+    disk: nodeContext.storageStalled ? 'stalled' : nodeContext.storageFull ? 'reserve' : 'ok',
     fullPartitions: full.map(({ id }) => id),
     fullNodes: [...new Set(full.flatMap(fullVoters))].sort(),
     catchingUp: hosted.filter(({ links }) => links.fullRegion.intake === 'catchingUp').map(({ id }) => id),
-    retained: turn.storageFull ? retainedBy(hosted) : null,
+    retained: nodeContext.storageFull ? retainedBy(hosted) : null,
     laggingRegions: [...new Set(hosted.flatMap(laggingRegionsOf))].sort(),
     hasPeers: hosted.some(({ divergence }) => divergence.replicas.length > 1),
   };
 }
 
-function retainedBy(hosted: readonly Partition[]): Retained[] {
+function retainedBy(hosted: readonly Replica[]): Retained[] {
   const all = (Object.keys(sizes) as RetentionKind[]).map((kind) => {
     const parts = hosted.map(sizes[kind]);
     const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
@@ -79,7 +79,7 @@ function retainedBy(hosted: readonly Partition[]): Retained[] {
   return all.filter(({ bytes }) => bytes > 0).sort((a, b) => b.bytes - a.bytes);
 }
 
-function laggingRegionsOf({ state, links }: Partition): RegionId[] {
+function laggingRegionsOf({ state, links }: Replica): RegionId[] {
   const stored = [...state.header.origins].filter(([, { bytes }]) => bytes > 0);
   return state.regions.activeRegions().flatMap(({ region, report }) => {
     const positions = links.heartbeats.of(region)?.positions ?? report?.positions;
@@ -92,10 +92,10 @@ function exactly(bytes: number): Size {
 }
 
 /** Adds up one kind of record. `furtherBytes` gives the size of what a record refers to, from the rest of its name. */
-function scanned({ state, turn }: Partition, letter: string, furtherBytes = (_name: string): number => 0): Size {
+function scanned({ state, nodeContext }: Replica, letter: string, furtherBytes = (_name: string): number => 0): Size {
   const range = state.keys.range(letter);
   let [count, bytes] = [0, 0];
-  for (const { key, value } of turn.store.scan({ ...range, limit: scanCountMax })) {
+  for (const { key, value } of nodeContext.store.scan({ ...range, limit: scanCountMax })) {
     bytes += key.length + value.length + furtherBytes(key.slice(range.from.length));
     if (++count === scanCountMax || bytes >= scanBytesMax) return { bytes, isLowerBound: true };
   }

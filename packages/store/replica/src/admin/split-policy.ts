@@ -1,10 +1,10 @@
 import type { RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
 import { sliceNumberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { Admin } from './admin.ts';
@@ -19,7 +19,7 @@ const repeatEveryMs = 500;
 const reportsMsMax = 10_000;
 
 interface SplitPolicyParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly admin: Admin;
   readonly reports: RegionReports;
@@ -30,7 +30,7 @@ interface SplitPolicyParts {
  * or too busy, or to match another region.
  */
 export class SplitPolicy {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: SplitPolicyParts;
   readonly #loadMeter: PartitionLoadMeter;
   #lastProposalMs = Number.NEGATIVE_INFINITY;
@@ -38,20 +38,20 @@ export class SplitPolicy {
   /** An automatic split is waiting for the reports of all regions. */
   #isAwaitingReports = false;
 
-  constructor(turn: Turn, parts: SplitPolicyParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: SplitPolicyParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
-    this.#loadMeter = new PartitionLoadMeter(turn);
+    this.#loadMeter = new PartitionLoadMeter(nodeContext);
   }
 
   /** Responds once the region has `count` partitions, each with a leader. */
   request(count: number, timeoutMs: number | null, responder: Responder): Refusal | null {
     const refusal = this.#refusalOf(count);
     if (refusal !== null) return refusal;
-    const startMs = this.#turn.now.monoMs;
+    const startMs = this.#nodeContext.now.monoMs;
     this.#whenSafe(count, { timeoutMs, isOpen: responder.isOpen }, (late) => {
       if (late !== null) return responder.answer(errorAnswer(late.code, late.detail));
-      const leftMs = timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - this.#turn.now.monoMs);
+      const leftMs = timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - this.#nodeContext.now.monoMs);
       this.#split(count, leftMs, responder);
     });
     return null;
@@ -74,19 +74,19 @@ export class SplitPolicy {
       onEnd: (missing) =>
         onDecision(
           this.#refusalOf(count) ??
-            (missing === null || this.#desiredCount > 1 ? null : refusalOfMissing(missing, this.#turn.options.region)),
+            (missing === null || this.#desiredCount > 1
+              ? null
+              : refusalOfMissing(missing, this.#nodeContext.options.region)),
         ),
     });
   }
 
   #split(count: number, timeoutMs: number | null, responder: Responder): void {
-    const { partitions, places, admin } = this.#parts;
-    const { slices } = this.#turn;
+    const { replicas, places, admin } = this.#parts;
+    const { slices } = this.#nodeContext;
     const isDone = (): boolean =>
       slices.all().length >= count &&
-      partitions.every(({ id, leader }) =>
-        places.isRemote(id) ? (places.groupOf(id)?.term ?? 0) > 0 : leader !== null,
-      );
+      replicas.every(({ id, leader }) => (places.isRemote(id) ? (places.groupOf(id)?.term ?? 0) > 0 : leader !== null));
     admin.retryUntil({ isDone, act: () => this.#proposeCount(count), timeoutMs, responder });
   }
 
@@ -94,7 +94,7 @@ export class SplitPolicy {
    * Follows a region that has `count` partitions, because regions cannot replicate while their partition counts differ.
    */
   followRegion(from: RegionId, count: number): void {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     // Follow an evicted region too, or it could never rejoin. Do not wait for members that are down: all have already
     // reported support for splits.
     const isKnown = this.#partitionZero.state.header.regions.has(from);
@@ -102,10 +102,10 @@ export class SplitPolicy {
   }
 
   tick(): void {
-    const { slices, now, link } = this.#turn;
+    const { slices, now, link } = this.#nodeContext;
     const first = this.#partitionZero;
     const wanted = this.#desiredCount;
-    if (this.#loadMeter.isAnyTooLarge(this.#parts.partitions, wanted) && this.#refusalOf(2 * wanted) === null)
+    if (this.#loadMeter.isAnyTooLarge(this.#parts.replicas, wanted) && this.#refusalOf(2 * wanted) === null)
       this.#splitAutomatically(2 * wanted);
     if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#lastNotifyMs < repeatEveryMs) return;
     // Notify the other regions, so that all split at the same time. Any frame for one of the new hash ranges has that
@@ -128,16 +128,16 @@ export class SplitPolicy {
     });
   }
 
-  get #partitionZero(): Partition {
-    return this.#parts.partitions[0] as Partition;
+  get #partitionZero(): Replica {
+    return this.#parts.replicas[0] as Replica;
   }
 
   get #desiredCount(): number {
-    return Math.max(this.#turn.slices.count, this.#partitionZero.state.header.split.wanted);
+    return Math.max(this.#nodeContext.slices.count, this.#partitionZero.state.header.split.wanted);
   }
 
   #proposeCount(count: number): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     if (count <= this.#desiredCount || monoMs - this.#lastProposalMs < repeatEveryMs) return;
     this.#lastProposalMs = monoMs;
     this.#parts.admin.propose({ kind: 'partitionsWanted', count });
@@ -145,7 +145,7 @@ export class SplitPolicy {
 
   #refusalOf(count: number): Refusal | null {
     const wanted = this.#desiredCount;
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const { state } = this.#partitionZero;
     if (count === wanted) return null;
     if (count < wanted)
@@ -171,7 +171,7 @@ export class SplitPolicy {
         code: 'BAD_REQUEST',
         detail: `each split doubles the partition count: ${wanted} can become ${2 * wanted}, then ${4 * wanted}`,
       };
-    const { connected, options } = this.#turn;
+    const { connected, options } = this.#nodeContext;
     const isAllUp = this.#parts.admin.members.every(({ node }) => node === options.node || connected.has(node));
     if (isAllUp) return null;
     return {

@@ -1,14 +1,14 @@
 import type { NodeId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { synchronizedKey } from '../store/keys.ts';
-import type { Effects } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Effects } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { markBehind } from '../writes/answers.ts';
 import type { ReplicationProgress } from './progress.ts';
 
 interface SynchronizationParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly progress: ReplicationProgress;
 }
@@ -21,33 +21,33 @@ interface SynchronizationParts {
  * Each node stores the flag itself and passes it to its peers. It is not part of the replicated state.
  */
 export class Synchronization {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: SynchronizationParts;
   /**
    * For each partition, whether this node's catch-up read has completed. Null until a peer reports that the region is
    * synchronized.
    */
-  #reads: Map<Partition, boolean> | null = null;
+  #reads: Map<Replica, boolean> | null = null;
   /** True from a start with `--restored` until the region has caught up with another. Its backup was synchronized, but is old. */
   #isRestoredBehind: boolean;
 
-  constructor(turn: Turn, parts: SynchronizationParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: SynchronizationParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
-    const stored = turn.store.get(synchronizedKey);
+    const stored = nodeContext.store.get(synchronizedKey);
     // Data without the record was written by an earlier version.
-    const isUpgraded = stored === undefined && parts.partitions.some(({ state }) => state.header.origin !== 0);
-    turn.isSynchronized = isUpgraded || stored?.[0] === 1 || this.#isOnlyRegion();
-    if (stored?.[0] !== Number(turn.isSynchronized)) this.#store();
-    this.#isRestoredBehind = turn.options.restoredAs !== undefined && !this.#isOnlyRegion();
+    const isUpgraded = stored === undefined && parts.replicas.some(({ state }) => state.header.origin !== 0);
+    nodeContext.isSynchronized = isUpgraded || stored?.[0] === 1 || this.#isOnlyRegion();
+    if (stored?.[0] !== Number(nodeContext.isSynchronized)) this.#store();
+    this.#isRestoredBehind = nodeContext.options.restoredAs !== undefined && !this.#isOnlyRegion();
   }
 
   get awaitsOtherRegions(): boolean {
-    return !this.#turn.isSynchronized || this.#isRestoredBehind;
+    return !this.#nodeContext.isSynchronized || this.#isRestoredBehind;
   }
 
   peerUp(node: NodeId): void {
-    if (this.#turn.isSynchronized) this.#turn.send(node, { kind: 'synchronized' });
+    if (this.#nodeContext.isSynchronized) this.#nodeContext.send(node, { kind: 'synchronized' });
   }
 
   /** A peer reports that the region is synchronized. */
@@ -57,14 +57,14 @@ export class Synchronization {
 
   tick(): void {
     this.#isRestoredBehind &&= !this.#isOnlyRegion() && !this.#parts.progress.isCaughtUp();
-    if (this.#turn.isSynchronized) return;
+    if (this.#nodeContext.isSynchronized) return;
     if (this.#isOnlyRegion() || this.#parts.progress.isCaughtUp() || this.#hasCaughtUpWithPeers())
       this.setSynchronized();
   }
 
   /** Marks responses that contain state as `behind`, until the region is synchronized and once it is removed. Watches mark their own pages. */
   markAnswers(answers: Effects['answers'], { isRemoved }: { readonly isRemoved: boolean }): Effects['answers'] {
-    if (this.#turn.isSynchronized && !isRemoved) return answers;
+    if (this.#nodeContext.isSynchronized && !isRemoved) return answers;
     return answers.map(({ handle, answer }) => ({
       handle,
       answer: answer.kind === 'watch' ? answer : markBehind(answer),
@@ -72,10 +72,10 @@ export class Synchronization {
   }
 
   setSynchronized(): void {
-    if (this.#turn.isSynchronized) return;
-    this.#turn.isSynchronized = true;
+    if (this.#nodeContext.isSynchronized) return;
+    this.#nodeContext.isSynchronized = true;
     this.#store();
-    for (const node of this.#turn.connected) this.peerUp(node);
+    for (const node of this.#nodeContext.connected) this.peerUp(node);
   }
 
   /**
@@ -83,7 +83,7 @@ export class Synchronization {
    * this.
    */
   #isOnlyRegion(): boolean {
-    const [first] = this.#parts.partitions as [Partition];
+    const [first] = this.#parts.replicas as [Replica];
     return first.hasState && first.regionState.otherRegions({ withEvicted: true }).length === 0;
   }
 
@@ -92,15 +92,15 @@ export class Synchronization {
     const reads = this.#reads;
     if (reads === null) return false;
     const { hosted } = this.#parts.places;
-    for (const partition of hosted) {
-      if (reads.has(partition)) continue;
-      reads.set(partition, false);
-      partition.linearize({ isOpen: () => !this.#turn.isSynchronized, serve: () => reads.set(partition, true) });
+    for (const replica of hosted) {
+      if (reads.has(replica)) continue;
+      reads.set(replica, false);
+      replica.linearize({ isOpen: () => !this.#nodeContext.isSynchronized, serve: () => reads.set(replica, true) });
     }
-    return hosted.every((partition) => reads.get(partition));
+    return hosted.every((replica) => reads.get(replica));
   }
 
   #store(): void {
-    this.#turn.store.put(synchronizedKey, Uint8Array.of(Number(this.#turn.isSynchronized)));
+    this.#nodeContext.store.put(synchronizedKey, Uint8Array.of(Number(this.#nodeContext.isSynchronized)));
   }
 }

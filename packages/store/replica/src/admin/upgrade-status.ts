@@ -1,24 +1,24 @@
 import type { RegionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { currentRelease, isAtLeast, releaseText } from '../state/cluster-version.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
 import { rosterAgeMsMax, unintroducedReleases } from '../versions/region-versions.ts';
 
 /** Returns the versions of all regions and nodes, as far as this node knows them. `first` is partition 0. */
-export function upgradeStatus(first: PartitionCore): UpgradeStatus {
-  const { turn, regionState } = first;
+export function upgradeStatus(first: ReplicaContext): UpgradeStatus {
+  const { nodeContext, regionState } = first;
   const { clusterVersion } = regionState.header;
-  const sinceMs = turn.now.monoMs - rosterAgeMsMax;
+  const sinceMs = nodeContext.now.monoMs - rosterAgeMsMax;
   const own: RegionUpgrade = {
-    region: turn.options.region,
+    region: nodeContext.options.region,
     state: 'self',
     clusterVersion: releaseText(clusterVersion.release),
     nodes: regionState.memberReleases().map(nodeStatus),
     rejection: null,
   };
   const isFinal = isAtLeast(clusterVersion, currentRelease);
-  const isStarting = !isAtLeast(clusterVersion, turn.versions.lineage ?? currentRelease);
+  const isStarting = !isAtLeast(clusterVersion, nodeContext.versions.lineage ?? currentRelease);
   return {
     release: releaseText(currentRelease),
     clusterVersion: releaseText(clusterVersion.release),
@@ -28,9 +28,9 @@ export function upgradeStatus(first: PartitionCore): UpgradeStatus {
   };
 }
 
-function statusOf({ turn, regionState }: PartitionCore, region: RegionId, sinceMs: number): RegionUpgrade {
+function statusOf({ nodeContext, regionState }: ReplicaContext, region: RegionId, sinceMs: number): RegionUpgrade {
   const record = regionState.regions.get(region);
-  const announced = turn.regionVersions.of(region);
+  const announced = nodeContext.regionVersions.of(region);
   const roster = announced?.roster ?? null;
   const isUp = announced !== null && announced.atMs >= sinceMs;
   const listed = roster?.members ?? record?.nodes ?? [];
@@ -41,7 +41,7 @@ function statusOf({ turn, regionState }: PartitionCore, region: RegionId, sinceM
     state: record?.evicted === true ? 'evicted' : isUp ? 'up' : 'down',
     clusterVersion: isUp ? releaseText(announced.clusterVersion.release) : null,
     nodes: members.map(nodeStatus),
-    rejection: turn.regionVersions.rejectionOf(region),
+    rejection: nodeContext.regionVersions.rejectionOf(region),
   };
 }
 
@@ -53,18 +53,18 @@ function nodeStatus({ node, release }: MemberRelease): RegionUpgrade['nodes'][nu
  * Describes the nodes and regions that run an old release or are unreachable, based on the announcements received since
  * `sinceMs`.
  */
-export function obstaclesOf({ turn, regionState }: PartitionCore, sinceMs: number): string[] {
-  const own = turn.options.region;
+export function obstaclesOf({ nodeContext, regionState }: ReplicaContext, sinceMs: number): string[] {
+  const own = nodeContext.options.region;
   const obstacles = obstaclesIn(own, regionState.memberReleases());
   // The set grows during the loop: a region counts as long as any other region has not evicted it.
   const regions = new Set([own, ...regionState.otherRegions({ withEvicted: false })]);
   for (const region of regions) {
     if (region === own) continue;
-    const announced = turn.regionVersions.of(region);
+    const announced = nodeContext.regionVersions.of(region);
     if (announced?.roster != null && announced.roster.atMs >= sinceMs) {
       obstacles.push(...obstaclesIn(region, announced.roster.members));
       for (const named of announced.roster.regions) regions.add(named);
-    } else if (turn.regionVersions.isUnintroduced(region))
+    } else if (nodeContext.regionVersions.isUnintroduced(region))
       obstacles.push(`a node of ${region} runs ${unintroducedReleases}`);
     else obstacles.push(`region ${region} is unreachable`);
   }

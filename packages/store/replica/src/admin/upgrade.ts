@@ -1,6 +1,6 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import type { UpgradeStatus } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import {
   currentRelease,
@@ -13,12 +13,12 @@ import {
 import type { Announcement } from '../messages/announcement.ts';
 import type { Responder } from '../turn/responder.ts';
 import { rosterAgeMsMax } from '../versions/region-versions.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { changeTimedOut, errorAnswer } from '../writes/answers.ts';
 import { obstaclesOf, upgradeStatus } from './upgrade-status.ts';
 
 interface UpgradeParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   /** Called when the cluster version or the rejection of a region has changed. */
   readonly onChange: () => void;
@@ -36,7 +36,7 @@ const operatorVersion: ClusterVersion = { release: currentRelease, isOrdered: tr
  * has raised its version.
  */
 export class Upgrade {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: UpgradeParts;
   #lastCheckMs = Number.NEGATIVE_INFINITY;
   #lastAnnounceMs = Number.NEGATIVE_INFINITY;
@@ -45,8 +45,8 @@ export class Upgrade {
   /** The cluster version of partition 0 for which the other partitions were last woken. */
   #committed: ClusterVersion | null = null;
 
-  constructor(turn: Turn, parts: UpgradeParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: UpgradeParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -56,11 +56,11 @@ export class Upgrade {
 
   /** Reports the region's lineage to a peer. */
   sendLineage(node: NodeId): void {
-    this.#turn.send(node, { kind: 'announcement', fields: { lineage: this.#turn.versions.lineage } });
+    this.#nodeContext.send(node, { kind: 'announcement', fields: { lineage: this.#nodeContext.versions.lineage } });
   }
 
   receive(from: NodeId, { lineage, clusterVersion }: Announcement): void {
-    const { versions } = this.#turn;
+    const { versions } = this.#nodeContext;
     if (lineage !== undefined) {
       versions.recordPeerLineage(from, lineage);
       if (lineage > (versions.lineage ?? lineage)) this.sendLineage(from);
@@ -76,12 +76,12 @@ export class Upgrade {
   /** Partition 0 has applied an entry or a snapshot. */
   applied(): void {
     const { clusterVersion } = this.#partitionZero.state.header;
-    if (clusterVersion !== this.#committed) this.#turn.schedule.keepAllAwake();
+    if (clusterVersion !== this.#committed) this.#nodeContext.schedule.keepAllAwake();
     this.#committed = clusterVersion;
   }
 
   tick(): void {
-    const { now, versions, regionVersions, connected, schedule } = this.#turn;
+    const { now, versions, regionVersions, connected, schedule } = this.#nodeContext;
     if (now.monoMs - this.#lastCheckMs < checkEveryMs) return;
     const { regionState, state, leader, isLeader, id } = this.#partitionZero;
     const isStable =
@@ -101,20 +101,20 @@ export class Upgrade {
       for (const node of connected) this.sendLineage(node);
     if (!isLaterVersion(versions.cluster, state.header.clusterVersion) || leader === null) return;
     if (isLeader) schedule.keepAwake(id);
-    else this.#turn.send(leader, { kind: 'announcement', fields: { clusterVersion: versions.cluster } });
+    else this.#nodeContext.send(leader, { kind: 'announcement', fields: { clusterVersion: versions.cluster } });
   }
 
   /**
    * Responds once every partition on this node has committed the version, or with an error that lists the obstacles.
    */
   finalize(timeoutMs: number | null, { isOpen, answer }: Responder): void {
-    const turn = this.#turn;
-    const startMs = turn.now.monoMs;
+    const nodeContext = this.#nodeContext;
+    const startMs = nodeContext.now.monoMs;
     const whenCommitted = (): void => {
-      const isDone = ({ state }: Partition): boolean =>
-        !isLaterVersion(turn.versions.cluster, state.header.clusterVersion);
+      const isDone = ({ state }: Replica): boolean =>
+        !isLaterVersion(nodeContext.versions.cluster, state.header.clusterVersion);
       if (this.#parts.places.hosted.every(isDone)) answer({ kind: 'done' });
-      else if (isOpen()) turn.at(turn.now.monoMs + checkEveryMs, whenCommitted);
+      else if (isOpen()) nodeContext.at(nodeContext.now.monoMs + checkEveryMs, whenCommitted);
     };
     const check = (): void => {
       if (!isOpen()) return;
@@ -122,21 +122,21 @@ export class Upgrade {
       // Only announcements that arrive after the request count, so that a node that has just stopped is noticed.
       const obstacles = obstaclesOf(this.#partitionZero, startMs);
       if (obstacles.length === 0) {
-        turn.versions.raise(operatorVersion);
+        nodeContext.versions.raise(operatorVersion);
         whenCommitted();
-      } else if (turn.now.monoMs - startMs < Math.min(rosterAgeMsMax, (timeoutMs ?? Infinity) / 2))
-        turn.at(turn.now.monoMs + checkEveryMs, check);
+      } else if (nodeContext.now.monoMs - startMs < Math.min(rosterAgeMsMax, (timeoutMs ?? Infinity) / 2))
+        nodeContext.at(nodeContext.now.monoMs + checkEveryMs, check);
       else {
         const needed = `every node of every region that is not evicted must run ${releaseText(currentRelease)}`;
         answer(errorAnswer('UPGRADE_FIRST', `${needed}, but ${obstacles.join(', ')}`));
       }
     };
     this.#partitionZero.linearize({ isOpen, serve: check });
-    if (timeoutMs !== null) turn.atDeadline(startMs + timeoutMs, isOpen, () => answer(changeTimedOut));
+    if (timeoutMs !== null) nodeContext.atDeadline(startMs + timeoutMs, isOpen, () => answer(changeTimedOut));
   }
 
-  get #partitionZero(): Partition {
-    return this.#parts.partitions[0] as Partition;
+  get #partitionZero(): Replica {
+    return this.#parts.replicas[0] as Replica;
   }
 
   /**
@@ -144,14 +144,14 @@ export class Upgrade {
    * cluster.
    */
   get #isFinalEverywhere(): boolean {
-    const { versions, regionVersions } = this.#turn;
+    const { versions, regionVersions } = this.#nodeContext;
     const others = this.#partitionZero.regionState.otherRegions({ withEvicted: false });
     const isLinked = (region: RegionId): boolean => regionVersions.isLinked(region);
     return isAtLeast(versions.cluster, currentRelease) && (versions.cluster.isOrdered || others.every(isLinked));
   }
 
   #followOtherRegions(others: readonly RegionId[]): void {
-    const { versions, regionVersions } = this.#turn;
+    const { versions, regionVersions } = this.#nodeContext;
     const { isLeader, currentTerm, state, config } = this.#partitionZero;
     const announced = others.flatMap((region) => regionVersions.of(region) ?? []);
     for (const { lineage } of announced)
@@ -166,7 +166,7 @@ export class Upgrade {
       const isBinding = clusterVersion.isOrdered || clusterVersion.release <= lineage;
       if (isBinding && 2 * able.length > config.voters.length) versions.raise(clusterVersion);
     }
-    const known = new Set([this.#turn.options.region, ...others]);
+    const known = new Set([this.#nodeContext.options.region, ...others]);
     const isNewToo = (region: RegionId): boolean => {
       const other = regionVersions.of(region);
       return (other?.lineage ?? 0) >= lineage && other?.roster?.regions.every((named) => known.has(named)) === true;

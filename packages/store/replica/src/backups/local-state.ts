@@ -1,5 +1,5 @@
 import { applyOperation, dotToText, type CausalContext } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { StorageReader } from '../ports/storage.ts';
 import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
 import { decoded, encoded } from '../state/record.ts';
@@ -21,7 +21,7 @@ export interface UnsettledWrites {
   readonly preparedKeys: readonly string[];
 }
 
-export function unsettledWrites({ pending, state }: Partition): UnsettledWrites {
+export function unsettledWrites({ pending, state }: Replica): UnsettledWrites {
   const writes = pending.keysWithPrefix('').flatMap((key) => {
     const held = pending.ofKey(key).filter(({ durable }) => durable);
     const names = new Map(held.map((one) => [dotToText(one.write.op.dot), deduplicationKey(one)]));

@@ -11,7 +11,7 @@ it('a lease expires on time under a leader that got its state from a snapshot an
   world.run(500);
   world.start('n3');
   const state = (name: string): { applied: number; firstIndex: number; role: string } | undefined =>
-    world.replica(name).status.node().partitions[0];
+    world.core(name).status.node().partitions[0];
   world.until(() => state('n3')?.applied === state('n1')?.applied);
   expect(state('n3')?.firstIndex).toBeGreaterThan(20);
   world.settle(world.call('n1', { kind: 'transferLeadership', partition: 0 as never, to: 'n3' as never }));

@@ -1,18 +1,18 @@
 import { Fifo } from '@skerry/base';
 import type { ConfigState, Entry, Output } from '@skerry/raft';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /** Entries that are committed and not yet applied, in order. */
 export class CommittedEntries {
   /** The index of the last entry that has left the queue. The applied state is further on after a `SnapshotRepair`. */
   takenIndex: number;
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   /** `config` is the configuration that takes effect with the entry. */
   readonly #entries: Fifo<{ readonly entry: Entry; readonly config: ConfigState | null }> = new Fifo();
 
-  constructor(turn: Turn, applied: number) {
+  constructor(nodeContext: NodeContext, applied: number) {
     this.takenIndex = applied;
-    this.#turn = turn;
+    this.#nodeContext = nodeContext;
   }
 
   get isEmpty(): boolean {
@@ -35,13 +35,13 @@ export class CommittedEntries {
    * time. Returns false if no entry was applied.
    */
   apply(apply: (entry: Entry, config: ConfigState | null) => boolean): boolean {
-    const turn = this.#turn;
-    if (this.isEmpty || (turn.hasApplied && !turn.hasTime())) return false;
-    turn.hasApplied = true;
+    const nodeContext = this.#nodeContext;
+    if (this.isEmpty || (nodeContext.hasApplied && !nodeContext.hasTime())) return false;
+    nodeContext.hasApplied = true;
     for (let next = this.#entries.peek(); next !== undefined; next = this.#entries.peek()) {
       this.#entries.shift();
       this.takenIndex = next.entry.index;
-      if (!apply(next.entry, next.config) || this.isEmpty || !turn.hasTime()) break;
+      if (!apply(next.entry, next.config) || this.isEmpty || !nodeContext.hasTime()) break;
     }
     return true;
   }

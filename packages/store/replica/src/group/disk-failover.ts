@@ -1,4 +1,4 @@
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 
 /** A voter's disk must be this many times as fast as the leader's, so that ordinary variation moves no leader. */
 const fasterFactor = 4;
@@ -23,28 +23,29 @@ interface Probe {
  * failover. Each further probe allows more time, in proportion to the stall.
  */
 export class DiskFailover {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   #probe: Probe | null = null;
   /** The latest entry that was appended as a probe, with the stall at that time. */
   #appended: { readonly index: number; readonly stall: number; readonly stalledMs: number } | null = null;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   /** Call it in every tick in which this node leads and a write has been waiting for `stalledMs`. */
   tick(stalledMs: number): void {
-    const { turn, config, currentTerm: term } = this.#partition;
-    const { storageStallMs } = turn.options.timing;
+    const { nodeContext, config, currentTerm: term } = this.#replica;
+    const { storageStallMs } = nodeContext.options.timing;
     if (stalledMs < storageStallMs / fasterFactor) return;
-    const roundTripMs = turn.roundTrips.toMajorityMs(config);
+    const roundTripMs = nodeContext.roundTrips.toMajorityMs(config);
     const firstProbeMs = storageStallMs * (1 - 1 / fasterFactor);
-    if (stalledMs < firstProbeMs - roundTripMs || config.voters.every((voter) => voter === turn.options.node)) return;
-    const stall = turn.disks.completedCount;
+    if (stalledMs < firstProbeMs - roundTripMs || config.voters.every((voter) => voter === nodeContext.options.node))
+      return;
+    const stall = nodeContext.disks.completedCount;
     const probe = this.#probe?.stall === stall && this.#probe.term === term ? this.#probe : null;
     if (probe !== null && stalledMs > storageStallMs && this.#hasFasterVoter(probe)) {
       // Otherwise the heartbeats would prevent an election for as long as the disk hangs (hashicorp/raft #503).
-      this.#partition.driveRaft().stepDown('the disk is stalled, and another voter has a faster one');
+      this.#replica.driveRaft().stepDown('the disk is stalled, and another voter has a faster one');
     } else if (probe === null || stalledMs > probe.untilStalledMs) {
       const untilStalledMs = stalledMs + Math.max(stalledMs, firstProbeMs) / (fasterFactor - 1) + roundTripMs;
       this.#probe = { stall, term, index: this.#append(stall, stalledMs), untilStalledMs };
@@ -52,17 +53,17 @@ export class DiskFailover {
   }
 
   #hasFasterVoter({ index }: Probe): boolean {
-    const { peers, config } = this.#partition.raft.status();
+    const { peers, config } = this.#replica.raft.status();
     return peers.some(({ id, match, recentActive }) => match >= index && recentActive && config.voters.includes(id));
   }
 
   /** Returns the index of the next entry, and appends that entry if the stall is news. */
   #append(stall: number, stalledMs: number): number {
-    const { lastIndex } = this.#partition.raft.status();
+    const { lastIndex } = this.#replica.raft.status();
     const last = this.#appended;
     // Storing a probe stalls a slow disk again. An idle region would never come to rest if that caused the next probe.
     const isEcho = last?.index === lastIndex && last.stall !== stall && stalledMs < 2 * last.stalledMs;
-    if (!isEcho && this.#partition.driveRaft().proposeNoop().ok)
+    if (!isEcho && this.#replica.driveRaft().proposeNoop().ok)
       this.#appended = { index: lastIndex + 1, stall, stalledMs };
     return lastIndex + 1;
   }

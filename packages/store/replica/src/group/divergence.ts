@@ -8,7 +8,7 @@ import type { Slice } from '../state/slice.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
 import type { OutOfService } from '../turn/out-of-service.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /** The hashes at checkpoints in a report. Under load, each is in three reports, so a lost message hides nothing. */
 const reportedCountMax = 12;
@@ -19,7 +19,7 @@ const mismatchesMax = 4;
 
 export interface ComparedReplica {
   readonly id: PartitionId;
-  readonly turn: Turn;
+  readonly nodeContext: NodeContext;
   readonly state: StateMachine;
   readonly slice: Slice;
   readonly config: ConfigState;
@@ -46,7 +46,7 @@ interface Peer {
  * A replica that has stopped stays a suspect, so no second one stops.
  */
 export class Divergence {
-  readonly #partition: ComparedReplica;
+  readonly #replica: ComparedReplica;
   readonly #peers: Map<NodeId, Peer> = new Map();
   #isSuspect = false;
   #isStopped = false;
@@ -54,8 +54,8 @@ export class Divergence {
   #reported: readonly unknown[] = [];
   #reportUntilMs = 0;
 
-  constructor(partition: ComparedReplica) {
-    this.#partition = partition;
+  constructor(replica: ComparedReplica) {
+    this.#replica = replica;
   }
 
   get isStopped(): boolean {
@@ -64,7 +64,7 @@ export class Divergence {
 
   /** The nodes that have a replica, including this one. */
   get replicas(): readonly NodeId[] {
-    const { voters, votersOutgoing, learners } = this.#partition.config;
+    const { voters, votersOutgoing, learners } = this.#replica.config;
     return [...new Set([...voters, ...votersOutgoing, ...learners])];
   }
 
@@ -76,28 +76,28 @@ export class Divergence {
 
   /** Call it at the node's start. With `isSoleVoter`, the operator declares that no better copy is left. */
   resume(): void {
-    const { turn, id } = this.#partition;
-    const index = decoded(count, turn.store.get(raftKeys(id).diverged));
+    const { nodeContext, id } = this.#replica;
+    const index = decoded(count, nodeContext.store.get(raftKeys(id).diverged));
     if (index === null) return;
-    if (turn.options.isSoleVoter === true) turn.store.delete(raftKeys(id).diverged);
+    if (nodeContext.options.isSoleVoter === true) nodeContext.store.delete(raftKeys(id).diverged);
     else this.#leaveService(index);
   }
 
   /** Takes the replica out of service until its state is replaced. */
   stop(index: number): void {
-    const { turn, id } = this.#partition;
-    turn.store.put(raftKeys(id).diverged, encoded(count, index));
+    const { nodeContext, id } = this.#replica;
+    nodeContext.store.put(raftKeys(id).diverged, encoded(count, index));
     this.#leaveService(index);
   }
 
   /** The state was discarded, or replaced by a snapshot. Call it in the batch that stores that. The caller returns the replica to service. */
   onStateReplaced(): void {
-    const { turn, id } = this.#partition;
+    const { nodeContext, id } = this.#replica;
     this.#peers.clear();
     this.#isSuspect = false;
     if (!this.#isStopped) return;
     this.#isStopped = false;
-    turn.store.delete(raftKeys(id).diverged);
+    nodeContext.store.delete(raftKeys(id).diverged);
   }
 
   /** A peer has connected, and may have missed reports. */
@@ -107,15 +107,15 @@ export class Divergence {
 
   /** Null if the peers have had enough time to compare the current state. */
   report(): HashReport | null {
-    const { id, slice, state, turn } = this.#partition;
+    const { id, slice, state, nodeContext } = this.#replica;
     const basis = [state, state.applied, state.values.records.sums.passCount, state.recordScrub.result];
     if (basis.some((one, at) => one !== this.#reported[at])) {
       this.#reported = basis;
-      this.#reportUntilMs = turn.now.monoMs + reportForMs;
+      this.#reportUntilMs = nodeContext.now.monoMs + reportForMs;
     }
     const suspects = this.#suspects();
     const mismatches = this.#mismatches();
-    if (turn.now.monoMs > this.#reportUntilMs && suspects.length + mismatches.length === 0) return null;
+    if (nodeContext.now.monoMs > this.#reportUntilMs && suspects.length + mismatches.length === 0) return null;
     const hashes = withoutRepeats([...mismatches, ...hashesOf(state, reportedCountMax)]);
     return { partition: id, modulus: slice.modulus, hashes, suspects };
   }
@@ -123,12 +123,13 @@ export class Divergence {
   /** Takes a peer's latest report, or null if it has none. Returns true if the peers should hear from this replica soon. */
   receive(from: NodeId, report: HashReport | null): boolean {
     if (report === null && this.#peers.size === 0) return false;
-    const { slice, turn } = this.#partition;
+    const { slice, nodeContext } = this.#replica;
     const before = this.#summary();
     if (report?.modulus !== slice.modulus || !this.replicas.includes(from)) this.#peers.delete(from);
     else {
       const mismatches = this.#mismatchesWith(report);
-      if (mismatches.length > 0 && (this.#peers.get(from)?.mismatches.length ?? 0) === 0) turn.counters.mismatches++;
+      if (mismatches.length > 0 && (this.#peers.get(from)?.mismatches.length ?? 0) === 0)
+        nodeContext.counters.mismatches++;
       this.#peers.set(from, { report, mismatches, isFresh: this.#isSuspect });
     }
     if (!this.#isStopped) this.#judge();
@@ -147,7 +148,7 @@ export class Divergence {
 
   /** True if a majority of the voters agrees on another hash. */
   #isOutvoted(own: StateHash): boolean {
-    const { voters } = this.#partition.config;
+    const { voters } = this.#replica.config;
     const others = voters
       .map((voter) => this.#peers.get(voter)?.report.hashes.find((theirs) => isSamePlace(own, theirs))?.hash)
       .filter((hash) => hash !== undefined && hash !== own.hash);
@@ -155,11 +156,11 @@ export class Divergence {
   }
 
   #mayStop(): boolean {
-    const { config, turn } = this.#partition;
-    const { node } = turn.options;
+    const { config, nodeContext } = this.#replica;
+    const { node } = nodeContext.options;
     const confirms = (replica: NodeId): boolean => {
       const peer = this.#peers.get(replica);
-      if (peer?.isFresh !== true || turn.versions.releaseOf(replica) !== currentRelease) return false;
+      if (peer?.isFresh !== true || nodeContext.versions.releaseOf(replica) !== currentRelease) return false;
       return peer.report.suspects.length === 1 && peer.report.suspects[0] === node;
     };
     return config.votersOutgoing.length === 0 && this.replicas.every((one) => one === node || confirms(one));
@@ -167,12 +168,12 @@ export class Divergence {
 
   #leaveService(index: number): void {
     this.#isStopped = this.#isSuspect = true;
-    this.#partition.setOutOfService({ kind: 'diverged', index });
+    this.#replica.setOutOfService({ kind: 'diverged', index });
   }
 
   /** The current hashes go first, because a new pass of the scrub can change the hash at the applied index. */
   #mismatchesWith({ hashes }: HashReport): StateHash[] {
-    const own = [...hashesOf(this.#partition.state), ...this.#mismatches()];
+    const own = [...hashesOf(this.#replica.state), ...this.#mismatches()];
     return hashes
       .flatMap((theirs) => {
         const mine = own.find((one) => isSamePlace(one, theirs));
@@ -188,7 +189,7 @@ export class Divergence {
 
   #suspects(): NodeId[] {
     const others = [...this.#peers].filter(([node, { report }]) => report.suspects.includes(node));
-    return [...(this.#isSuspect ? [this.#partition.turn.options.node] : []), ...others.map(([node]) => node)];
+    return [...(this.#isSuspect ? [this.#replica.nodeContext.options.node] : []), ...others.map(([node]) => node)];
   }
 
   /** Changes when this replica has something new to report about a mismatch. */

@@ -1,6 +1,6 @@
 import type { Message } from '@skerry/raft';
 import { admittedKey } from '../store/keys.ts';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 import { isJoining } from './membership.ts';
 
 /** Longer than a heartbeat is delayed, and than a deposed leader keeps leading. */
@@ -14,24 +14,24 @@ const gapMsMax = 2_000;
  * index from it. A single heartbeat proves nothing, because it may be meant for a replica that the node has deleted.
  */
 export class ForgottenReplica {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /** The times of the first and the last of the consecutive heartbeats that count on entries. */
   #claim: { readonly firstMs: number; lastMs: number } | null = null;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   isShownBy(message: Message): boolean {
     if (message.kind !== 'heartbeat') return false;
-    const { turn, config, currentTerm } = this.#partition;
+    const { nodeContext, config, currentTerm } = this.#replica;
     // Until all groups have admitted this node, a leader may still count on the node that it replaces.
-    if (!isJoining(config) || message.commit === 0 || turn.store.get(admittedKey) === undefined) {
+    if (!isJoining(config) || message.commit === 0 || nodeContext.store.get(admittedKey) === undefined) {
       this.#claim = null;
       return false;
     }
     if (message.term < currentTerm) return false;
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     if (this.#claim === null || monoMs - this.#claim.lastMs > gapMsMax)
       this.#claim = { firstMs: monoMs, lastMs: monoMs };
     this.#claim.lastMs = monoMs;

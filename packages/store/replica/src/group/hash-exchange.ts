@@ -1,10 +1,10 @@
 import type { NodeId } from '@skerry/base';
 import type { HashReport } from '../messages/hash-report.ts';
 import type { ScrubBudget } from '../state/values/value-sums.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Divergence, ComparedReplica } from './divergence.ts';
 
-export interface HashedPartition extends ComparedReplica {
+export interface HashedReplica extends ComparedReplica {
   readonly hasState: boolean;
   readonly divergence: Divergence;
 }
@@ -15,16 +15,16 @@ const stepPauseMs = 40;
 
 /** Scrubs a node's replicas, and passes their hashes to and from the peers. The reports travel with `times`. */
 export class HashExchange {
-  readonly #turn: Turn;
-  readonly #partitions: readonly HashedPartition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly HashedReplica[];
   /** False while no replica has a pass to make, so that an idle node does not visit its partitions. */
   #hasWork = true;
   #nextStepMs = Number.NEGATIVE_INFINITY;
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(turn: Turn, partitions: readonly HashedPartition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly HashedReplica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   /** A partition has opened a state, whose values must be scrubbed before their hashes are known. */
@@ -35,7 +35,7 @@ export class HashExchange {
 
   /** Starts another pass over the stored records, which finds those that have changed without a write. */
   restartScrub(): void {
-    for (const { state } of this.#partitions) {
+    for (const { state } of this.#replicas) {
       state.values.records.sums.restartScrub();
       state.recordScrub.restart();
     }
@@ -47,10 +47,10 @@ export class HashExchange {
   }
 
   tick(): void {
-    const { now, slices } = this.#turn;
+    const { now, slices } = this.#nodeContext;
     if (!this.#hasWork || now.monoMs < this.#nextStepMs) return;
     const budget = { ...stepLimits };
-    const states = this.#partitions.filter(({ id }) => slices.has(id)).map(({ state }) => state);
+    const states = this.#replicas.filter(({ id }) => slices.has(id)).map(({ state }) => state);
     const hasBudget = (): boolean => budget.records > 0 && budget.bytes > 0;
     for (const { values } of states) if (hasBudget()) values.records.sums.scrub(budget, values.digests.root);
     for (const { recordScrub } of states) if (hasBudget()) recordScrub.step(budget, now.monoMs);
@@ -61,7 +61,7 @@ export class HashExchange {
   /** Each peer gets the reports of the partitions that it hosts too. */
   reportsByPeer(): Map<NodeId, HashReport[]> {
     const byPeer = new Map<NodeId, HashReport[]>();
-    for (const { divergence } of this.#partitions.filter(isComparable)) {
+    for (const { divergence } of this.#replicas.filter(isComparable)) {
       const report = divergence.report();
       if (report === null) continue;
       for (const peer of divergence.replicas) {
@@ -77,22 +77,22 @@ export class HashExchange {
   receive(from: NodeId, reports: readonly HashReport[]): boolean {
     const byPartition = new Map(reports.map((report) => [report.partition, report] as const));
     let hasNews = false;
-    for (const partition of this.#partitions) {
-      const report = isComparable(partition) ? byPartition.get(partition.id) : undefined;
-      if (partition.divergence.receive(from, report ?? null)) hasNews = true;
-      if (report !== undefined) this.#scrubIfPeerDid(partition, report);
+    for (const replica of this.#replicas) {
+      const report = isComparable(replica) ? byPartition.get(replica.id) : undefined;
+      if (replica.divergence.receive(from, report ?? null)) hasNews = true;
+      if (report !== undefined) this.#scrubIfPeerDid(replica, report);
     }
     return hasNews;
   }
 
   /** A hash of the records is of use only if the other replicas compute theirs at the same index. */
-  #scrubIfPeerDid({ state: { recordScrub } }: HashedPartition, { hashes }: HashReport): void {
+  #scrubIfPeerDid({ state: { recordScrub } }: HashedReplica, { hashes }: HashReport): void {
     for (const { covers, index } of hashes) if (covers === 'records') recordScrub.match(index);
     this.#hasWork ||= recordScrub.isWanted;
   }
 }
 
 /** A replica with a conflicting history has applied other entries, which is a different fault with its own remedy. */
-function isComparable({ hasState, outOfService }: HashedPartition): boolean {
+function isComparable({ hasState, outOfService }: HashedReplica): boolean {
   return hasState && outOfService?.kind !== 'conflicting';
 }

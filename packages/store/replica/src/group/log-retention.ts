@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import type { Status } from '@skerry/raft';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { StoredLog } from './stored-log.ts';
 
 /** The log may grow to this multiple of `logKeepBytes` for a follower that is catching up. */
@@ -22,23 +22,23 @@ interface Hold {
  * busy leader would drop them during the transfer, and send one snapshot after another without end.
  */
 export class LogRetention {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #log: StoredLog;
   readonly #holds: Map<NodeId, Hold> = new Map();
 
-  constructor(turn: Turn, log: StoredLog) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, log: StoredLog) {
+    this.#nodeContext = nodeContext;
     this.#log = log;
   }
 
   /** The transfer of a snapshot at `index` has started or advanced. */
   retainFor(follower: NodeId, index: number): void {
-    this.#holds.set(follower, { index, progressMs: this.#turn.runningTime.ms });
+    this.#holds.set(follower, { index, progressMs: this.#nodeContext.runningTime.ms });
   }
 
   /** The last entry that may be dropped now. Ends the holds of followers that have caught up, stalled or left. */
   compactableIndex(raft: { status(): Status }): number {
-    const { options, runningTime, disks } = this.#turn;
+    const { options, runningTime, disks } = this.#nodeContext;
     const surplusEnd = Math.max(this.#log.compactionTarget(options.limits), this.#targetForSpace(raft));
     let end = Math.min(surplusEnd, this.#log.firstIndex() + stepEntriesMax);
     if (this.#holds.size === 0) return end;
@@ -59,7 +59,7 @@ export class LogRetention {
 
   /** The last entry that a full disk gives up. A leader keeps what its followers lack, because a snapshot needs far more of their space. */
   #targetForSpace(raft: { status(): Status }): number {
-    const { storageFull, storageStalled, options } = this.#turn;
+    const { storageFull, storageStalled, options } = this.#nodeContext;
     if (!storageFull || storageStalled) return 0;
     const target = this.#log.compactionTarget({
       logKeepEntries: Math.ceil(options.limits.logKeepEntries * fullDiskShare),
@@ -67,7 +67,7 @@ export class LogRetention {
     });
     if (target === 0) return 0;
     const { role, peers } = raft.status();
-    const followers = role === 'leader' ? peers.filter(({ id }) => this.#turn.connected.has(id)) : [];
+    const followers = role === 'leader' ? peers.filter(({ id }) => this.#nodeContext.connected.has(id)) : [];
     return Math.min(target, ...followers.map(({ match }) => match));
   }
 }

@@ -1,7 +1,7 @@
 import { nodeId, type NodeId } from '@skerry/base';
 import { simpleConfig, type ConfigState, type MemberChange } from '@skerry/raft';
-import type { PartitionCore } from './core.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { ReplicaContext } from './replica-context.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 
 /**
@@ -19,7 +19,10 @@ export function isJoining({ voters }: ConfigState): boolean {
  * True if this node is connected to a majority. A connection reset shows a lost quorum sooner than missing heartbeat
  * responses do.
  */
-export function isMajorityConnected({ options, connected }: Turn, { voters, votersOutgoing }: ConfigState): boolean {
+export function isMajorityConnected(
+  { options, connected }: NodeContext,
+  { voters, votersOutgoing }: ConfigState,
+): boolean {
   const reaches = (group: readonly NodeId[]): boolean =>
     group.filter((voter) => voter === options.node || connected.has(voter)).length * 2 > group.length;
   return reaches(voters) && (votersOutgoing.length === 0 || reaches(votersOutgoing));
@@ -29,8 +32,8 @@ export function isMajorityConnected({ options, connected }: Turn, { voters, vote
  * Returns the most up-to-date reachable voter as the target of a leadership transfer, or null if there is none. Voters
  * with a slow disk come last.
  */
-export function successorOf({ id: partition, raft, turn }: PartitionCore): NodeId | null {
-  const { connected, peersFull, disks, outOfService } = turn;
+export function successorOf({ id: partition, raft, nodeContext }: ReplicaContext): NodeId | null {
+  const { connected, peersFull, disks, outOfService } = nodeContext;
   const { peers, config } = raft.status();
   const candidates = peers
     .filter(({ id, recentActive }) => config.voters.includes(id) && recentActive && connected.has(id))
@@ -56,7 +59,7 @@ const caughtUpLagMax = 64;
  * leader takes the next step toward it, so a change survives the loss of a leader midway.
  */
 export class Membership {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /** The directory, owned by partition 0 and known to all partitions of the node. */
   #desiredMembers: readonly MemberRecord[] = [];
   /** The members that should vote in this group, or null for all members except learners. */
@@ -65,14 +68,14 @@ export class Membership {
   /** The time since which the group's leader has been missing from the directory. */
   #leaderUnlistedSinceMs: number | null = null;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   setDesired(wanted: readonly MemberRecord[], desiredVoters: readonly NodeId[] | null = null): void {
     this.#desiredMembers = wanted;
     this.#desiredVoters = desiredVoters;
-    this.#partition.turn.schedule.keepAwake(this.#partition.id);
+    this.#replica.nodeContext.schedule.keepAwake(this.#replica.id);
   }
 
   /** True while {@link replaceRemovedLeader} waits for this member's turn. */
@@ -99,37 +102,37 @@ export class Membership {
    * this node has missed its addition.
    */
   replaceRemovedLeader(): void {
-    const { id, turn, config, leader } = this.#partition;
-    const position = this.#desiredMembers.findIndex(({ node }) => node === turn.options.node);
+    const { id, nodeContext, config, leader } = this.#replica;
+    const position = this.#desiredMembers.findIndex(({ node }) => node === nodeContext.options.node);
     const isLeaderUnlisted =
       leader !== null && position >= 0 && this.#desiredMembers.every(({ node }) => node !== leader);
-    if (id === 0 || !isLeaderUnlisted || !config.voters.includes(turn.options.node)) {
+    if (id === 0 || !isLeaderUnlisted || !config.voters.includes(nodeContext.options.node)) {
       this.#leaderUnlistedSinceMs = null;
       return;
     }
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     this.#leaderUnlistedSinceMs ??= monoMs;
     if (monoMs - this.#leaderUnlistedSinceMs < unlistedLeaderMsMax + position * campaignStaggerMs) return;
     this.#leaderUnlistedSinceMs = monoMs;
-    this.#partition.driveRaft().takeOver();
+    this.#replica.driveRaft().takeOver();
   }
 
   reconcile(): void {
-    const { turn, config } = this.#partition;
-    if (turn.now.monoMs - this.#lastReconcileMs < reconcileEveryMs || config.votersOutgoing.length > 0) return;
-    this.#lastReconcileMs = turn.now.monoMs;
+    const { nodeContext, config } = this.#replica;
+    if (nodeContext.now.monoMs - this.#lastReconcileMs < reconcileEveryMs || config.votersOutgoing.length > 0) return;
+    this.#lastReconcileMs = nodeContext.now.monoMs;
     if (this.#desiredMembers.length === 0) {
       this.#seed();
       return;
     }
     this.#recordIncarnations();
     const change = this.#nextChange(config);
-    if (change.length > 0) this.#partition.driveRaft().proposeConfig(change);
+    if (change.length > 0) this.#replica.driveRaft().proposeConfig(change);
   }
 
   /** Fills a new cluster's empty directory with the members of the Raft configuration. */
   #seed(): void {
-    const { id, config, proposals } = this.#partition;
+    const { id, config, proposals } = this.#replica;
     if (id !== 0) return;
     // Use one entry, because any member that a non-empty directory lacks is removed.
     proposals.proposeTogether([
@@ -145,12 +148,12 @@ export class Membership {
    */
   #isReplaced(member: MemberRecord): boolean {
     if (member.replica === null) return false;
-    const admitted = this.#partition.state.admittedAs(member.node);
+    const admitted = this.#replica.state.admittedAs(member.node);
     return admitted === null ? !member.announced : admitted !== member.replica;
   }
 
   #recordIncarnations(): void {
-    const { config, state, proposals } = this.#partition;
+    const { config, state, proposals } = this.#replica;
     for (const member of this.#desiredMembers) {
       const { node, replica } = member;
       if (replica === null || state.admittedAs(node) === replica) continue;
@@ -191,11 +194,13 @@ export class Membership {
     if (desiredVoters.length === 0 || !desiredVoters.every(({ node }) => willVote(node))) return [];
     // The change needs a majority of the new voters as soon as it is appended. Until they are reachable, keep the old
     // voters and their quorum.
-    const { raft, turn } = this.#partition;
+    const { raft, nodeContext } = this.#replica;
     const activePeers = raft
       .status()
       .peers.flatMap((one) => (one.recentActive && one.state === 'replicate' ? [one.id] : []));
-    const reachable = desiredVoters.filter(({ node }) => node === turn.options.node || activePeers.includes(node));
+    const reachable = desiredVoters.filter(
+      ({ node }) => node === nodeContext.options.node || activePeers.includes(node),
+    );
     if (2 * reachable.length <= desiredVoters.length) return [];
     return voters.filter((id) => this.desiredRoleOf(id) === null).map((id) => ({ kind: 'addLearner', id }));
   }
@@ -205,12 +210,12 @@ export class Membership {
    * the log, and other regions would take its new entries for duplicates.
    */
   get #mayAddVoters(): boolean {
-    const { turn, proposals } = this.#partition;
-    return !(proposals.isLogRestored && turn.restored.isSurvivor);
+    const { nodeContext, proposals } = this.#replica;
+    return !(proposals.isLogRestored && nodeContext.restored.isSurvivor);
   }
 
   #isCaughtUp(id: NodeId): boolean {
-    const { lastIndex, peers } = this.#partition.raft.status();
+    const { lastIndex, peers } = this.#replica.raft.status();
     const peer = peers.find((one) => one.id === id);
     return (
       peer !== undefined && peer.recentActive && peer.state === 'replicate' && lastIndex - peer.match <= caughtUpLagMax

@@ -7,7 +7,7 @@ import { isPlacedElsewhere } from '../state/cluster/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
 import { quietHeartbeatTicks } from '../timing/quiet-timing.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /**
  * The log of a new cluster starts after this position, so that a joining node always receives the initial members in a
@@ -30,8 +30,12 @@ interface OpenGroupOptions {
 }
 
 /** Opens a partition's state, log and Raft instance from storage, or initializes them. */
-export function openGroup(turn: Turn, id: PartitionId, { isSoleVoter, newestSnapshot }: OpenGroupOptions): OpenGroup {
-  const { options, store, slices } = turn;
+export function openGroup(
+  nodeContext: NodeContext,
+  id: PartitionId,
+  { isSoleVoter, newestSnapshot }: OpenGroupOptions,
+): OpenGroup {
+  const { options, store, slices } = nodeContext;
   const generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
   // A node never bootstraps a group that it has left, or a group that a split creates.
   const initialVoters = id >= slices.roots || wasLogDeleted(store, id) ? null : options.bootstrap;
@@ -46,18 +50,18 @@ export function openGroup(turn: Turn, id: PartitionId, { isSoleVoter, newestSnap
   const log = new StoredLog(store, id, { initial, newestSnapshot });
   const isMissing = id >= slices.roots && state.applied === 0;
   if (isSoleVoter && !isMissing && !isPlacedElsewhere(store, id, options.node))
-    forceSoleVoter(turn, id, { state, log });
+    forceSoleVoter(nodeContext, id, { state, log });
   // A crash may have come between compacting the log and trimming the feed, so trim the feed to match.
   state.trimFeed(log.firstIndex() - 1);
   const hardState = log.hardState() ?? { term: term(initial.term), vote: null, commit: logIndex(initial.index) };
   // A node that stands aside commits its whole log, as a sole survivor does. The stored commit index lags, so its backup
   // would otherwise lack the last acknowledged writes.
-  const commit = turn.historyConflict.value === null ? hardState.commit : log.lastIndex();
+  const commit = nodeContext.historyConflict.value === null ? hardState.commit : log.lastIndex();
   const stored = { hardState: { ...hardState, commit }, config: state.header.config, applied: logIndex(state.applied) };
-  return { generation, state, log, raft: new Raft(raftOptions(turn), log, stored) };
+  return { generation, state, log, raft: new Raft(raftOptions(nodeContext), log, stored) };
 }
 
-function raftOptions({ options }: Turn): ConstructorParameters<typeof Raft>[0] {
+function raftOptions({ options }: NodeContext): ConstructorParameters<typeof Raft>[0] {
   const { node, random, timing, limits } = options;
   return {
     id: node,

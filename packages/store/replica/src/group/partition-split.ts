@@ -1,5 +1,5 @@
 import { logIndex, term, type SnapshotMessage } from '@skerry/raft';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 import { StoredLog } from './stored-log.ts';
 import { SplitCopy, splitGeneration, MovedKeySweep } from '../state/split-copy.ts';
 import { decodeHeader } from '../state/header.ts';
@@ -21,22 +21,22 @@ const batchesInFlightMax = 2;
  * 4. The node deletes the moved keys from this partition, one step per tick.
  */
 export class PartitionSplit {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   #copy: SplitCopy | null = null;
   #sweep: MovedKeySweep;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
-    this.#sweep = new MovedKeySweep(partition.state);
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
+    this.#sweep = new MovedKeySweep(replica.state);
   }
 
   /** True if the log has reached the entry at which the partition splits, so that no later entry may be applied yet. */
   get isDue(): boolean {
-    return this.#partition.state.header.split.stage === 'due';
+    return this.#replica.state.header.split.stage === 'due';
   }
 
   get hasWork(): boolean {
-    return this.#partition.state.header.split.stage !== 'none' || !this.#sweep.isDone;
+    return this.#replica.state.header.split.stage !== 'none' || !this.#sweep.isDone;
   }
 
   get isCopyReady(): boolean {
@@ -45,7 +45,7 @@ export class PartitionSplit {
 
   /** True if the disk has space for the next step, and is keeping up. */
   get canProceed(): boolean {
-    const { storageFull, store } = this.#partition.turn;
+    const { storageFull, store } = this.#replica.nodeContext;
     return (!storageFull || this.#mayUseReserve) && store.inFlightCount < batchesInFlightMax;
   }
 
@@ -54,32 +54,32 @@ export class PartitionSplit {
    * is due applies no entries, and a region gets nothing from regions that have already split. Deleting the moved keys frees space.
    */
   get #mayUseReserve(): boolean {
-    const { state, turn } = this.#partition;
-    if (turn.storageStalled) return false;
+    const { state, nodeContext } = this.#replica;
+    if (nodeContext.storageStalled) return false;
     if (state.header.split.stage === 'none') return true;
-    return (this.isDue || state.header.regions.size > 0) && turn.store.durableSource.isReserveLow !== true;
+    return (this.isDue || state.header.regions.size > 0) && nodeContext.store.durableSource.isReserveLow !== true;
   }
 
   /** Runs one step of the copy during a split, and otherwise one step of deleting the moved keys. */
   step(): void {
-    const { state, turn, slice } = this.#partition;
+    const { state, nodeContext, slice } = this.#replica;
     if (!this.hasWork || !this.canProceed) return;
     if (state.header.split.stage === 'none') return this.#sweep.step();
-    const createsChild = !turn.slices.has(halvesOf(slice)[1].id);
+    const createsChild = !nodeContext.slices.has(halvesOf(slice)[1].id);
     if (createsChild || this.isDue) (this.#copy ??= new SplitCopy(state, createsChild)).step();
   }
 
   /** Performs step 3. The partition must reopen its state afterwards. */
   finish(): void {
-    const { state, turn, slice } = this.#partition;
+    const { state, nodeContext, slice } = this.#replica;
     const [, { id }] = halvesOf(slice);
     this.#copy?.finish();
-    if (turn.slices.has(id)) return;
+    if (nodeContext.slices.has(id)) return;
     const start = { index: logIndex(state.applied), term: term(state.header.term) };
-    const log = new StoredLog(turn.store, id, { initial: { index: 0, term: 0 }, newestSnapshot: () => null });
+    const log = new StoredLog(nodeContext.store, id, { initial: { index: 0, term: 0 }, newestSnapshot: () => null });
     log.reset({ ...start, config: state.header.config });
     log.putHardState({ term: start.term, vote: null, commit: start.index });
-    turn.store.put(raftKeys(id).generation, Uint8Array.of(splitGeneration));
+    nodeContext.store.put(raftKeys(id).generation, Uint8Array.of(splitGeneration));
   }
 
   /**
@@ -92,8 +92,8 @@ export class PartitionSplit {
     message: SnapshotMessage,
     { log, generation }: { readonly log: StoredLog; readonly generation: number },
   ): SnapshotMessage {
-    const { id, turn, slice } = this.#partition;
-    const staged = turn.store.get(stateKeys(id, generation).header);
+    const { id, nodeContext, slice } = this.#replica;
+    const staged = nodeContext.store.get(stateKeys(id, generation).header);
     const cut = staged && decodeHeader(staged).split.cuts.find(({ modulus }) => modulus === slice.modulus);
     if (cut === undefined || log.term(logIndex(cut.index)) !== cut.term) return message;
     return { ...message, meta: { ...message.meta, index: logIndex(cut.index), term: term(cut.term) } };
@@ -106,7 +106,7 @@ export class PartitionSplit {
   restart(): void {
     this.#copy?.stop();
     this.#copy = null;
-    this.#sweep = new MovedKeySweep(this.#partition.state);
-    this.#partition.turn.schedule.wake(this.#partition.id);
+    this.#sweep = new MovedKeySweep(this.#replica.state);
+    this.#replica.nodeContext.schedule.wake(this.#replica.id);
   }
 }

@@ -2,14 +2,14 @@ import type { NodeId } from '@skerry/base';
 import { term } from '@skerry/raft';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { allowsQuiet } from '../timing/quiet-timing.ts';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 
 /** A partition falls quiet after this long without activity. */
 const quietAfterMs = 1_000;
 /** A partition is awake from this long before a lease or a key expires, so that a frozen leader is replaced in time. */
 const expiryLeadMs = 2_000;
 
-interface QuietHost extends PartitionCore {
+interface QuietHost extends ReplicaContext {
   readonly deadlineSweep: { readonly dueInMs: number };
   readonly links: { readonly isBeatOverdue: boolean; readonly ticksToBeat: number };
   readonly writes: { readonly oldestRenewalMs: number | null };
@@ -24,50 +24,50 @@ interface QuietHost extends PartitionCore {
  * activity, such as local reads, so a follower that is still active declines the quiet by waking the group again.
  */
 export class Quiet {
-  readonly #partition: QuietHost;
+  readonly #replica: QuietHost;
   #activeMs: number;
   #wasQuiet = false;
   #wokeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: QuietHost) {
-    this.#partition = partition;
-    this.#activeMs = partition.turn.now.monoMs;
+  constructor(replica: QuietHost) {
+    this.#replica = replica;
+    this.#activeMs = replica.nodeContext.now.monoMs;
   }
 
   get isQuiet(): boolean {
-    return this.#partition.raft.isQuiet;
+    return this.#replica.raft.isQuiet;
   }
 
   /** The time since the replica was last quiet. Only a silence within this time says anything about the leader. */
   get awakeMs(): number {
-    return this.#wasQuiet || this.isQuiet ? 0 : this.#partition.turn.now.monoMs - this.#wokeMs;
+    return this.#wasQuiet || this.isQuiet ? 0 : this.#replica.nodeContext.now.monoMs - this.#wokeMs;
   }
 
   /** Records activity, and wakes the group if it is quiet. */
   wake(): void {
-    const partition = this.#partition;
-    const { monoMs } = partition.turn.now;
-    if (this.isQuiet) partition.driveRaft().wake();
-    else if (monoMs - this.#activeMs > quietAfterMs / 2 && partition.isRemote) this.#wakeReplicas();
+    const replica = this.#replica;
+    const { monoMs } = replica.nodeContext.now;
+    if (this.isQuiet) replica.driveRaft().wake();
+    else if (monoMs - this.#activeMs > quietAfterMs / 2 && replica.isRemote) this.#wakeReplicas();
     this.#activeMs = monoMs;
   }
 
   /** This node cannot tell whether they are quiet, and forwards its request to only one of them, which may be frozen. */
   #wakeReplicas(): void {
-    const { id: partition, turn } = this.#partition;
-    if (!isAtLeast(turn.versions.cluster, 7)) return;
-    for (const to of this.#partition.replicas()) {
-      const message = { kind: 'wake', from: turn.options.node, to, term: term(0) } as const;
-      if (turn.connected.has(to)) turn.send(to, { kind: 'raft', partition, message });
+    const { id: partition, nodeContext } = this.#replica;
+    if (!isAtLeast(nodeContext.versions.cluster, 7)) return;
+    for (const to of this.#replica.replicas()) {
+      const message = { kind: 'wake', from: nodeContext.options.node, to, term: term(0) } as const;
+      if (nodeContext.connected.has(to)) nodeContext.send(to, { kind: 'raft', partition, message });
     }
   }
 
   /** Call it in every flush of the partition, before Raft's output is taken. */
   review(): void {
-    const { isLeader, turn } = this.#partition;
-    if (this.isQuiet && (this.#isActive || this.#renewalOverdueInMs <= 0)) this.#partition.driveRaft().wake();
+    const { isLeader, nodeContext } = this.#replica;
+    if (this.isQuiet && (this.#isActive || this.#renewalOverdueInMs <= 0)) this.#replica.driveRaft().wake();
     if (this.#wasQuiet && !this.isQuiet) {
-      this.#wokeMs = turn.now.monoMs;
+      this.#wokeMs = nodeContext.now.monoMs;
       // On a follower, this would make the members keep each other awake.
       if (isLeader) this.#activeMs = this.#wokeMs;
     }
@@ -76,15 +76,15 @@ export class Quiet {
 
   /** The time until a renewal has waited for a whole election timeout, which wakes the group. */
   get #renewalOverdueInMs(): number {
-    const { writes, turn } = this.#partition;
-    const { electionTicksMax, tickMs } = turn.options.timing;
-    return (writes.oldestRenewalMs ?? Infinity) + electionTicksMax * tickMs - turn.now.monoMs;
+    const { writes, nodeContext } = this.#replica;
+    const { electionTicksMax, tickMs } = nodeContext.options.timing;
+    return (writes.oldestRenewalMs ?? Infinity) + electionTicksMax * tickMs - nodeContext.now.monoMs;
   }
 
   /** The ticks until a quiet replica has a timer due that an awake one would check with its heartbeats. */
   get ticksToTimer(): number {
-    const { isLeader, links, turn } = this.#partition;
-    const renewalTicks = Math.max(1, Math.ceil(this.#renewalOverdueInMs / turn.options.timing.tickMs));
+    const { isLeader, links, nodeContext } = this.#replica;
+    const renewalTicks = Math.max(1, Math.ceil(this.#renewalOverdueInMs / nodeContext.options.timing.tickMs));
     return isLeader ? Math.min(renewalTicks, links.ticksToBeat) : renewalTicks;
   }
 
@@ -92,18 +92,18 @@ export class Quiet {
   tick(): void {
     this.review();
     if (this.#isActive) return;
-    if (this.#mayBeQuiet) this.#partition.driveRaft().beginQuiet();
+    if (this.#mayBeQuiet) this.#replica.driveRaft().beginQuiet();
     else this.wake();
   }
 
   get #isActive(): boolean {
-    return this.#partition.turn.now.monoMs - this.#activeMs < quietAfterMs;
+    return this.#replica.nodeContext.now.monoMs - this.#activeMs < quietAfterMs;
   }
 
   get #mayBeQuiet(): boolean {
-    const { state, turn, links, proposals, deadlineSweep } = this.#partition;
-    if (!isAtLeast(state.header.clusterVersion, 7) || !allowsQuiet(turn.options.timing)) return false;
-    if (!turn.outOfService.isEmpty || links.isBeatOverdue || deadlineSweep.dueInMs <= expiryLeadMs) return false;
+    const { state, nodeContext, links, proposals, deadlineSweep } = this.#replica;
+    if (!isAtLeast(state.header.clusterVersion, 7) || !allowsQuiet(nodeContext.options.timing)) return false;
+    if (!nodeContext.outOfService.isEmpty || links.isBeatOverdue || deadlineSweep.dueInMs <= expiryLeadMs) return false;
     return !state.leases.hasShortLease && !state.leases.hasExpired(proposals.clusterMs() + expiryLeadMs);
   }
 }

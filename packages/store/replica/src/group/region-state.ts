@@ -2,29 +2,29 @@ import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import type { Turn } from '../turn/turn.ts';
-import { HashExchange, type HashedPartition } from './hash-exchange.ts';
-import { RegionTime, type TimedPartition } from './region-time.ts';
+import type { NodeContext } from '../turn/node-context.ts';
+import { HashExchange, type HashedReplica } from './hash-exchange.ts';
+import { RegionTime, type TimedReplica } from './region-time.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
 
 /** The state of the whole region, as this node has applied it. Partition 0 records it, and the other partitions follow. */
 export class RegionState {
   readonly time: RegionTime;
   readonly hashes: HashExchange;
-  readonly #turn: Turn;
-  readonly #partitions: readonly TimedPartition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly TimedReplica[];
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(turn: Turn, partitions: readonly (TimedPartition & HashedPartition)[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
-    this.hashes = new HashExchange(turn, partitions);
-    this.time = new RegionTime(turn, partitions, this.hashes);
+  constructor(nodeContext: NodeContext, replicas: readonly (TimedReplica & HashedReplica)[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
+    this.hashes = new HashExchange(nodeContext, replicas);
+    this.time = new RegionTime(nodeContext, replicas, this.hashes);
   }
 
   /** The header of partition 0. */
   get header(): Readonly<StateHeader> {
-    return (this.#partitions[0] as TimedPartition).state.header;
+    return (this.#replicas[0] as TimedReplica).state.header;
   }
 
   /** The other regions. */
@@ -33,8 +33,8 @@ export class RegionState {
   }
 
   /** The other regions that the settings name. A removal overrides the settings for good, because they have the old addresses. */
-  configuredRegions(): Turn['options']['regions'] {
-    const { region: own, regions } = this.#turn.options;
+  configuredRegions(): NodeContext['options']['regions'] {
+    const { region: own, regions } = this.#nodeContext.options;
     return regions.filter(({ region }) => region !== own && this.header.removals?.has(region) !== true);
   }
 
@@ -52,11 +52,11 @@ export class RegionState {
 
   /** The region's members with their releases. A new region has only its voters, until it has recorded them. */
   memberReleases(): MemberRelease[] {
-    const { state } = this.#partitions[0] as TimedPartition;
-    const { options, versions } = this.#turn;
+    const { state } = this.#replicas[0] as TimedReplica;
+    const { options, versions } = this.#nodeContext;
     const names = new Set([...state.members.all().map(({ node }) => node), ...state.header.config.voters]);
     return Array.from(names, (node) => {
-      const isReachable = node === options.node || this.#turn.canReach(node);
+      const isReachable = node === options.node || this.#nodeContext.canReach(node);
       return { node, release: isReachable ? versions.releaseOf(node) : null };
     });
   }
@@ -68,6 +68,6 @@ export class RegionState {
   /** True if history is enabled, or the leaders of this new region are about to enable it. */
   get wantsHistory(): boolean {
     const { generation, isEnabled } = this.history;
-    return generation > 0 ? isEnabled : this.#turn.historyDefault.wantsHistory;
+    return generation > 0 ? isEnabled : this.#nodeContext.historyDefault.wantsHistory;
   }
 }

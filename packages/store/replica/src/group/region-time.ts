@@ -4,11 +4,11 @@ import type { StateMachine } from '../state/state-machine.ts';
 import { timesKey } from '../store/keys.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
 import { timeReportFields, type TimeReport } from '../messages/time-report.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { ClusterTime, TimeReading } from './cluster-time.ts';
 import type { HashExchange } from './hash-exchange.ts';
 
-export interface TimedPartition {
+export interface TimedReplica {
   readonly id: PartitionId;
   readonly state: StateMachine;
   readonly clusterTime: ClusterTime;
@@ -44,8 +44,8 @@ const saveEveryMs = { min: 1_000, maxWithLeases: 5_000, max: 60_000 };
  * region time, which is at least the cluster time of every partition, so no partition takes a new ID for an expired one.
  */
 export class RegionTime {
-  readonly #turn: Turn;
-  readonly #partitions: readonly TimedPartition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly TimedReplica[];
   readonly #hashes: HashCarriage;
   readonly #stored: TimeReport | null;
   readonly #startMs: number;
@@ -61,21 +61,21 @@ export class RegionTime {
   #isChanged = false;
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(turn: Turn, partitions: readonly TimedPartition[], hashes: HashCarriage) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, replicas: readonly TimedReplica[], hashes: HashCarriage) {
+    this.#nodeContext = nodeContext;
     this.#hashes = hashes;
-    this.#partitions = partitions;
-    this.#stored = decoded(storedLayout, turn.store.get(timesKey));
+    this.#replicas = replicas;
+    this.#stored = decoded(storedLayout, nodeContext.store.get(timesKey));
     this.#leadMs = this.#stored?.leadMs ?? 0;
-    this.#startMs = this.#savedMs = this.#sentMs = turn.now.monoMs;
+    this.#startMs = this.#savedMs = this.#sentMs = nodeContext.now.monoMs;
   }
 
   /** The region time in milliseconds, as an integer. */
   nowMs(): number {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     let highestMs = Math.max(this.#reportedMs, this.#firstPartitionMs() + this.#leadMs);
     // A crash can set the estimates back behind a horizon that was derived from them.
-    for (const { clusterTime, state } of this.#partitions)
+    for (const { clusterTime, state } of this.#replicas)
       highestMs = Math.max(highestMs, clusterTime.at(monoMs), state.header.sessionHorizonMs);
     return highestMs;
   }
@@ -88,17 +88,17 @@ export class RegionTime {
 
   /** Stages the estimates as a deferred write. Call it with every save of the applied state, whose indices they name. */
   save(): void {
-    this.#savedMs = this.#turn.now.monoMs;
-    this.#turn.store.defer(timesKey, encoded(storedLayout, this.#report()));
+    this.#savedMs = this.#nodeContext.now.monoMs;
+    this.#nodeContext.store.defer(timesKey, encoded(storedLayout, this.#report()));
   }
 
   /** False while applied state waits to be saved, because that save follows soon and includes the estimates. */
   get isSaveDue(): boolean {
-    const { now, storageStalled, store } = this.#turn;
+    const { now, storageStalled, store } = this.#nodeContext;
     const unsavedMs = now.monoMs - this.#savedMs;
     if (unsavedMs < saveEveryMs.min || storageStalled || store.deferredCount > 0) return false;
     if (unsavedMs >= Math.min(saveEveryMs.max, (now.monoMs - this.#startMs) / 10)) return true;
-    return unsavedMs >= saveEveryMs.maxWithLeases && this.#partitions.some(({ state }) => !state.leases.isEmpty);
+    return unsavedMs >= saveEveryMs.maxWithLeases && this.#replicas.some(({ state }) => !state.leases.isEmpty);
   }
 
   /** A leader or a group's members have changed, so a node may have received a snapshot without the idle time. */
@@ -107,7 +107,7 @@ export class RegionTime {
   }
 
   tick(): void {
-    const { now, connected } = this.#turn;
+    const { now, connected } = this.#nodeContext;
     if (now.monoMs - this.#sentMs < (this.#isChanged ? reportPauseMs : reportEveryMs)) return;
     this.#sentMs = now.monoMs;
     this.#isChanged = false;
@@ -116,47 +116,47 @@ export class RegionTime {
   }
 
   sendTo(peers: Iterable<NodeId>): void {
-    const { connected, epoch } = this.#turn;
+    const { connected, epoch } = this.#nodeContext;
     const message = { kind: 'times', epoch: epoch.value, ...this.#report() } as const;
     const hashesByPeer = this.#hashes.reportsByPeer();
     for (const peer of peers) {
       const hashes = hashesByPeer.get(peer);
-      if (connected.has(peer)) this.#turn.send(peer, hashes === undefined ? message : { ...message, hashes });
+      if (connected.has(peer)) this.#nodeContext.send(peer, hashes === undefined ? message : { ...message, hashes });
     }
   }
 
   receive(from: NodeId, { epoch, leadMs, partitions, hashes = [] }: Extract<PeerMessage, { kind: 'times' }>): void {
     // In another epoch, the same index names another entry.
-    if (epoch !== this.#turn.epoch.value) return;
+    if (epoch !== this.#nodeContext.epoch.value) return;
     if (this.#hashes.receive(from, hashes)) this.#isChanged = true;
     this.#leadMs = Math.max(this.#leadMs, leadMs);
     for (const reading of partitions) {
       if (reading.partition !== 0) this.#reportedMs = Math.max(this.#reportedMs, reading.clusterMs);
-      const own = this.#partitions[reading.partition];
+      const own = this.#replicas[reading.partition];
       if (own !== undefined) this.#takeReading(own, from, reading);
     }
     this.#measureLead();
   }
 
   /** While a partition has a leader, only that node's clock counts, so a follower's faulty clock expires nothing. */
-  #takeReading({ isLeader, leader, clusterTime, state }: TimedPartition, from: NodeId, reading: TimeReading): void {
-    const { monoMs } = this.#turn.now;
+  #takeReading({ isLeader, leader, clusterTime, state }: TimedReplica, from: NodeId, reading: TimeReading): void {
+    const { monoMs } = this.#nodeContext.now;
     if (isLeader) this.#isChanged ||= Math.abs(reading.clusterMs - clusterTime.at(monoMs)) > deviationMsMax;
     else if (leader === from) clusterTime.follow(reading, monoMs);
     else if (leader === null) clusterTime.adopt(reading, state.applied, monoMs);
   }
 
   #measureLead(): void {
-    if (this.#partitions[0]?.isLeader === true) this.#leadMs = this.nowMs() - this.#firstPartitionMs();
+    if (this.#replicas[0]?.isLeader === true) this.#leadMs = this.nowMs() - this.#firstPartitionMs();
   }
 
   #firstPartitionMs(): number {
-    return this.#partitions[0]?.clusterTime.at(this.#turn.now.monoMs) ?? 0;
+    return this.#replicas[0]?.clusterTime.at(this.#nodeContext.now.monoMs) ?? 0;
   }
 
   #report(): TimeReport {
-    const { monoMs } = this.#turn.now;
-    const partitions = this.#partitions
+    const { monoMs } = this.#nodeContext.now;
+    const partitions = this.#replicas
       .filter(({ hasState }) => hasState)
       .map(({ id, state, clusterTime }) => ({
         partition: id,

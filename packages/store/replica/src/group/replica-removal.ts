@@ -4,7 +4,7 @@ import { decoded, encoded, count } from '../state/record.ts';
 import { isJoining } from './membership.ts';
 import { raftKeys } from '../store/keys.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 
 type Leave = Extract<PeerMessage, { kind: 'leave' }>;
 type Left = Extract<PeerMessage, { kind: 'left' }>;
@@ -16,8 +16,8 @@ export interface LifeBegun {
   readonly life: number;
 }
 
-/** The members of `Partition` that a removal uses. */
-interface RemovalHost extends PartitionCore {
+/** The members of `Replica` that a removal uses. */
+interface RemovalHost extends ReplicaContext {
   afterDisk(effect: LifeBegun): void;
 }
 
@@ -39,7 +39,7 @@ const pauseMsMax = 1_000;
  *    is added again.
  */
 export class ReplicaRemoval {
-  readonly #partition: RemovalHost;
+  readonly #replica: RemovalHost;
   /** The membership generation: the number of times that this node has started to leave. */
   #generation: number;
   /** The time at which the node paused, or null while it follows the leader. */
@@ -52,8 +52,8 @@ export class ReplicaRemoval {
   readonly #generationFloors: Map<NodeId, { readonly life: number; readonly replica: ReplicaId | null }> = new Map();
 
   constructor(part: RemovalHost) {
-    this.#partition = part;
-    this.#generation = decoded(count, part.turn.store.get(raftKeys(part.id).leaveCount)) ?? 0;
+    this.#replica = part;
+    this.#generation = decoded(count, part.nodeContext.store.get(raftKeys(part.id).leaveCount)) ?? 0;
   }
 
   get isPaused(): boolean {
@@ -62,7 +62,7 @@ export class ReplicaRemoval {
 
   /** Wraps an outgoing Raft message with the current membership generation. */
   wrapOutgoing(message: Message): PeerMessage {
-    const { id: partition } = this.#partition;
+    const { id: partition } = this.#replica;
     const life = this.#generation;
     return life === 0 ? { kind: 'raft', partition, message } : { kind: 'raftOf', partition, life, message };
   }
@@ -71,7 +71,7 @@ export class ReplicaRemoval {
   filterIncoming(from: NodeId, envelope: Extract<PeerMessage, { kind: 'raft' | 'raftOf' }>): Message | null {
     if (this.isPaused || !this.#isCurrentGeneration(from, envelope.kind === 'raft' ? 0 : envelope.life)) return null;
     const { message } = envelope;
-    if (!isJoining(this.#partition.config)) return message;
+    if (!isJoining(this.#replica.config)) return message;
     // A node without state must not vote: it may have lost entries that it acknowledged, and would accept any
     // candidate's log.
     if (message.kind === 'preVote' || message.kind === 'vote') return this.#mayVoteWithoutState ? message : null;
@@ -84,42 +84,44 @@ export class ReplicaRemoval {
    * vote, because the group may need its vote to elect a leader that sends the data.
    */
   get #mayVoteWithoutState(): boolean {
-    return this.#generation === 0 && this.#partition.turn.slices.mayVoteWhileEmpty(this.#partition.id);
+    return this.#generation === 0 && this.#replica.nodeContext.slices.mayVoteWhileEmpty(this.#replica.id);
   }
 
   /** False if the sender has discarded its replica since it sent a message in generation `life`. */
   #isCurrentGeneration(from: NodeId, life: number): boolean {
     const floor = this.#generationFloors.get(from);
-    return floor === undefined || life >= floor.life || floor.replica !== this.#partition.state.admittedAs(from);
+    return floor === undefined || life >= floor.life || floor.replica !== this.#replica.state.admittedAs(from);
   }
 
   /** Requests removal. Call this repeatedly while the node wants to leave. `leader` is the last known leader. */
   requestRemoval(leader: NodeId | null): void {
-    const { id, turn } = this.#partition;
-    const { monoMs } = turn.now;
+    const { id, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
     // The request waits for this node's disk, and the removal for the disks of the group.
-    const diskMs = turn.disks.allowanceMs(turn.options.node) + (leader === null ? 0 : turn.disks.allowanceMs(leader));
+    const diskMs =
+      nodeContext.disks.allowanceMs(nodeContext.options.node) +
+      (leader === null ? 0 : nodeContext.disks.allowanceMs(leader));
     if (
       this.#pausedSinceMs !== null &&
-      monoMs - this.#pausedSinceMs > turn.roundTrips.attemptTimeoutMs(pauseMsMax) + diskMs
+      monoMs - this.#pausedSinceMs > nodeContext.roundTrips.attemptTimeoutMs(pauseMsMax) + diskMs
     ) {
       this.#pausedSinceMs = null;
       this.#lastRequestMs = monoMs + pauseMsMax;
       return;
     }
-    if (leader === null || leader === turn.options.node || monoMs - this.#lastRequestMs < retryEveryMs) return;
+    if (leader === null || leader === nodeContext.options.node || monoMs - this.#lastRequestMs < retryEveryMs) return;
     this.#lastRequestMs = monoMs;
     if (this.#pausedSinceMs === null) {
       this.#pausedSinceMs = monoMs;
       this.#generation++;
-      turn.store.put(raftKeys(id).leaveCount, encoded(count, this.#generation));
+      nodeContext.store.put(raftKeys(id).leaveCount, encoded(count, this.#generation));
     }
-    this.#partition.afterDisk({ kind: 'lifeBegun', leader, life: this.#generation });
+    this.#replica.afterDisk({ kind: 'lifeBegun', leader, life: this.#generation });
   }
 
   onGenerationStored({ leader, life }: LifeBegun): void {
-    const { id, turn } = this.#partition;
-    if (this.isPaused && life === this.#generation) turn.send(leader, { kind: 'leave', partition: id, life });
+    const { id, nodeContext } = this.#replica;
+    if (this.isPaused && life === this.#generation) nodeContext.send(leader, { kind: 'leave', partition: id, life });
   }
 
   /** Cancels the removal, because the replica is needed again. */
@@ -129,18 +131,18 @@ export class ReplicaRemoval {
 
   /** Handles a node's removal request on the leader. */
   receiveLeaveRequest(from: NodeId, { life }: Leave, isWanted: boolean): void {
-    const { id, turn, raft, config, isLeader, state } = this.#partition;
+    const { id, nodeContext, raft, config, isLeader, state } = this.#replica;
     if (!isLeader || !raft.quorumActive()) return;
     if (!membersOf(config).includes(from)) {
       if (this.#isCurrentGeneration(from, life))
         this.#generationFloors.set(from, { life, replica: state.admittedAs(from) });
-      turn.send(from, { kind: 'left', partition: id, life, term: raft.status().term });
+      nodeContext.send(from, { kind: 'left', partition: id, life, term: raft.status().term });
     } else if (!isWanted && config.learners.includes(from))
-      this.#partition.driveRaft().proposeConfig([{ kind: 'remove', id: from }]);
+      this.#replica.driveRaft().proposeConfig([{ kind: 'remove', id: from }]);
   }
 
   /** True if the message confirms this node's removal, and the node has acknowledged nothing since its request. */
   isRemovalConfirmed({ life, term }: Left): boolean {
-    return this.isPaused && life === this.#generation && term >= this.#partition.raft.status().term;
+    return this.isPaused && life === this.#generation && term >= this.#replica.raft.status().term;
   }
 }

@@ -16,28 +16,28 @@ interface Parts {
  * reported the effects of the replayed entries, so the replay notifies nothing.
  */
 export class Rollback {
-  readonly #partition: Parts;
+  readonly #replica: Parts;
   /** The header with which the state was opened. A new partition has saved none yet. */
   readonly #opened: StateOptions['initial'];
   /** The configurations that a replay may need, in order. The log has only the changes that led to them. */
   #configs: { readonly index: number; readonly config: ConfigState }[];
 
   /** Create a new one whenever the partition's state is opened. */
-  constructor(partition: Parts) {
-    const { config, applied, term } = partition.state.header;
-    this.#partition = partition;
+  constructor(replica: Parts) {
+    const { config, applied, term } = replica.state.header;
+    this.#replica = replica;
     this.#opened = { config, applied, term };
     this.#configs = [{ index: applied, config }];
   }
 
   onConfigApplied(index: number, config: ConfigState): void {
-    const saved = this.#configs.findLastIndex((one) => one.index <= this.#partition.appliedDurable);
+    const saved = this.#configs.findLastIndex((one) => one.index <= this.#replica.appliedDurable);
     this.#configs = [...this.#configs.slice(Math.max(0, saved)), { index, config }];
   }
 
   /** Returns a new state that has applied the entries before `index`. The partition's state must not be used afterwards. */
   stateBefore(index: number, open: (initial: StateOptions['initial']) => StateMachine): StateMachine {
-    const { state: failed, log } = this.#partition;
+    const { state: failed, log } = this.#replica;
     failed.store.discardDeferred(failed.keys);
     const state = open(this.#opened);
     assert(state.applied < index, 'a half-applied entry was not saved', { index, saved: state.applied });

@@ -3,10 +3,10 @@ import { logIndex, simpleConfig, term } from '@skerry/raft';
 import { expect, it } from 'vitest';
 import { stateKeys } from '../store/keys.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
-import { defaultLimits, defaultTiming } from '../replica-api.ts';
+import { defaultLimits, defaultTiming } from '../core-api.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { StagedStore } from '../store/staged-store.ts';
-import { Turn } from '../turn/turn.ts';
+import { NodeContext } from '../turn/node-context.ts';
 
 const sender = nodeId('n1');
 const receiverName = nodeId('n2');
@@ -30,12 +30,12 @@ it('a snapshot contains no records from an earlier, interrupted transfer', () =>
   };
   const storage = new MemoryStorage();
   const store = new StagedStore(storage);
-  const turn = new Turn(options, store, { wallMs: 0, monoMs: 0 });
+  const nodeContext = new NodeContext(options, store, { wallMs: 0, monoMs: 0 });
   const receiver: SnapshotReceiver = new SnapshotReceiver({
-    turn,
+    nodeContext,
     partition,
     activeGeneration: 0,
-    afterDisk: (effect) => turn.whenDurable({ onDurable: () => receiver.onChunkStaged(effect) }, effect),
+    afterDisk: (effect) => nodeContext.whenDurable({ onDurable: () => receiver.onChunkStaged(effect) }, effect),
     onComplete: () => true,
   });
   const receive = (transfer: number, key: string, last: boolean): readonly unknown[] => {
@@ -54,9 +54,9 @@ it('a snapshot contains no records from an earlier, interrupted transfer', () =>
     if (batch !== null) {
       storage.enqueue(batch.writes);
       storage.flushOne();
-      turn.onDurable(batch.id);
+      nodeContext.onDurable(batch.id);
     }
-    return turn.takeMessages().get(sender) ?? [];
+    return nodeContext.takeMessages().get(sender) ?? [];
   };
   receiver.tick();
   expect(receive(1, 'k/gone', false)).toMatchObject([{ kind: 'chunked', number: 0 }]);

@@ -2,7 +2,7 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import { term, type SnapshotMessage } from '@skerry/raft';
 import { stateKeys } from '../store/keys.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 type Chunk = Extract<PeerMessage, { kind: 'chunk' }>;
 
@@ -28,7 +28,7 @@ const clearCountMax = 2_000;
  * before then discards it.
  */
 export class SnapshotReceiver {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #partition: PartitionId;
   readonly #onComplete: (message: SnapshotMessage) => boolean;
   readonly #afterDisk: (effect: ChunkStaged) => void;
@@ -45,14 +45,14 @@ export class SnapshotReceiver {
   #mayHaveStagedRecords = true;
 
   constructor(options: {
-    turn: Turn;
+    nodeContext: NodeContext;
     partition: PartitionId;
     activeGeneration: number;
     afterDisk: (effect: ChunkStaged) => void;
     /** Returns true if Raft accepted the snapshot and {@link switchGenerations} was called. */
     onComplete: (message: SnapshotMessage) => boolean;
   }) {
-    this.#turn = options.turn;
+    this.#nodeContext = options.nodeContext;
     this.#partition = options.partition;
     this.#activeGeneration = options.activeGeneration;
     this.#onComplete = options.onComplete;
@@ -89,7 +89,7 @@ export class SnapshotReceiver {
     }
     current.next++;
     const base = stateKeys(this.#partition, this.stagedGeneration).from;
-    for (const { key, value } of chunk.records) this.#turn.store.put(base + key, value.slice());
+    for (const { key, value } of chunk.records) this.#nodeContext.store.put(base + key, value.slice());
     this.#afterDisk({ kind: 'chunkStaged', of: current, chunk });
   }
 
@@ -99,7 +99,7 @@ export class SnapshotReceiver {
     this.#acknowledge(from, chunk.transfer, chunk.number);
     if (!chunk.last) return;
     this.#current = null;
-    const { node } = this.#turn.options;
+    const { node } = this.#nodeContext.options;
     const message: SnapshotMessage = { kind: 'snapshot', from, to: node, term: term(chunk.term), meta: chunk.meta };
     // If Raft ignores the snapshot, its records must be deleted before another one can be staged.
     if (!this.#onComplete(message)) this.#generationToClear = this.stagedGeneration;
@@ -133,8 +133,8 @@ export class SnapshotReceiver {
       to,
       limit: clearCountMax,
     };
-    const keys = Array.from(this.#turn.store.scan(range), ({ key }) => key);
-    for (const key of keys) this.#turn.store.delete(key);
+    const keys = Array.from(this.#nodeContext.store.scan(range), ({ key }) => key);
+    for (const key of keys) this.#nodeContext.store.delete(key);
     this.#clearedUpToKey = keys.length === clearCountMax ? (keys.at(-1) as string) : '';
     if (keys.length === clearCountMax) return;
     this.#generationToClear = null;
@@ -143,6 +143,6 @@ export class SnapshotReceiver {
 
   /** Acknowledges the chunk with this `number`, or aborts the transfer with -1. */
   #acknowledge(to: NodeId, transfer: number, number: number): void {
-    this.#turn.send(to, { kind: 'chunked', partition: this.#partition, transfer, number });
+    this.#nodeContext.send(to, { kind: 'chunked', partition: this.#partition, transfer, number });
   }
 }

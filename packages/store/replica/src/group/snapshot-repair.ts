@@ -1,5 +1,5 @@
 import type { SnapshotMeta } from '@skerry/raft';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 import type { StoredLog } from './stored-log.ts';
 
 const askEveryMs = 5_000;
@@ -10,24 +10,25 @@ const askEveryMs = 5_000;
  * enough to be dropped. Until then it stays halted, so that the operator learns of the bug.
  */
 export class SnapshotRepair {
-  readonly #partition: PartitionCore & { readonly log: StoredLog };
+  readonly #replica: ReplicaContext & { readonly log: StoredLog };
   #askedMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore & { readonly log: StoredLog }) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext & { readonly log: StoredLog }) {
+    this.#replica = replica;
   }
 
   tick(): void {
-    const { id, outOfService, leader, log, turn } = this.#partition;
-    if (outOfService?.kind !== 'halted' || leader === null || turn.now.monoMs - this.#askedMs < askEveryMs) return;
-    if (log.compactionTarget(turn.options.limits) < outOfService.index) return;
-    this.#askedMs = turn.now.monoMs;
-    turn.send(leader, { kind: 'snapshotAsk', partition: id });
+    const { id, outOfService, leader, log, nodeContext } = this.#replica;
+    if (outOfService?.kind !== 'halted' || leader === null || nodeContext.now.monoMs - this.#askedMs < askEveryMs)
+      return;
+    if (log.compactionTarget(nodeContext.options.limits) < outOfService.index) return;
+    this.#askedMs = nodeContext.now.monoMs;
+    nodeContext.send(leader, { kind: 'snapshotAsk', partition: id });
   }
 
   /** True if the snapshot, which Raft has ignored because the log contains it, includes the halted entry. */
   isRepairedBy({ index, term }: SnapshotMeta): boolean {
-    const { outOfService, log } = this.#partition;
+    const { outOfService, log } = this.#replica;
     return outOfService?.kind === 'halted' && index >= outOfService.index && log.term(index) === term;
   }
 }

@@ -4,7 +4,7 @@ import type { StateKeys } from '../store/keys.ts';
 import type { StorageRecord, StorageSource, StorageView } from '../ports/storage.ts';
 import { decodeHeader } from '../state/header.ts';
 import { activeKeys } from '../state/stored.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 interface Transfer {
   readonly id: number;
@@ -33,27 +33,27 @@ const stallTimeoutMs = 10_000;
  * 7).
  */
 export class SnapshotSender {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #partition: PartitionId;
   readonly #events: TransferEvents;
   readonly #transfers: Map<NodeId, Transfer> = new Map();
   #nextId = 1;
   #prefix = '';
 
-  constructor(turn: Turn, partition: PartitionId, events: TransferEvents) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, partition: PartitionId, events: TransferEvents) {
+    this.#nodeContext = nodeContext;
     this.#partition = partition;
     this.#events = events;
   }
 
   /** The metadata of the durable state that a new transfer would send. */
   newestMeta(): SnapshotMeta | null {
-    return readMeta(this.#turn.store.durableSource, this.#partition)?.meta ?? null;
+    return readMeta(this.#nodeContext.store.durableSource, this.#partition)?.meta ?? null;
   }
 
   start(to: NodeId, term: number): void {
     this.#drop(to);
-    const view = this.#turn.store.durableSource.view();
+    const view = this.#nodeContext.store.durableSource.view();
     const found = readMeta(view, this.#partition);
     if (found === null) {
       view.close();
@@ -63,7 +63,7 @@ export class SnapshotSender {
     const { keys, meta } = found;
     this.#prefix = keys.from;
     this.#events.onProgress(to, meta.index);
-    this.#turn.schedule.wake(this.#partition);
+    this.#nodeContext.schedule.wake(this.#partition);
     this.#transfers.set(to, {
       id: this.#nextId++,
       term,
@@ -73,7 +73,7 @@ export class SnapshotSender {
       nextNumber: 0,
       acknowledged: -1,
       lastSent: false,
-      lastProgressMs: this.#turn.runningTime.ms,
+      lastProgressMs: this.#nodeContext.runningTime.ms,
     });
   }
 
@@ -86,13 +86,13 @@ export class SnapshotSender {
       return;
     }
     current.acknowledged = Math.max(current.acknowledged, number);
-    current.lastProgressMs = this.#turn.runningTime.ms;
+    current.lastProgressMs = this.#nodeContext.runningTime.ms;
     this.#events.onProgress(from, current.meta.index);
     if (current.lastSent && current.acknowledged === current.nextNumber - 1) this.#end(from, true);
   }
 
   tick(): void {
-    const { runningTime, disks } = this.#turn;
+    const { runningTime, disks } = this.#nodeContext;
     for (const [to, transfer] of this.#transfers) {
       if (runningTime.ms - transfer.lastProgressMs > stallTimeoutMs + disks.allowanceMs(to)) this.#end(to, false);
     }
@@ -128,11 +128,11 @@ export class SnapshotSender {
   }
 
   #sendChunks(to: NodeId, transfer: Transfer): void {
-    while (hasRoom(transfer) && (!this.#turn.hasSentSnapshotChunk || this.#turn.hasTime())) {
-      this.#turn.hasSentSnapshotChunk = true;
+    while (hasRoom(transfer) && (!this.#nodeContext.hasSentSnapshotChunk || this.#nodeContext.hasTime())) {
+      this.#nodeContext.hasSentSnapshotChunk = true;
       const records: { key: string; value: Uint8Array }[] = [];
       let bytes = 0;
-      while (bytes < this.#turn.options.limits.snapshotChunkBytes) {
+      while (bytes < this.#nodeContext.options.limits.snapshotChunkBytes) {
         const { done, value: record } = transfer.records.next();
         if (done) {
           transfer.lastSent = true;
@@ -144,8 +144,8 @@ export class SnapshotSender {
         records.push({ key, value: record.value.slice() });
         bytes += key.length + record.value.length;
       }
-      this.#turn.counters.snapshotBytesSent += bytes;
-      this.#turn.send(to, {
+      this.#nodeContext.counters.snapshotBytesSent += bytes;
+      this.#nodeContext.send(to, {
         kind: 'chunk',
         partition: this.#partition,
         term: transfer.term,

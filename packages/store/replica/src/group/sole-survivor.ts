@@ -3,7 +3,7 @@ import { logIndex, simpleConfig, type Entry } from '@skerry/raft';
 import { count, decoded, encoded, record } from '../state/record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { StoredLog } from './stored-log.ts';
 
 /**
@@ -21,7 +21,7 @@ const resignationLayout = record<Resignation>({ term: count, commit: count });
  * The stored commit index lags, so without this record a sole survivor cannot tell which of its last entries were acknowledged. Only a
  * partition that does not skip dots yet needs to know (`state/regions/skipped-dots.ts`).
  */
-export function recordResignation({ store }: Turn, id: PartitionId, resignation: Resignation): void {
+export function recordResignation({ store }: NodeContext, id: PartitionId, resignation: Resignation): void {
   store.put(raftKeys(id).resignation, encoded(resignationLayout, resignation));
 }
 
@@ -30,7 +30,7 @@ export function recordResignation({ store }: Turn, id: PartitionId, resignation:
  * its whole log, so this first blanks the entries that must not take effect.
  */
 export function forceSoleVoter(
-  { store, options }: Turn,
+  { store, options }: NodeContext,
   id: PartitionId,
   { state, log }: { readonly state: StateMachine; readonly log: StoredLog },
 ): void {

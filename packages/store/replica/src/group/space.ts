@@ -1,12 +1,14 @@
 import type { NodeId } from '@skerry/base';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 
-type Group = Pick<PartitionCore, 'turn' | 'config'>;
+type Group = Pick<ReplicaContext, 'nodeContext' | 'config'>;
 
 /** The reachable voters whose disk is full. */
-export function fullVoters({ turn, config }: Group): NodeId[] {
+export function fullVoters({ nodeContext, config }: Group): NodeId[] {
   return config.voters.filter((node) =>
-    node === turn.options.node ? turn.storageFull : turn.peersFull.has(node) && turn.connected.has(node),
+    node === nodeContext.options.node
+      ? nodeContext.storageFull
+      : nodeContext.peersFull.has(node) && nodeContext.connected.has(node),
   );
 }
 
@@ -15,10 +17,12 @@ export function fullVoters({ turn, config }: Group): NodeId[] {
  * commit without it.
  */
 export function isPartitionFull(group: Group): boolean {
-  const { turn, config } = group;
-  if (!turn.storageFull && turn.peersFull.size === 0) return false;
+  const { nodeContext, config } = group;
+  if (!nodeContext.storageFull && nodeContext.peersFull.size === 0) return false;
   const fullCount = fullVoters(group).length;
-  const reachable = config.voters.filter((node) => node === turn.options.node || turn.connected.has(node));
+  const reachable = config.voters.filter(
+    (node) => node === nodeContext.options.node || nodeContext.connected.has(node),
+  );
   return fullCount > 0 && 2 * (reachable.length - fullCount) <= config.voters.length;
 }
 
@@ -29,7 +33,7 @@ const reservePerByteInFlight = 16;
  * The bytes that one partition may have proposed without knowing whether they fit. They are stored even if the disk turns
  * out to be full, and must then leave most of its reserve for deletes.
  */
-export function uncheckedBytesMax({ store, slices }: Group['turn']): number {
+export function uncheckedBytesMax({ store, slices }: Group['nodeContext']): number {
   const { reserveBytes = Number.POSITIVE_INFINITY } = store.durableSource;
   return Math.max(1, reserveBytes / reservePerByteInFlight / slices.count);
 }
@@ -39,7 +43,7 @@ export const fullRegionDetail =
 
 /** Says why this node refuses a new write for lack of space. Null if it accepts the write. */
 export function spaceRefusalOf(group: Group, { needsSpace }: { readonly needsSpace: boolean }): string | null {
-  const { storageFull, storageStalled } = group.turn;
+  const { storageFull, storageStalled } = group.nodeContext;
   if (storageStalled)
     return 'the disk of this node is full, and its reserve is used up; use another node, or free space';
   if (!needsSpace) return null;

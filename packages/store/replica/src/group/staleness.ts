@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import type { Message } from '@skerry/raft';
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 
 /**
  * Tracks the time since this replica's last contact with the partition's leader. A leader counts from its last contact
@@ -8,15 +8,15 @@ import type { PartitionCore } from './core.ts';
  * includes pauses of this process.
  */
 export class Staleness {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /** When each peer last responded to this replica as the leader. */
   readonly #respondedMs: Map<NodeId, number> = new Map();
   #lastContactMs = Number.NEGATIVE_INFINITY;
   /** The last contact while the replica was in service. Later ones do not make its state any fresher. */
   #lastFollowedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   /** The staleness in milliseconds, or undefined if there has been no contact with a leader since the start. */
@@ -30,14 +30,14 @@ export class Staleness {
   }
 
   #msSince(atMs: number): number | undefined {
-    const { isLeader, config, turn } = this.#partition;
+    const { isLeader, config, nodeContext } = this.#replica;
     if (isLeader && config.voters.length === 1 && config.votersOutgoing.length === 0) return 0;
-    return atMs === Number.NEGATIVE_INFINITY ? undefined : Math.ceil(turn.now.monoMs - atMs);
+    return atMs === Number.NEGATIVE_INFINITY ? undefined : Math.ceil(nodeContext.now.monoMs - atMs);
   }
 
   onMessage(from: NodeId, { kind, term }: Message): void {
-    const { isLeader, currentTerm, config, turn } = this.#partition;
-    const { monoMs } = turn.now;
+    const { isLeader, currentTerm, config, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
     if (kind === 'append' || kind === 'heartbeat' || kind === 'commit') {
       if (term >= currentTerm) this.#lastContactMs = monoMs;
     } else if (isLeader && term === currentTerm && (kind === 'appendResponse' || kind === 'heartbeatResponse')) {
@@ -45,7 +45,7 @@ export class Staleness {
       const majorityMs = Math.min(this.#majorityMs(config.voters), this.#majorityMs(config.votersOutgoing));
       this.#lastContactMs = Math.max(this.#lastContactMs, majorityMs);
     }
-    if (this.#partition.outOfService === null) this.#lastFollowedMs = this.#lastContactMs;
+    if (this.#replica.outOfService === null) this.#lastFollowedMs = this.#lastContactMs;
   }
 
   /** The latest time since which a majority of `voters` has responded. It runs for every response, so it does not sort a copy. */
@@ -61,7 +61,7 @@ export class Staleness {
   }
 
   #lastResponseMs(voter: NodeId): number {
-    const { options, now } = this.#partition.turn;
+    const { options, now } = this.#replica.nodeContext;
     return voter === options.node ? now.monoMs : (this.#respondedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
   }
 }

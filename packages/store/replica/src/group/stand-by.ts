@@ -1,4 +1,4 @@
-import type { PartitionCore } from './core.ts';
+import type { ReplicaContext } from './replica-context.ts';
 import { successorOf } from './membership.ts';
 
 /** A replica that is out of service campaigns only after this many election timeouts without a leader. */
@@ -13,50 +13,50 @@ const leaderlessTimeoutsMax = 3;
  * of the node never sees it as the leader.
  */
 export class StandBy {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   #mayCampaign = true;
   /** Since when Raft has known no leader although a voter in service is reachable, or null. */
   #leaderlessSinceMs: number | null = null;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   /** Call it in every tick, and when a replica leaves service. */
   review(): void {
-    const { id, turn, config, outOfService } = this.#partition;
-    if (turn.outOfService.isEmpty && this.#mayCampaign) return;
-    const raft = this.#partition.driveRaft();
+    const { id, nodeContext, config, outOfService } = this.#replica;
+    if (nodeContext.outOfService.isEmpty && this.#mayCampaign) return;
+    const raft = this.#replica.driveRaft();
     const { role, leader } = raft.status();
-    const isMajorityHalted = turn.outOfService.isMajorityHalted(id, config.voters);
+    const isMajorityHalted = nodeContext.outOfService.isMajorityHalted(id, config.voters);
     const canBeRelieved =
       !isMajorityHalted &&
-      config.voters.some((voter) => turn.canReach(voter) && turn.outOfService.kindOf(voter, id) === null);
+      config.voters.some((voter) => nodeContext.canReach(voter) && nodeContext.outOfService.kindOf(voter, id) === null);
     if (outOfService === null || leader !== null || !canBeRelieved) this.#leaderlessSinceMs = null;
-    else this.#leaderlessSinceMs ??= turn.now.monoMs;
+    else this.#leaderlessSinceMs ??= nodeContext.now.monoMs;
     this.#mayCampaign = outOfService === null ? !isMajorityHalted : this.#isLastResort();
     raft.setCandidacy(this.#mayCampaign);
     if (role !== 'leader') return;
     if (this.#mayCampaign) return this.#handOverWithoutRegionState();
     if (!canBeRelieved || outOfService?.kind === 'conflicting') return raft.stepDown('too few replicas are in service');
-    const successor = successorOf(this.#partition);
+    const successor = successorOf(this.#replica);
     if (successor !== null) raft.transferLeadership(successor);
   }
 
   /** A leader copies the region's state from its own replica of partition 0, so it yields if that is out of service. */
   #handOverWithoutRegionState(): void {
-    const { turn } = this.#partition;
-    if (!turn.outOfService.lacksRegionState(turn.options.node)) return;
-    const successor = successorOf(this.#partition);
-    if (successor !== null && !turn.outOfService.lacksRegionState(successor))
-      this.#partition.driveRaft().transferLeadership(successor);
+    const { nodeContext } = this.#replica;
+    if (!nodeContext.outOfService.lacksRegionState(nodeContext.options.node)) return;
+    const successor = successorOf(this.#replica);
+    if (successor !== null && !nodeContext.outOfService.lacksRegionState(successor))
+      this.#replica.driveRaft().transferLeadership(successor);
   }
 
   #isLastResort(): boolean {
-    const { turn, outOfService } = this.#partition;
+    const { nodeContext, outOfService } = this.#replica;
     // A conflicting log must never reach another replica.
     if (this.#leaderlessSinceMs === null || outOfService?.kind === 'conflicting') return false;
-    const { tickMs, electionTicksMax } = turn.options.timing;
-    return turn.now.monoMs - this.#leaderlessSinceMs >= leaderlessTimeoutsMax * electionTicksMax * tickMs;
+    const { tickMs, electionTicksMax } = nodeContext.options.timing;
+    return nodeContext.now.monoMs - this.#leaderlessSinceMs >= leaderlessTimeoutsMax * electionTicksMax * tickMs;
   }
 }

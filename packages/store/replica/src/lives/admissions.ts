@@ -3,7 +3,7 @@ import { noLife } from '../state/regions/removed-lives.ts';
 import type { AdmittedLife } from '../messages/admitted-life.ts';
 import type { RegionLiveness } from '../traffic/region-liveness.ts';
 import { regionDownAfterMs } from '../traffic/region-timing.ts';
-import type { Now } from '../replica-api.ts';
+import type { Now } from '../core-api.ts';
 
 interface Admission {
   readonly life: ReplicaId;
@@ -19,14 +19,14 @@ interface Admission {
  * sends it to the other nodes, and a node that starts takes the lives that its region has committed.
  */
 export class Admissions {
-  readonly #turn: { readonly now: Now; readonly liveness: RegionLiveness };
+  readonly #nodeContext: { readonly now: Now; readonly liveness: RegionLiveness };
   readonly #byRegion: Map<RegionId, Admission> = new Map();
   /** Since when this node could have received heartbeats without interruption. */
   #listeningSinceMs: number;
 
-  constructor(turn: { readonly now: Now; readonly liveness: RegionLiveness }) {
-    this.#turn = turn;
-    this.#listeningSinceMs = turn.now.monoMs;
+  constructor(nodeContext: { readonly now: Now; readonly liveness: RegionLiveness }) {
+    this.#nodeContext = nodeContext;
+    this.#listeningSinceMs = nodeContext.now.monoMs;
   }
 
   /** Returns 0 if no life is admitted. */
@@ -38,7 +38,10 @@ export class Admissions {
   isUp(region: RegionId): boolean {
     const admission = this.#byRegion.get(region);
     if (admission === undefined) return false;
-    return this.#turn.liveness.isAlive(region, Math.max(admission.sinceMs, admission.heardMs, this.#listeningSinceMs));
+    return this.#nodeContext.liveness.isAlive(
+      region,
+      Math.max(admission.sinceMs, admission.heardMs, this.#listeningSinceMs),
+    );
   }
 
   /** True if this node has been listening for less time than it takes to see that a region is down. */
@@ -48,12 +51,12 @@ export class Admissions {
 
   /** Call this after a pause of the process, and when partition 0 has lost or changed its leader. */
   restartListening(): void {
-    this.#listeningSinceMs = this.#turn.now.monoMs;
+    this.#listeningSinceMs = this.#nodeContext.now.monoMs;
   }
 
   admit(region: RegionId, life: ReplicaId, { isProven }: { readonly isProven: boolean }): void {
     const rank = (this.#byRegion.get(region)?.rank ?? -1) + 1;
-    this.#byRegion.set(region, { life, rank, sinceMs: this.#turn.now.monoMs, heardMs: -Infinity, isProven });
+    this.#byRegion.set(region, { life, rank, sinceMs: this.#nodeContext.now.monoMs, heardMs: -Infinity, isProven });
   }
 
   forget(region: RegionId): void {
@@ -96,23 +99,23 @@ export class Admissions {
   /** The regions whose life was admitted but has not been heard, and for how long. */
   unproven(): { readonly region: RegionId; readonly forMs: number }[] {
     return [...this.#byRegion].flatMap(([region, { isProven, sinceMs }]) =>
-      isProven ? [] : [{ region, forMs: this.#turn.now.monoMs - sinceMs }],
+      isProven ? [] : [{ region, forMs: this.#nodeContext.now.monoMs - sinceMs }],
     );
   }
 
   list({ withUnproven }: { readonly withUnproven: boolean }): AdmittedLife[] {
     return [...this.#byRegion].flatMap(([region, { life, rank, heardMs, isProven }]) =>
       isProven || withUnproven
-        ? [{ region, life, rank, isHeard: heardMs > -Infinity && this.#turn.liveness.isAlive(region, heardMs) }]
+        ? [{ region, life, rank, isHeard: heardMs > -Infinity && this.#nodeContext.liveness.isAlive(region, heardMs) }]
         : [],
     );
   }
 
   #set({ region, life, rank }: AdmittedLife, isProven = true): void {
-    this.#byRegion.set(region, { life, rank, sinceMs: this.#turn.now.monoMs, heardMs: -Infinity, isProven });
+    this.#byRegion.set(region, { life, rank, sinceMs: this.#nodeContext.now.monoMs, heardMs: -Infinity, isProven });
   }
 
   #isRecent(atMs: number): boolean {
-    return this.#turn.now.monoMs - atMs <= regionDownAfterMs;
+    return this.#nodeContext.now.monoMs - atMs <= regionDownAfterMs;
   }
 }

@@ -1,5 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
 import type { VoterView } from '../voters/voter-view.ts';
@@ -32,14 +32,14 @@ export class KnownLives {
     this.#voters = voters;
   }
 
-  get #first(): Partition {
+  get #first(): Replica {
     return this.#voters.firstPartition;
   }
 
   /** This region's life, or 0 before its log has begun. A restored region has none until it has ended the log of its backup. */
   get own(): ReplicaId {
-    const { state, turn } = this.#first;
-    return turn.restored.isRestoredLog(state.header.origin) ? noLife : state.header.origin;
+    const { state, nodeContext } = this.#first;
+    return nodeContext.restored.isRestoredLog(state.header.origin) ? noLife : state.header.origin;
   }
 
   /** True if this region has never known another one. */
@@ -49,7 +49,7 @@ export class KnownLives {
 
   /** The lives that are known under a name, roughly from the oldest to the newest. */
   of(name: RegionId): Set<ReplicaId> {
-    const { state, links, turn } = this.#first;
+    const { state, links, nodeContext } = this.#first;
     const { header } = state;
     const lives: Set<ReplicaId> = new Set(header.removedLives?.get(name)?.lives);
     const addVoter = ({ set }: VoterRecord): void => {
@@ -65,7 +65,7 @@ export class KnownLives {
       if (voters !== undefined) addVoter(voters);
     }
     lives.add(this.committed(name)).add(this.latestHeard(name)?.life ?? noLife);
-    if (name === turn.options.region) lives.add(header.origin);
+    if (name === nodeContext.options.region) lives.add(header.origin);
     lives.delete(noLife);
     return lives;
   }
@@ -87,7 +87,7 @@ export class KnownLives {
   kinshipWith(name: RegionId, { ownLives, yourLives }: Introduction): Kinship {
     const committed = this.committed(name);
     if (committed !== noLife && ownLives.includes(committed)) return 'related';
-    const [theirs, ours] = [this.of(name), this.of(this.#first.turn.options.region)];
+    const [theirs, ours] = [this.of(name), this.of(this.#first.nodeContext.options.region)];
     if (ownLives.some((life) => theirs.has(life)) || yourLives.some((life) => ours.has(life))) return 'related';
     return theirs.size > 0 && yourLives.length > 0 ? 'strangers' : 'unknown';
   }

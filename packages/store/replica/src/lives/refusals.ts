@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkRefusal, RefusalReason, RefusedRegion } from '../ports/link.ts';
 import { regionDownAfterMs } from '../traffic/region-timing.ts';
-import type { Now } from '../replica-api.ts';
+import type { Now } from '../core-api.ts';
 import { unintroducedRejection } from '../versions/region-versions.ts';
 
 /** What the other side's link logs. A WebSocket close reason leaves about 100 bytes. */
@@ -51,15 +51,15 @@ function addressIn(peerUrl: string): string {
 
 /** The refusals that keep recurring at this node, and so need an operator. */
 export class LastingRefusals {
-  readonly #turn: { readonly now: Now };
+  readonly #nodeContext: { readonly now: Now };
   readonly #attempts: Map<string, Attempts> = new Map();
 
-  constructor(turn: { readonly now: Now }) {
-    this.#turn = turn;
+  constructor(nodeContext: { readonly now: Now }) {
+    this.#nodeContext = nodeContext;
   }
 
   record({ region, shown }: Refused, reason: RefusalReason): LinkRefusal {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const key = `${region} ${reason}`;
     const known = this.#attempts.get(key);
     if (known !== undefined || this.#attempts.size < refusalsMax) {
@@ -73,7 +73,7 @@ export class LastingRefusals {
   list(): RefusedRegion[] {
     const lasting: RefusedRegion[] = [];
     for (const [key, { region, reason, address, firstMs, lastMs, endMs }] of this.#attempts) {
-      if (this.#turn.now.monoMs > endMs) this.#attempts.delete(key);
+      if (this.#nodeContext.now.monoMs > endMs) this.#attempts.delete(key);
       else if (lastMs - firstMs > reportAfterMs) lasting.push({ region, reason, address });
     }
     return lasting;

@@ -1,11 +1,11 @@
 import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { LinkedLives, LinkVerdict, RegionCaller } from '../ports/link.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { hasNewRemovedLives, noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
 import type { LifeNotice } from '../messages/notice.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Admissions } from './admissions.ts';
 import { Gate } from './gate.ts';
@@ -23,7 +23,7 @@ const pausedMsMin = 1_000;
  * those of other regions, and keeps the admitted lives current.
  */
 export class RegionLives {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #voters: VotingRegions;
   readonly #known: KnownLives;
   readonly #admissions: Admissions;
@@ -40,14 +40,14 @@ export class RegionLives {
   /** What the link, the peers and the other regions were last told, as text. */
   readonly #told = { link: '', peers: '', regions: '' };
 
-  constructor(turn: Turn, voters: VotingRegions) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, voters: VotingRegions) {
+    this.#nodeContext = nodeContext;
     this.#voters = voters;
-    this.#tickedMs = turn.now.monoMs;
+    this.#tickedMs = nodeContext.now.monoMs;
     const known = (this.#known = new KnownLives(voters.view));
-    const admissions = (this.#admissions = new Admissions(turn));
-    const standing = (this.#standing = new Standing(turn));
-    const lasting = (this.#lasting = new LastingRefusals(turn));
+    const admissions = (this.#admissions = new Admissions(nodeContext));
+    const standing = (this.#standing = new Standing(nodeContext));
+    const lasting = (this.#lasting = new LastingRefusals(nodeContext));
     const decides = (): boolean => this.#first.isLeader;
     const forward = (caller: RegionCaller): void => this.#sendToLeader({ kind: 'applicant', caller });
     this.#gate = new Gate({ voters, known, admissions, standing, lasting, decides, forward });
@@ -60,7 +60,7 @@ export class RegionLives {
   }
 
   introductionTo(region: RegionId): Uint8Array {
-    const { options } = this.#turn;
+    const { options } = this.#nodeContext;
     const admitted = this.#admissions.lifeOf(region);
     const { generation, lives, awaitsSuccessor } = this.#gate.barOf(region);
     return encodeIntroduction({
@@ -81,7 +81,7 @@ export class RegionLives {
     const before = this.#pairingWith(region);
     if (introduction !== null) this.#isInUse = true;
     else if (this.#voters.view.otherRegions.includes(region))
-      this.#turn.regionVersions.recordUnintroduced(region, this.#turn.now.monoMs);
+      this.#nodeContext.regionVersions.recordUnintroduced(region, this.#nodeContext.now.monoMs);
     this.#noticeInterruption();
     this.#observeRemovals();
     if (!this.#admissions.isUp(region)) this.#observe([region]);
@@ -114,7 +114,7 @@ export class RegionLives {
   }
 
   tick(): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const { leader, state } = this.#first;
     this.#noticeInterruption();
     this.#tickedMs = monoMs;
@@ -141,14 +141,14 @@ export class RegionLives {
     return this.#isNews('link', lives) ? lives : undefined;
   }
 
-  get #first(): Partition {
+  get #first(): Replica {
     return this.#voters.view.firstPartition;
   }
 
   /** Heartbeats arrive only while the process runs and partition 0 has a leader. */
   #noticeInterruption(): void {
     const { leader } = this.#first;
-    if (this.#turn.now.monoMs - this.#tickedMs > pausedMsMin || leader === null || leader !== this.#seen.leader)
+    if (this.#nodeContext.now.monoMs - this.#tickedMs > pausedMsMin || leader === null || leader !== this.#seen.leader)
       this.#admissions.restartListening();
   }
 
@@ -217,7 +217,7 @@ export class RegionLives {
     if (!isLeader || !this.#isInUse) return;
     const all = this.#admissions.list({ withUnproven: true });
     const ranked = all.map(({ region, life, rank }) => [region, life, rank]);
-    if (this.#isNews('peers', ranked)) for (const node of this.#turn.connected) this.#sendAdmitted(node);
+    if (this.#isNews('peers', ranked)) for (const node of this.#nodeContext.connected) this.#sendAdmitted(node);
     const proven = this.#admissions.list({ withUnproven: false });
     if (this.#isNews('regions', proven) || links.beats.lives === undefined) links.beats.lives = proven;
   }
@@ -229,11 +229,11 @@ export class RegionLives {
   }
 
   #sendAdmitted(node: NodeId): void {
-    this.#turn.send(node, { kind: 'admitted', lives: this.#admissions.list({ withUnproven: true }) });
+    this.#nodeContext.send(node, { kind: 'admitted', lives: this.#admissions.list({ withUnproven: true }) });
   }
 
   #sendToLeader(notice: LifeNotice): void {
     const { leader } = this.#first;
-    if (leader !== null && this.#turn.connected.has(leader)) this.#turn.send(leader, notice);
+    if (leader !== null && this.#nodeContext.connected.has(leader)) this.#nodeContext.send(leader, notice);
   }
 }

@@ -1,7 +1,7 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { count, decoded, encoded } from '../state/record.ts';
 import { standingKey } from '../store/keys.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Introduction } from './introduction.ts';
 
 /**
@@ -12,12 +12,12 @@ import type { Introduction } from './introduction.ts';
  * a region that has not heard of a removal or of a later `region add` changes nothing.
  */
 export class Standing {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   #value: number;
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
-    this.#value = decoded(count, turn.store.get(standingKey)) ?? 0;
+  constructor(nodeContext: NodeContext) {
+    this.#nodeContext = nodeContext;
+    this.#value = decoded(count, nodeContext.store.get(standingKey)) ?? 0;
   }
 
   get isRemoved(): boolean {
@@ -33,11 +33,11 @@ export class Standing {
   raise(value: number): void {
     if (value <= this.#value || !Number.isSafeInteger(value)) return;
     this.#value = value;
-    this.#turn.store.put(standingKey, encoded(count, value));
-    for (const node of this.#turn.connected) this.sendTo(node);
+    this.#nodeContext.store.put(standingKey, encoded(count, value));
+    for (const node of this.#nodeContext.connected) this.sendTo(node);
   }
 
   sendTo(node: NodeId): void {
-    if (this.#value > 0) this.#turn.send(node, { kind: 'standing', standing: this.#value });
+    if (this.#value > 0) this.#nodeContext.send(node, { kind: 'standing', standing: this.#value });
   }
 }

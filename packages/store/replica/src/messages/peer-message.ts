@@ -25,7 +25,7 @@ export type ReadMessage = Extract<
   { kind: 'viewAsk' | 'replicaView' | 'repair' | 'repaired' | 'readAsk' | 'read' }
 >;
 
-/** The messages that a `Partition` handles itself. This excludes node-level messages and reads of a key. */
+/** The messages that a `Replica` handles itself. This excludes node-level messages and reads of a key. */
 export type PartitionMessage = Exclude<
   Extract<PeerMessage, { partition: PartitionId }>,
   { kind: ReadMessage['kind'] | 'progress' }

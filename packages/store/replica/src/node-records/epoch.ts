@@ -2,10 +2,10 @@ import { ByteReader, ByteWriter, type NodeId, type ReplicaId } from '@skerry/bas
 import { epochKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import type { Now, ReplicaOptions } from '../replica-api.ts';
+import type { Now, CoreOptions } from '../core-api.ts';
 
 interface EpochHost {
-  readonly options: ReplicaOptions;
+  readonly options: CoreOptions;
   readonly store: StagedStore;
   readonly now: Now;
   readonly connected: ReadonlySet<NodeId>;
@@ -22,14 +22,14 @@ const firstEpochEnd = 2 ** 40;
 export class Epoch {
   /** 0 if the epoch is not known yet, or if an earlier release created the region and it was never recovered. */
   value: number;
-  readonly #turn: EpochHost;
+  readonly #nodeContext: EpochHost;
   #members: readonly { readonly node: NodeId }[] = [];
 
-  constructor(turn: EpochHost) {
-    this.#turn = turn;
-    const stored = turn.store.get(epochKey);
+  constructor(nodeContext: EpochHost) {
+    this.#nodeContext = nodeContext;
+    const stored = nodeContext.store.get(epochKey);
     this.value = stored === undefined ? 0 : new ByteReader(stored).varint();
-    const { isSoleVoter, isNewRegion, restoredAs } = turn.options;
+    const { isSoleVoter, isNewRegion, restoredAs } = nodeContext.options;
     if (isSoleVoter === true || isNewRegion === true || restoredAs !== undefined) this.begin();
   }
 
@@ -43,13 +43,13 @@ export class Epoch {
 
   /** Starts a new epoch. It is based on the time, so that two restores of the same backup get different epochs. */
   begin(): void {
-    this.adopt(Math.max(this.value + 1, Math.floor(this.#turn.now.wallMs)));
+    this.adopt(Math.max(this.value + 1, Math.floor(this.#nodeContext.now.wallMs)));
   }
 
   adopt(value: number): void {
     if (value <= this.value) return;
     this.value = value;
-    this.#turn.store.put(epochKey, new ByteWriter().varint(value).finish());
+    this.#nodeContext.store.put(epochKey, new ByteWriter().varint(value).finish());
     this.announce();
   }
 
@@ -58,6 +58,6 @@ export class Epoch {
     this.#members = members;
     if (this.value === 0) return;
     for (const { node } of members)
-      if (this.#turn.connected.has(node)) this.#turn.send(node, { kind: 'epoch', epoch: this.value });
+      if (this.#nodeContext.connected.has(node)) this.#nodeContext.send(node, { kind: 'epoch', epoch: this.value });
   }
 }

@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { partition } from '../messages/placement-message.ts';
-import type { ReplicaOptions } from '../replica-api.ts';
+import type { CoreOptions } from '../core-api.ts';
 import { count, decoded, encoded, list, node, record } from '../state/record.ts';
 import { historyConflictKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
@@ -22,7 +22,7 @@ export class HistoryConflictRecord {
   #value: HistoryConflict | null;
   readonly #store: StagedStore;
 
-  constructor({ isSoleVoter, restoredAs }: ReplicaOptions, store: StagedStore) {
+  constructor({ isSoleVoter, restoredAs }: CoreOptions, store: StagedStore) {
     this.#store = store;
     this.#value = decoded(layout, store.get(historyConflictKey));
     // With these options, the operator continues the region from this data directory.

@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, nodeId, type NodeId } from '@skerry/base';
 import type { StorageReader } from '../ports/storage.ts';
 import { outdatedKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import type { ReplicaOptions } from '../replica-api.ts';
+import type { CoreOptions } from '../core-api.ts';
 
 /** The peer that has shown this data directory to be an older copy, or null. */
 export function storedOutdatedBy(storage: Pick<StorageReader, 'get'>): NodeId | null {
@@ -18,7 +18,7 @@ export class Outdated {
   #by: NodeId | null;
   readonly #store: StagedStore;
 
-  constructor({ isSoleVoter, restoredAs }: ReplicaOptions, store: StagedStore) {
+  constructor({ isSoleVoter, restoredAs }: CoreOptions, store: StagedStore) {
     this.#store = store;
     this.#by = storedOutdatedBy(store);
     // With these options, the operator declares that no newer data is left.

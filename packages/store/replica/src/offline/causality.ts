@@ -3,7 +3,7 @@ import { dotToText } from '@skerry/crdt';
 import type { Causality, ClientRequest } from '@skerry/api';
 import { causalityForSlice } from '../state/regions/session-slices.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
-import type { OfflineCore } from './core.ts';
+import type { OfflineContext } from './offline-context.ts';
 import type { PendingWriteBarriers } from './pending-write-barriers.ts';
 import { neededPositions } from './session-marks.ts';
 
@@ -28,14 +28,14 @@ const missesMax = 1_024;
  * does.
  */
 export class CausalityWaits {
-  readonly #partition: OfflineCore & { readonly pendingWriteBarriers: PendingWriteBarriers };
+  readonly #replica: OfflineContext & { readonly pendingWriteBarriers: PendingWriteBarriers };
   #waiting: CausalWait[] = [];
   /** By log, the lowest position that did not arrive in time. */
   readonly #missedPositions: Map<ReplicaId, number> = new Map();
   readonly #missedDots: Set<string> = new Set();
 
-  constructor(partition: OfflineCore & { readonly pendingWriteBarriers: PendingWriteBarriers }) {
-    this.#partition = partition;
+  constructor(replica: OfflineContext & { readonly pendingWriteBarriers: PendingWriteBarriers }) {
+    this.#replica = replica;
   }
 
   get count(): number {
@@ -45,7 +45,7 @@ export class CausalityWaits {
   /** True if this replica has all the writes that the request must observe. */
   isSatisfied(request: CausalWait): boolean {
     const { after, operation } = request;
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const own = this.#forThisPartition(after);
     if (own === null || state.regions.isReplacing() || this.#hasSeenDiscarded(after)) return false;
     const { positions, dots } = this.#missingFrom(own, showsPending(operation));
@@ -54,7 +54,7 @@ export class CausalityWaits {
 
   /** True if the request must wait for a held-back entry. A request for one key usually waits only for that key's entries. */
   #holdsBack({ after, operation, isStateless }: CausalWait, own: Causality): boolean {
-    const { state, slice, turn } = this.#partition;
+    const { state, slice, nodeContext } = this.#replica;
     const { arrivals } = state.regions;
     if (!arrivals.holdsBack(null, own.positions)) return false;
     const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
@@ -63,14 +63,14 @@ export class CausalityWaits {
     // A client concludes from a key read that the node has the positions which it does not report, and omits them from
     // its reads of other keys. These can be marks, positions in a log that is still at 0, and those of a split partition.
     const positions = after.positions.filter(
-      ({ origin }) => slice.modulus > turn.slices.roots || state.regions.applied(origin) === 0,
+      ({ origin }) => slice.modulus > nodeContext.slices.roots || state.regions.applied(origin) === 0,
     );
     return arrivals.holdsBack(null, this.#forThisPartition({ positions, dots: [] })?.positions ?? []);
   }
 
   /** The positions of `after` whose entries have not all been applied. Null while that cannot be told, as before a split. */
   unappliedPositions(after: Causality): Causality['positions'] | null {
-    const { regions } = this.#partition.state;
+    const { regions } = this.#replica.state;
     const own = this.#forThisPartition(after);
     if (own === null || regions.isReplacing()) return null;
     return own.positions.filter((position) => !regions.hasApplied(position));
@@ -80,7 +80,7 @@ export class CausalityWaits {
     this.#waiting.push(request);
     if (showsPending(request.operation)) return;
     // A barrier makes this node promote the pending writes that it stores for other nodes.
-    const { pending, pendingWriteBarriers } = this.#partition;
+    const { pending, pendingWriteBarriers } = this.#replica;
     const held = this.#forThisPartition(request.after)?.dots.flatMap((dot) => pending.find(dot) ?? []) ?? [];
     pendingWriteBarriers.wait(held, () => {}, request.isOpen);
   }
@@ -110,16 +110,16 @@ export class CausalityWaits {
   /** True if `after` has a position beyond the end of a retired log, or beyond a discarded entry, so that waiting would not help. */
   isUnreachable(after: Causality): boolean {
     if (this.#hasSeenDiscarded(after)) return true;
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     const positions = header.retired === undefined ? [] : (this.#forThisPartition(after)?.positions ?? []);
     return positions.some(({ origin, sequence }) => isRetired(header, origin) && regions.taken(origin) < sequence);
   }
 
   /** Marks do not count here, because a session gets them in a region that has not applied the entries either. */
   #hasSeenDiscarded(after: Causality): boolean {
-    const { state, slice, turn } = this.#partition;
+    const { state, slice, nodeContext } = this.#replica;
     if (state.header.discardedFrom === undefined) return false;
-    const positions = causalityForSlice(after, slice, turn.slices.roots)?.positions ?? [];
+    const positions = causalityForSlice(after, slice, nodeContext.slices.roots)?.positions ?? [];
     return positions.some(({ origin, sequence }) => sequence > state.regions.sessionLimit(origin));
   }
 
@@ -132,25 +132,25 @@ export class CausalityWaits {
   #isMissed({ origin, sequence }: Causality['positions'][number]): boolean {
     const missed = this.#missedPositions.get(origin) ?? Infinity;
     if (missed > sequence) return false;
-    const needed = neededPositions(this.#partition, [{ origin, sequence: missed }]);
-    return needed.some((position) => !this.#partition.state.regions.hasApplied(position));
+    const needed = neededPositions(this.#replica, [{ origin, sequence: missed }]);
+    return needed.some((position) => !this.#replica.state.regions.hasApplied(position));
   }
 
   /** The writes of `after` that are missing or held back. */
   #unappliedIn(after: Causality): Causality {
     const own = this.#forThisPartition(after) ?? after;
-    const positions = own.positions.filter((position) => !this.#partition.state.regions.hasApplied(position));
+    const positions = own.positions.filter((position) => !this.#replica.state.regions.hasApplied(position));
     return { positions, dots: this.#missingFrom(own, true).dots };
   }
 
   /** The part of `after` that concerns this partition's hash range. */
   #forThisPartition(after: Causality): Causality | null {
-    const own = causalityForSlice(after, this.#partition.slice, this.#partition.turn.slices.roots);
-    return own && { dots: own.dots, positions: neededPositions(this.#partition, own.positions) };
+    const own = causalityForSlice(after, this.#replica.slice, this.#replica.nodeContext.slices.roots);
+    return own && { dots: own.dots, positions: neededPositions(this.#replica, own.positions) };
   }
 
   #missingFrom({ positions, dots }: Causality, countsPending: boolean): Causality {
-    const { state, pending } = this.#partition;
+    const { state, pending } = this.#replica;
     return {
       positions: positions.filter(({ origin, sequence }) => state.regions.taken(origin) < sequence),
       dots: dots.filter(

@@ -1,7 +1,7 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { rankOf, writerIdForRank } from '../state/slice.ts';
-import type { Turn } from '../turn/turn.ts';
-import type { OfflineCore } from './core.ts';
+import type { NodeContext } from '../turn/node-context.ts';
+import type { OfflineContext } from './offline-context.ts';
 
 /** How long after its start a node waits for peers that do not respond. It must take quorum-less writes without them. */
 const waitMsMax = 500;
@@ -11,8 +11,8 @@ const waitMsMax = 500;
  * as already promoted, and be lost. After each start, the node therefore asks its peers for the last dots that they know of it.
  */
 export class IssuedDots {
-  readonly #turn: Turn;
-  readonly #partitions: readonly OfflineCore[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly OfflineContext[];
   readonly #members: () => readonly { readonly node: NodeId }[];
   readonly #untilMs: number;
   /** The peers that have responded. */
@@ -22,16 +22,20 @@ export class IssuedDots {
   readonly #waiting: Set<() => void> = new Set();
   #isAwaited = true;
 
-  constructor(turn: Turn, partitions: readonly OfflineCore[], members: () => readonly { readonly node: NodeId }[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(
+    nodeContext: NodeContext,
+    replicas: readonly OfflineContext[],
+    members: () => readonly { readonly node: NodeId }[],
+  ) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#members = members;
-    this.#untilMs = turn.now.monoMs + waitMsMax;
+    this.#untilMs = nodeContext.now.monoMs + waitMsMax;
   }
 
   /** True while quorum-less writes should wait for the response of some peer. */
   get isAwaited(): boolean {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     this.#isAwaited &&=
       now.monoMs < this.#untilMs && this.#members().some(({ node }) => node !== options.node && !this.#heard.has(node));
     return this.#isAwaited;
@@ -41,7 +45,7 @@ export class IssuedDots {
   whenKnown(limitMs: number, run: () => void): void {
     const once = (): void => void (this.#waiting.delete(once) && run());
     this.#waiting.add(once);
-    this.#turn.at(Math.min(this.#untilMs, this.#turn.now.monoMs + limitMs), once);
+    this.#nodeContext.at(Math.min(this.#untilMs, this.#nodeContext.now.monoMs + limitMs), once);
   }
 
   lastReportedIn(sliceNumber: number): number {
@@ -49,12 +53,12 @@ export class IssuedDots {
   }
 
   peerUp(node: NodeId): void {
-    const { restored } = this.#turn;
-    if (!this.#heard.has(node)) this.#turn.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
+    const { restored } = this.#nodeContext;
+    if (!this.#heard.has(node)) this.#nodeContext.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
   }
 
   onRequest(from: NodeId, writer: ReplicaId): void {
-    this.#turn.send(from, { kind: 'lastDots', sequences: this.#lastDotsOf(writer) });
+    this.#nodeContext.send(from, { kind: 'lastDots', sequences: this.#lastDotsOf(writer) });
   }
 
   onResponse(from: NodeId, lastDots: ReadonlyMap<number, number>): void {
@@ -68,9 +72,9 @@ export class IssuedDots {
   }
 
   #lastDotsOf(writer: ReplicaId): Map<number, number> {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const lastDots = new Map<number, number>();
-    for (const { id, state, pending } of this.#partitions) {
+    for (const { id, state, pending } of this.#replicas) {
       const replica = writerIdForRank(writer, rankOf(slices.of(id), slices.roots));
       const { context, takenAway } = state.header;
       const last = Math.max(context.lastOf(replica), takenAway.lastOf(replica), pending.lastOf(replica));

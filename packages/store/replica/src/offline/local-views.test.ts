@@ -1,7 +1,7 @@
 import { utf8Encode } from '@skerry/base';
 import { setValues } from '@skerry/crdt';
 import { describe, expect, it, vi } from 'vitest';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { World } from '../testing/world.ts';
 
 const add = (key: string, element: string) =>
@@ -18,7 +18,7 @@ describe('a node without a quorum that takes many writes of one key', () => {
     world.awaitLeader();
     world.isolate('n1');
     world.run(1_000);
-    const { views, state } = world.replica('n1').partitionsForTests[0] as Partition;
+    const { views, state } = world.core('n1').replicasForTests[0] as Replica;
     const putTogether = vi.spyOn(state.duplicates, 'distinctOperations');
     const calls = Array.from({ length: 300 }, (_, i) => world.call('n1', add(i % 3 === 0 ? 'b' : 'a', `e${i}`)));
     expect(putTogether.mock.calls.length).toBeLessThan(10);

@@ -3,10 +3,10 @@ import type { HeldWrite, PendingWrites } from './pending.ts';
 import type { NewerRemoteValues } from './newer-remote-values.ts';
 import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 interface Parts {
-  readonly turn: Turn;
+  readonly nodeContext: NodeContext;
   readonly pending: PendingWrites;
   readonly newerRemoteValues: NewerRemoteValues;
   /** Replaced when a snapshot is installed. */
@@ -45,8 +45,8 @@ export class LocalViews {
 
   /** The time at which local calls see values. They need no quorum to find a value expired (I34). */
   get timeMs(): number {
-    const { state, turn } = this.#parts;
-    return Math.max(state.values.expiry.timeMs, turn.clocks.wallMs());
+    const { state, nodeContext } = this.#parts;
+    return Math.max(state.values.expiry.timeMs, nodeContext.clocks.wallMs());
   }
 
   /** The value for a local call, to which an expired value is a tombstone. */

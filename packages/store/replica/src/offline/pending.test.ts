@@ -3,23 +3,23 @@ import type { Dot } from '@skerry/crdt';
 import { expect, it } from 'vitest';
 import { PendingWrites, type Acknowledgement, type HeldWrite, type PackWritten } from './pending.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
-import { defaultLimits, defaultTiming, type ReplicaOptions } from '../replica-api.ts';
+import { defaultLimits, defaultTiming, type CoreOptions } from '../core-api.ts';
 import { StagedStore } from '../store/staged-store.ts';
-import { Turn } from '../turn/turn.ts';
+import { NodeContext } from '../turn/node-context.ts';
 
 const replica = replicaId(7);
-const options = { node: nodeId('n1'), timing: defaultTiming, limits: defaultLimits } as ReplicaOptions;
+const options = { node: nodeId('n1'), timing: defaultTiming, limits: defaultLimits } as CoreOptions;
 
 /** One node whose storage survives restarts. */
 class Node {
   readonly storage: MemoryStorage = new MemoryStorage();
-  turn: Turn = this.#newTurn();
+  nodeContext: NodeContext = this.#newTurn();
   pending: PendingWrites = this.#open();
   durable: (PackWritten | Acknowledgement)[] = [];
 
   restart(): void {
     this.storage.crash();
-    this.turn = this.#newTurn();
+    this.nodeContext = this.#newTurn();
     this.pending = this.#open();
     this.durable = [];
   }
@@ -49,25 +49,27 @@ class Node {
   /** Ends a turn and syncs its batch, which includes the applied state if `saves` is set. */
   sync({ saves = false } = {}): void {
     this.pending.flush();
-    if (saves) this.turn.store.saveDeferred();
-    const batch = this.turn.store.takeBatch();
+    if (saves) this.nodeContext.store.saveDeferred();
+    const batch = this.nodeContext.store.takeBatch();
     if (batch === null) return;
     this.storage.enqueue(batch.writes);
     this.storage.flushOne();
-    this.turn.onDurable(batch.id);
+    this.nodeContext.onDurable(batch.id);
   }
 
   records(): string[] {
     return [...this.storage.scan({ from: 'w/', to: 'w0' })].map(({ key }) => key);
   }
 
-  #newTurn(): Turn {
-    return new Turn(options, new StagedStore(this.storage), { monoMs: 0, wallMs: 0 });
+  #newTurn(): NodeContext {
+    return new NodeContext(options, new StagedStore(this.storage), { monoMs: 0, wallMs: 0 });
   }
 
   #open(): PendingWrites {
     const waiter = { onDurable: (effect: PackWritten | Acknowledgement) => void this.durable.push(effect) };
-    return new PendingWrites(partitionId(0), this.turn, (effect) => this.turn.whenDurable(waiter, effect));
+    return new PendingWrites(partitionId(0), this.nodeContext, (effect) =>
+      this.nodeContext.whenDurable(waiter, effect),
+    );
   }
 }
 
@@ -90,11 +92,11 @@ it('a pending write is acknowledged only once it is durable', () => {
   const push = { kind: 'pushHeld', from: options.node, dots: [node.dot(1)] } as const;
   node.pending.acknowledgeWhenDurable(push);
   node.pending.flush();
-  const batch = node.turn.store.takeBatch();
+  const batch = node.nodeContext.store.takeBatch();
   // The write arrives again while its batch is in flight.
   node.pending.acknowledgeWhenDurable(push);
   expect(node.durable).toEqual([]);
-  node.turn.onDurable(batch?.id ?? 0);
+  node.nodeContext.onDurable(batch?.id ?? 0);
   expect(node.durable).toEqual([{ kind: 'packWritten', writes: [held], acknowledgements: [push] }, push]);
 });
 

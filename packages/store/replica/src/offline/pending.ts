@@ -6,7 +6,7 @@ import { commandIdOf, type CommandId } from '../state/command-id.ts';
 import { encodeCommand, type Command } from '../state/command.ts';
 import { copyOfPending, decodePending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import type { Promotion } from '../state/promotion/promotion.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Answer, Idempotency } from '@skerry/api';
 
@@ -150,7 +150,7 @@ const noneHeld: readonly HeldWrite[] = [];
 export class PendingWrites {
   readonly #keys: PendingKeys;
   readonly #partition: PartitionId;
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #afterDisk: AfterDisk;
   /** By writer ID and sequence number. Each writer's writes are in arrival order. */
   readonly #byDot: Map<ReplicaId, Map<number, HeldWrite>> = new Map();
@@ -168,19 +168,19 @@ export class PendingWrites {
   #nextPack = 1;
   #lastPackBytes = 0;
 
-  constructor(partition: PartitionId, turn: Turn, afterDisk: AfterDisk) {
+  constructor(partition: PartitionId, nodeContext: NodeContext, afterDisk: AfterDisk) {
     this.#keys = pendingKeys(partition);
     this.#partition = partition;
-    this.#turn = turn;
+    this.#nodeContext = nodeContext;
     this.#afterDisk = afterDisk;
     const found: HeldWrite[] = [];
-    for (const { key, value } of turn.store.scan({ from: this.#keys.from, to: this.#keys.to })) {
+    for (const { key, value } of nodeContext.store.scan({ from: this.#keys.from, to: this.#keys.to })) {
       this.#nextPack = this.#keys.numberOf(key) + 1;
       found.push(...decodePack({ key, bytes: value.slice(), unsettledCount: 0 }));
     }
     found.sort((a, b) => compareDots(a.write.op.dot, b.write.op.dot));
     for (const held of found) if (this.find(held.write.op.dot) === null) this.#index(held);
-    for (const { pack } of found) if (pack.unsettledCount === 0) turn.store.deferDelete(pack.key);
+    for (const { pack } of found) if (pack.unsettledCount === 0) nodeContext.store.deferDelete(pack.key);
   }
 
   get count(): number {
@@ -288,7 +288,7 @@ export class PendingWrites {
     pack.bytes = open.writer.finish();
     this.#lastPackBytes = pack.bytes.length;
     // A pack that is already settled need not be stored. Its acknowledgements still wait for the rest of the batch.
-    if (pack.unsettledCount > 0) this.#turn.store.put(pack.key, pack.bytes);
+    if (pack.unsettledCount > 0) this.#nodeContext.store.put(pack.key, pack.bytes);
     this.#afterDisk({ kind: 'packWritten', writes, acknowledgements });
   }
 
@@ -312,7 +312,8 @@ export class PendingWrites {
     this.#foreign.delete(held);
     if (this.#count === 0) this.#hasDuplicates = false;
     held.pack.unsettledCount--;
-    if (held.pack.unsettledCount === 0 && held.pack.bytes.length > 0) this.#turn.store.deferDelete(held.pack.key);
+    if (held.pack.unsettledCount === 0 && held.pack.bytes.length > 0)
+      this.#nodeContext.store.deferDelete(held.pack.key);
     return held;
   }
 
@@ -328,10 +329,10 @@ export class PendingWrites {
     const start = writer.length;
     if (command instanceof Uint8Array) writer.raw(command);
     else encodeCommand(writer, command);
-    const heldSinceMs = this.#turn.now.monoMs;
+    const heldSinceMs = this.#nodeContext.now.monoMs;
     const held = new HeldWrite(pending, { pack, start, end: writer.length, durable: false, heldSinceMs });
     writes.push(held);
-    this.#turn.schedule.wake(this.#partition);
+    this.#nodeContext.schedule.wake(this.#partition);
     this.#index(held);
     return held;
   }
@@ -352,7 +353,7 @@ export class PendingWrites {
       ofKey.held.splice(at, 0, held);
     }
     if (op.body.type !== 'register') ofKey.nonRegisterCount++;
-    if (held.origin !== this.#turn.options.node) {
+    if (held.origin !== this.#nodeContext.options.node) {
       ofKey.foreignCount++;
       this.#foreign.add(held);
     }
@@ -374,7 +375,7 @@ export class PendingWrites {
     if (ofKey.held[0] === held) ofKey.held.shift();
     else ofKey.held.splice(ofKey.held.indexOf(held), 1);
     if (op.body.type !== 'register') ofKey.nonRegisterCount--;
-    if (held.origin !== this.#turn.options.node) ofKey.foreignCount--;
+    if (held.origin !== this.#nodeContext.options.node) ofKey.foreignCount--;
   }
 }
 

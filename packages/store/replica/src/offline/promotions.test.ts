@@ -14,7 +14,7 @@ describe.each(['leader', 'follower'])('quorum-less writes on a %s', (role) => {
     world.run(500);
     const [follower = leader, other = leader] = world.names.filter((name) => name !== leader);
     const node = role === 'leader' ? leader : follower;
-    const status = () => world.replica(node).status.node().partitions[0];
+    const status = () => world.core(node).status.node().partitions[0];
     const call = (operation: Operation, msMax?: number) => world.settle(world.call(node, operation), msMax);
     return { world, other, status, call };
   }

@@ -2,7 +2,7 @@ import { Fifo, type NodeId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
 import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
-import type { OfflineCore } from './core.ts';
+import type { OfflineContext } from './offline-context.ts';
 import { ReplicationWaits, type ReplicationWait } from './replication-waits.ts';
 import type { HeldWrite } from './pending.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
@@ -52,7 +52,7 @@ function confirm(window: PushWindow, held: HeldWrite): void {
  */
 export class Promotions {
   readonly replicationWaits: ReplicationWaits;
-  readonly #partition: OfflineCore;
+  readonly #replica: OfflineContext;
   /** Writes that this node accepted and has not sent to the leader, in dot order. */
   readonly #unsent: Fifo<HeldWrite> = new Fifo();
   #unsentBytes = 0;
@@ -71,14 +71,14 @@ export class Promotions {
   readonly #refused: RefusedPushes = new RefusedPushes();
   readonly #settleWaits: Map<string, SettleWait[]> = new Map();
 
-  constructor(partition: OfflineCore) {
-    this.#partition = partition;
-    this.replicationWaits = new ReplicationWaits(partition);
+  constructor(replica: OfflineContext) {
+    this.#replica = replica;
+    this.replicationWaits = new ReplicationWaits(replica);
   }
 
   /** Called when these writes have become durable on this node. */
   onDurable(writes: readonly HeldWrite[]): void {
-    const { node } = this.#partition.turn.options;
+    const { node } = this.#replica.nodeContext.options;
     for (const held of writes) if (held.origin === node) this.#addUnsent(held);
   }
 
@@ -116,7 +116,7 @@ export class Promotions {
         this.#inFlightCount--;
         this.#inFlightBytes -= held.bytes;
       }
-      this.#progressMs = this.#partition.turn.now.monoMs;
+      this.#progressMs = this.#replica.nodeContext.now.monoMs;
       for (const pushed of this.#pushWindows.values()) confirm(pushed, held);
       this.replicationWaits.pending.delete(held);
     }
@@ -125,7 +125,7 @@ export class Promotions {
 
   /** Called after a snapshot is installed. It may have settled awaited writes that this node never stored. */
   onSnapshotInstalled(): void {
-    const { context } = this.#partition.state.header;
+    const { context } = this.#replica.state.header;
     for (const dotText of [...this.#settleWaits.keys()]) {
       const dot = dotFromText(dotText);
       if (dot !== null && context.has(dot)) this.#runAll(this.#settleWaits, dotText, (wait) => wait.run());
@@ -134,22 +134,22 @@ export class Promotions {
 
   /** Queues all writes again in order, because those sent to the previous leader may be lost. */
   leaderChanged(): void {
-    const { pending, turn } = this.#partition;
+    const { pending, nodeContext } = this.#replica;
     this.#inFlightCount = 0;
     this.#inFlightBytes = 0;
-    this.#progressMs = turn.now.monoMs;
+    this.#progressMs = nodeContext.now.monoMs;
     this.#shouldCheckForeign = true;
     this.#sent.clear();
     this.#clearUnsent();
     for (const held of pending.all()) {
       held.promotionSentMs = null;
-      if (held.durable && held.origin === turn.options.node) this.#addUnsent(held);
+      if (held.durable && held.origin === nodeContext.options.node) this.#addUnsent(held);
     }
   }
 
   peerUp(_node: NodeId): void {
     this.#shouldCheckForeign = true;
-    this.#push(this.#partition.leader === null);
+    this.#push(this.#replica.leader === null);
   }
 
   peerDown(node: NodeId): void {
@@ -158,11 +158,11 @@ export class Promotions {
 
   tick(): void {
     this.replicationWaits.tick();
-    const { pending, turn } = this.#partition;
-    if (pending.count === 0 || turn.now.monoMs - this.#lastSweepMs < sweepEveryMs) return;
-    this.#lastSweepMs = turn.now.monoMs;
+    const { pending, nodeContext } = this.#replica;
+    if (pending.count === 0 || nodeContext.now.monoMs - this.#lastSweepMs < sweepEveryMs) return;
+    this.#lastSweepMs = nodeContext.now.monoMs;
     this.#shouldCheckForeign = true;
-    this.#push(this.#partition.leader === null);
+    this.#push(this.#replica.leader === null);
   }
 
   /**
@@ -174,7 +174,7 @@ export class Promotions {
    * 4. Writes that the accepting node has not promoted in time.
    */
   sendToLeader(): void {
-    const { pending, canPropose } = this.#partition;
+    const { pending, canPropose } = this.#replica;
     if (pending.count === 0) {
       this.#clearUnsent();
       this.#sent.clear();
@@ -195,15 +195,15 @@ export class Promotions {
   // Each of the next four methods adds writes to `commands`, and returns false if it reached the in-flight limits.
 
   #takeAwaited(commands: Uint8Array[]): boolean {
-    for (const held of this.#partition.pendingWriteBarriers.awaitedWrites()) {
+    for (const held of this.#replica.pendingWriteBarriers.awaitedWrites()) {
       if (held.promotionSentMs === null && !this.#takeWithPredecessors(held, commands)) return false;
     }
     return true;
   }
 
   #takeRetries(commands: Uint8Array[]): boolean {
-    const { turn } = this.#partition;
-    const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
+    const { nodeContext } = this.#replica;
+    const before = nodeContext.now.monoMs - nodeContext.options.timing.forwardRetryMs;
     for (let held = this.#sent.peek(); held !== undefined; held = this.#sent.peek()) {
       if (!held.released) {
         if ((held.promotionSentMs ?? 0) > before) return true;
@@ -215,10 +215,10 @@ export class Promotions {
   }
 
   #takeOwn(commands: Uint8Array[]): boolean {
-    const { pending, turn } = this.#partition;
+    const { pending, nodeContext } = this.#replica;
     // If other writes are sent in this turn, these share their Raft round.
     if (this.#unsent.size === 0 || (commands.length === 0 && this.#waitsForBatch())) return true;
-    this.#batcher.recordSend(turn.now.monoMs);
+    this.#batcher.recordSend(nodeContext.now.monoMs);
     for (let held = this.#unsent.peek(); held !== undefined; held = this.#unsent.peek()) {
       if (!held.released && held.promotionSentMs === null) {
         const hasRoom = pending.hasForeignWrite(held.write.key)
@@ -233,8 +233,8 @@ export class Promotions {
   }
 
   #takeForeign(commands: Uint8Array[]): boolean {
-    const { pending, turn, isLeader, config } = this.#partition;
-    const since = turn.now.monoMs - turn.options.timing.promotionGraceMs;
+    const { pending, nodeContext, isLeader, config } = this.#replica;
+    const since = nodeContext.now.monoMs - nodeContext.options.timing.promotionGraceMs;
     const members = new Set(membersOf(config));
     for (const held of pending.foreign()) {
       // A node that is not a member of the group does not send its writes to the leader itself.
@@ -252,7 +252,7 @@ export class Promotions {
   #waitsForBatch(): boolean {
     if (this.#settleWaits.size > 0 && this.#inFlightCount === 0) return false;
     const ready = { count: this.#unsent.size, bytes: this.#unsentBytes };
-    return this.#batcher.shouldWait(this.#partition.turn.now.monoMs, ready);
+    return this.#batcher.shouldWait(this.#replica.nodeContext.now.monoMs, ready);
   }
 
   /**
@@ -260,7 +260,7 @@ export class Promotions {
    * successor's.
    */
   #takeWithPredecessors(held: HeldWrite, commands: Uint8Array[]): boolean {
-    for (const earlier of this.#partition.pending.ofKey(held.write.key)) {
+    for (const earlier of this.#replica.pending.ofKey(held.write.key)) {
       if (earlier.promotionSentMs === null && earlier.durable && !this.#take(earlier, commands)) return false;
       if (earlier === held) break;
     }
@@ -275,7 +275,7 @@ export class Promotions {
       this.#inFlightCount++;
       this.#inFlightBytes += held.bytes;
     }
-    held.promotionSentMs = this.#partition.turn.now.monoMs;
+    held.promotionSentMs = this.#replica.nodeContext.now.monoMs;
     this.#sent.push(held);
     commands.push(held.command);
     return true;
@@ -286,27 +286,27 @@ export class Promotions {
    * settled here.
    */
   receive(from: NodeId, message: Extract<PeerMessage, { kind: 'push' | 'pushed' | 'settledAsk' }>): void {
-    const { pending, state } = this.#partition;
+    const { pending, state } = this.#replica;
     if (message.kind === 'push') return this.receivePush(from, message.writes);
     if (message.kind === 'pushed') return this.#receivePushed(from, message.dots);
     const dots = message.dots.filter((dot) => state.header.context.has(dot));
     if (dots.length === 0) return;
-    this.#partition.persistCommit();
+    this.#replica.persistCommit();
     pending.acknowledgeWhenDurable({ kind: 'commitHeld', from, dots });
   }
 
   receivePush(from: NodeId, writes: readonly PendingWrite[]): void {
-    const { pending, turn, clock, state } = this.#partition;
+    const { pending, nodeContext, clock, state } = this.#replica;
     const dots: Dot[] = [];
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     const isKnown = (dot: Dot): boolean => state.header.context.has(dot) || pending.find(dot) !== null;
     for (const write of writes) {
       const { dot, stamp } = write.write.op;
       clock.observe(stamp);
-      if (state.header.context.has(dot)) this.#partition.persistCommit();
+      if (state.header.context.has(dot)) this.#replica.persistCommit();
       if (!isKnown(dot)) {
-        const lacksSpace = write.write.op.body.type === 'delete' ? turn.storageStalled : turn.storageFull;
-        const isFull = lacksSpace || pending.isFull(turn.options.limits);
+        const lacksSpace = write.write.op.body.type === 'delete' ? nodeContext.storageStalled : nodeContext.storageFull;
+        const isFull = lacksSpace || pending.isFull(nodeContext.options.limits);
         if (isFull || this.#refused.followsRefusedWrite(dot, isKnown, monoMs)) {
           this.#refused.refuse(dot, monoMs);
           continue;
@@ -321,13 +321,13 @@ export class Promotions {
   #receivePushed(from: NodeId, dots: readonly Dot[]): void {
     const pushed = this.#pushWindows.get(from);
     for (const dot of dots) {
-      const held = this.#partition.pending.find(dot);
+      const held = this.#replica.pending.find(dot);
       if (held === null) continue;
       if (pushed !== undefined) confirm(pushed, held);
       held.addHolder(from);
     }
     this.replicationWaits.confirm(from, dots);
-    this.#push(this.#partition.leader === null);
+    this.#push(this.#replica.leader === null);
   }
 
   /**
@@ -336,13 +336,13 @@ export class Promotions {
    * a sync for data that it is about to get from the log.
    */
   #push(all: boolean): void {
-    const { turn, id, pending, canPropose } = this.#partition;
+    const { nodeContext, id, pending, canPropose } = this.#replica;
     if (pending.count === 0) return;
-    const now = turn.now.monoMs;
+    const now = nodeContext.now.monoMs;
     const isPromoting = !all && canPropose && now - this.#progressMs < pushRetryMs;
     const awaited = this.replicationWaits.pending;
     if (isPromoting && awaited.size === 0) return;
-    for (const peer of this.#partition.pushTargets(canPropose ? 0 : unpromotedCopyCount)) {
+    for (const peer of this.#replica.pushTargets(canPropose ? 0 : unpromotedCopyCount)) {
       const pushed = this.#pushWindows.get(peer) ?? { sentMs: new Map<HeldWrite, number>(), bytes: 0 };
       this.#pushWindows.set(peer, pushed);
       const writes: PendingWrite[] = [];
@@ -362,15 +362,15 @@ export class Promotions {
         pushed.sentMs.set(held, now);
         writes.push(held);
       }
-      if (writes.length > 0) turn.send(peer, { kind: 'push', partition: id, writes });
+      if (writes.length > 0) nodeContext.send(peer, { kind: 'push', partition: id, writes });
     }
   }
 
   #send(commands: readonly Uint8Array[]): void {
-    const { isLeader, leader, turn, id, proposals } = this.#partition;
+    const { isLeader, leader, nodeContext, id, proposals } = this.#replica;
     if (commands.length === 0) return;
     if (isLeader) for (const command of commands) proposals.add(command, null);
-    else if (leader !== null) turn.send(leader, { kind: 'forward', partition: id, number: 0, commands });
+    else if (leader !== null) nodeContext.send(leader, { kind: 'forward', partition: id, number: 0, commands });
   }
 
   #runAll<K, T>(waits: Map<K, T[]>, name: K, run: (wait: T) => void): void {

@@ -40,12 +40,12 @@ describe('quorum-less writes', () => {
     const calls = Array.from({ length: 2_000 }, (_, i) => world.call('n1', set(`k${i % 500}`, `v${i}`, false)));
     world.until(() => calls.every((call) => call.answer !== undefined));
     world.heal();
-    world.until(() => world.replica('n1').status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core('n1').status.node().partitions[0]?.pending === 0);
     for (const name of world.names) {
       expect(valueOf(world.settle(world.call(name, get('k7'))))).toBe('v1507');
       expect(valueOf(world.settle(world.call(name, get('k499'))))).toBe('v1999');
     }
-    expect(world.replica('n1').status.metrics()['receipts_settled_total']).toBe(2_000);
+    expect(world.core('n1').status.metrics()['receipts_settled_total']).toBe(2_000);
     expect(
       world.settle(world.call('n2', { kind: 'receipt', receipt: receiptOf(calls[1_999]?.answer), wait: false })),
     ).toMatchObject({ state: 'promoted' });
@@ -60,7 +60,7 @@ describe('quorum-less writes', () => {
     const calls = Array.from({ length: 6_000 }, (_, i) => world.call('n1', set(`k${i}`, 'v', false)));
     world.until(() => calls.every((call) => call.answer !== undefined));
     world.heal();
-    const pendingOf = (name: string): number => world.replica(name).status.node().partitions[0]?.pending ?? 0;
+    const pendingOf = (name: string): number => world.core(name).status.node().partitions[0]?.pending ?? 0;
     let copies = 0;
     world.until(() => {
       for (const name of ['n2', 'n3']) world.hangDisk(name, world.nowMs % 100 < 95);
@@ -77,7 +77,7 @@ describe('quorum-less writes', () => {
     for (const name of rest) world.crash(name);
     world.settle(world.call(origin, set('k', 'v', false)));
     world.pause(leader);
-    world.until(() => (world.replica(holder).status.node().partitions[0]?.pending ?? 0) === 1);
+    world.until(() => (world.core(holder).status.node().partitions[0]?.pending ?? 0) === 1);
   });
 
   it('resolve a conflict with the majority side by the later timestamp, and record the loser in the ledger', () => {
@@ -94,7 +94,7 @@ describe('quorum-less writes', () => {
     const late = world.call('n1', set('late', 'minority', false));
     world.settle(late);
     world.heal();
-    world.until(() => world.replica('n1').status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core('n1').status.node().partitions[0]?.pending === 0);
     for (const name of world.names) {
       expect(valueOf(world.settle(world.call(name, get('early'))))).toBe('majority');
       expect(valueOf(world.settle(world.call(name, get('late'))))).toBe('minority');
@@ -129,11 +129,7 @@ describe('quorum-less writes', () => {
     world.crash('n1');
     for (const name of ['n3', 'n4']) world.start(name);
     expect(valueOf(world.settle(world.call('n3', get('k', false))))).toBeNull();
-    world.until(
-      () => world.replica('n2').status.node().partitions[0]?.pending === 0,
-      10_000,
-      'promotion by the holder',
-    );
+    world.until(() => world.core('n2').status.node().partitions[0]?.pending === 0, 10_000, 'promotion by the holder');
     expect(valueOf(world.settle(world.call('n4', get('k'))))).toBe('v');
   });
 
@@ -157,7 +153,7 @@ describe('quorum-less writes', () => {
     world.settle(world.call('n1', set('k', 'v', false), { sequence: 1 }));
     world.settle(world.call('n2', set('k', 'v', false), { sequence: 1, retry: true }));
     world.heal();
-    world.until(() => world.names.every((name) => world.replica(name).status.node().partitions[0]?.pending === 0));
+    world.until(() => world.names.every((name) => world.core(name).status.node().partitions[0]?.pending === 0));
     world.run(100);
     world.settle(world.call('n3', set('k', 'later')));
     expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('later');
@@ -171,7 +167,7 @@ describe('quorum-less writes', () => {
     world.setClock(fast, 3_600_000);
     world.settle(world.call(fast, set('k', 'from the future', false)));
     world.heal();
-    world.until(() => world.replica(fast).status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core(fast).status.node().partitions[0]?.pending === 0);
     expect(world.leader()).not.toBe(fast);
     expect(valueOf(world.settle(world.call('n2', get('k'))))).toBe('from the future');
     world.settle(world.call('n2', set('k', 'now')));
@@ -203,7 +199,7 @@ describe('quorum-less writes', () => {
     world.start('n3');
     world.settle(world.call('n2', set('other', 'x')));
     world.start('n1');
-    world.until(() => world.replica('n1').status.node().partitions[0]?.pending === 0 && world.leader() !== null);
+    world.until(() => world.core('n1').status.node().partitions[0]?.pending === 0 && world.leader() !== null);
     for (const name of world.names) expect(valueOf(world.settle(world.call(name, get('weak'))))).toBe('kept');
   });
 
@@ -217,7 +213,7 @@ describe('quorum-less writes', () => {
       code: 'PENDING_FULL',
     });
     world.heal();
-    world.until(() => world.replica('n1').status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core('n1').status.node().partitions[0]?.pending === 0);
     expect(world.settle(world.call('n1', set('k10', 'v', false)))).toMatchObject({ valid: true });
   });
 
@@ -232,7 +228,7 @@ describe('quorum-less writes', () => {
       forwards++;
       return !isCut;
     };
-    const pendingCount = (): number => world.replica(node).status.node().partitions[0]?.pending ?? 0;
+    const pendingCount = (): number => world.core(node).status.node().partitions[0]?.pending ?? 0;
     for (let i = 0; i < 200; i++) {
       world.call(node, set(`k${i}`, 'v', false));
       world.step();
@@ -258,7 +254,7 @@ describe('quorum-less writes', () => {
     world.until(() => calls.every((call) => call.answer !== undefined));
     world.heal();
     expect(valueOf(world.settle(world.call('n1', get('k8999'))))).toBe('v');
-    expect(world.replica('n1').status.node().partitions[0]?.pending).toBeGreaterThan(0);
+    expect(world.core('n1').status.node().partitions[0]?.pending).toBeGreaterThan(0);
   });
 
   it('return the original result to a retry, even after their receipt has been dropped', () => {

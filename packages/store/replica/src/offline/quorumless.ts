@@ -21,7 +21,7 @@ import { limitRefusal } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
 import { spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../validation/needs-space.ts';
-import type { OfflineCore } from './core.ts';
+import type { OfflineContext } from './offline-context.ts';
 import type { IssuedDots } from './issued-dots.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
@@ -31,7 +31,7 @@ import type { CommandId } from '../state/command-id.ts';
 import { noEarlierAttempt } from '../state/idempotency.ts';
 import { readList } from '../state/fields.ts';
 import { updateRequestOf, deadlineMsOf } from '../state/values/write-request.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { viewOf } from '../state/values/view.ts';
 import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
@@ -40,7 +40,7 @@ import { refusalOfDeadline } from '../state/commands/writes.ts';
 import type { CommandResult } from '../state/result.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
-export interface QuorumlessPartition extends OfflineCore {
+export interface QuorumlessReplica extends OfflineContext {
   readonly views: LocalViews;
   readonly promotions: Promotions;
   afterDisk(effect: Acknowledgement): void;
@@ -58,7 +58,7 @@ type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'u
  * this node has seen, and is synced to disk as a pending write; see `PendingWrites`.
  */
 export class QuorumlessWrites {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #clock: HybridClock;
   readonly #issued: IssuedDots;
   /** The last sequence number for each hash range. Each range counts separately, so that its dots have no gaps. */
@@ -67,13 +67,13 @@ export class QuorumlessWrites {
   /** The last timestamp assigned in this turn, or null if there was none. */
   #lastStamp: Stamp | null = null;
 
-  constructor(turn: Turn, clock: HybridClock, issued: IssuedDots) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, clock: HybridClock, issued: IssuedDots) {
+    this.#nodeContext = nodeContext;
     this.#issued = issued;
     this.#clock = clock;
     this.#lastSequences = [];
-    this.#limits = { ...defaultLimits, valueBytesMax: turn.options.limits.valueBytesMax };
-    const record = turn.store.get(nodeRecordKey);
+    this.#limits = { ...defaultLimits, valueBytesMax: nodeContext.options.limits.valueBytesMax };
+    const record = nodeContext.store.get(nodeRecordKey);
     if (record === undefined) return;
     const reader = new ByteReader(record);
     clock.observe(decodeStamp(reader));
@@ -81,7 +81,7 @@ export class QuorumlessWrites {
   }
 
   accept(
-    partition: QuorumlessPartition,
+    replica: QuorumlessReplica,
     {
       operation,
       id,
@@ -97,70 +97,68 @@ export class QuorumlessWrites {
     const { answer } = responder;
     const { idempotency } = id;
     const copies = operation.w ?? 1;
-    const replayed = idempotency === undefined ? null : this.#resultOfIdempotencyKey(partition, idempotency);
-    if (replayed !== null) return answerSettledRetry(partition, { ...replayed, copies, timeoutMs, responder });
-    const attempt = idempotency === undefined ? null : partition.pending.findByIdempotencyKey(idempotency);
+    const replayed = idempotency === undefined ? null : this.#resultOfIdempotencyKey(replica, idempotency);
+    if (replayed !== null) return answerSettledRetry(replica, { ...replayed, copies, timeoutMs, responder });
+    const attempt = idempotency === undefined ? null : replica.pending.findByIdempotencyKey(idempotency);
     if (attempt !== null && attempt.idempotency?.fingerprint !== idempotency?.fingerprint)
       return answer(keyReusedError);
-    const earlierWrite = attempt ?? partition.pending.findWrite(id.client, id.sequence);
+    const earlierWrite = attempt ?? replica.pending.findWrite(id.client, id.sequence);
     if (earlierWrite !== null && earlierWrite.write.key !== operation.key) return answer(reusedIdError);
-    const settledResult = earlierWrite === null ? this.#resultOfSettled(partition, id) : null;
-    if (settledResult !== null)
-      return answerSettledRetry(partition, { ...settledResult, copies, timeoutMs, responder });
-    if (earlierWrite !== null)
-      return this.#answerWhenDurable(partition, earlierWrite, { copies, timeoutMs, responder });
+    const settledResult = earlierWrite === null ? this.#resultOfSettled(replica, id) : null;
+    if (settledResult !== null) return answerSettledRetry(replica, { ...settledResult, copies, timeoutMs, responder });
+    if (earlierWrite !== null) return this.#answerWhenDurable(replica, earlierWrite, { copies, timeoutMs, responder });
     // Without a quorum, only a real write can record an idempotency key.
     if (idempotency !== undefined && idempotency.mode !== 'write')
       return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
-    if (hasExpiredSession(partition, id)) return answer(errorAnswer('SESSION_EXPIRED', 'the session has expired'));
-    const { limits } = this.#turn.options;
-    const noSpace = spaceRefusalOf(partition, { needsSpace: needsSpace(operation) });
+    if (hasExpiredSession(replica, id)) return answer(errorAnswer('SESSION_EXPIRED', 'the session has expired'));
+    const { limits } = this.#nodeContext.options;
+    const noSpace = spaceRefusalOf(replica, { needsSpace: needsSpace(operation) });
     if (noSpace !== null) return answer(errorAnswer('STORAGE_FULL', noSpace));
-    if (partition.pending.isFull(limits)) {
-      const held = `this node has ${partition.pending.count} pending writes for this partition`;
+    if (replica.pending.isFull(limits)) {
+      const held = `this node has ${replica.pending.count} pending writes for this partition`;
       const detail = `${held}; restore the quorum, or raise limits.pendingCountMax (${limits.pendingCountMax}) and limits.pendingBytesMax (${limits.pendingBytesMax})`;
       return answer(errorAnswer('PENDING_FULL', detail));
     }
-    const refusal = refusalOf(partition, operation);
+    const refusal = refusalOf(replica, operation);
     if (refusal !== null) return answer(writeAnswer(operation.kind, '', refusal));
-    const held = this.#hold(partition, operation, id);
+    const held = this.#hold(replica, operation, id);
     if (held === null) return answer({ kind: 'key', valid: true, timeout: false, value: null, version: null });
     if ('kind' in held) return answer(held);
-    this.#answerWhenDurable(partition, held, { copies, timeoutMs, responder });
+    this.#answerWhenDurable(replica, held, { copies, timeoutMs, responder });
   }
 
   /** Acknowledges the write once it is durable here and on the requested number of replicas. */
   #answerWhenDurable(
-    partition: QuorumlessPartition,
+    replica: QuorumlessReplica,
     held: HeldWrite,
     { copies, timeoutMs, responder }: { copies: number; timeoutMs: number | null; responder: Responder },
   ): void {
     // A response with the resulting value must be computed now. A register's response does not change, and is created
     // later so that it is short-lived.
-    const early = held.write.op.body.type === 'register' ? null : acceptedAnswer(partition, held);
-    partition.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });
+    const early = held.write.op.body.type === 'register' ? null : acceptedAnswer(replica, held);
+    replica.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });
   }
 
   /** Creates and stores the pending write. Returns null if the operation changes nothing. */
   #hold(
-    partition: QuorumlessPartition,
+    replica: QuorumlessReplica,
     operation: QuorumlessOperation,
     id: CommandId,
   ): HeldWrite | Extract<Answer, { kind: 'error' }> | null {
-    const { node } = this.#turn.options;
-    const localView = partition.views.latestView(operation.key);
-    const request = requestOf(operation, partition);
+    const { node } = this.#nodeContext.options;
+    const localView = replica.views.latestView(operation.key);
+    const request = requestOf(operation, replica);
     if (request === null) return { kind: 'error', code: 'BAD_REQUEST', detail: 'invalid causal context' };
-    const stamp = this.#clock.next(this.#turn.clocks.wallMs());
-    const { slices } = this.#turn;
-    const dot = this.#nextDot(partition);
+    const stamp = this.#clock.next(this.#nodeContext.clocks.wallMs());
+    const { slices } = this.#nodeContext;
+    const dot = this.#nextDot(replica);
     let op: Operation | null;
     try {
-      op = prepareOperation(localView, partition.state.duplicates.resolveContext(request), {
+      op = prepareOperation(localView, replica.state.duplicates.resolveContext(request), {
         dot,
         stamp,
         limits: this.#limits,
-        timeMs: partition.views.timeMs,
+        timeMs: replica.views.timeMs,
       });
     } catch (error) {
       if (error instanceof WrongTypeError) {
@@ -175,15 +173,15 @@ export class QuorumlessWrites {
       throw error;
     }
     if (op === null) return null;
-    this.#recordIssued(slices.numberOf(partition.id), dot.sequence, stamp);
+    this.#recordIssued(slices.numberOf(replica.id), dot.sequence, stamp);
     const write = {
       key: operation.key,
       op,
       base: localView === null ? null : valueStamp(localView),
-      baseDeleted: localView !== null && valueType(partition.views.shown(localView)) === null,
+      baseDeleted: localView !== null && valueType(replica.views.shown(localView)) === null,
     };
     const { client, sequence, answeredBelow, idempotency, note } = id;
-    return partition.pending.hold({ client, sequence, answeredBelow, idempotency, note, origin: node, write });
+    return replica.pending.hold({ client, sequence, answeredBelow, idempotency, note, origin: node, write });
   }
 
   /**
@@ -191,8 +189,8 @@ export class QuorumlessWrites {
    * those from its peers and from other regions. They are skipped, because a write that reused one would count as already
    * promoted.
    */
-  #nextDot({ id, state: { header } }: QuorumlessPartition): Dot {
-    const { slices, restored } = this.#turn;
+  #nextDot({ id, state: { header } }: QuorumlessReplica): Dot {
+    const { slices, restored } = this.#nodeContext;
     const slice = slices.of(id);
     const replica = writerIdForRank(restored.writer, rankOf(slice, slices.roots));
     const issued = Math.max(this.lastSequenceIn(slice), this.#issued.lastReportedIn(slices.numberOf(id)));
@@ -218,7 +216,7 @@ export class QuorumlessWrites {
 
   /** The last sequence number that this node assigned in the hash range. */
   lastSequenceIn(slice: Slice): number {
-    return this.#lastSequences[sliceNumberOf(slice, this.#turn.slices.roots)] ?? 0;
+    return this.#lastSequences[sliceNumberOf(slice, this.#nodeContext.slices.roots)] ?? 0;
   }
 
   /**
@@ -232,38 +230,38 @@ export class QuorumlessWrites {
     encodeStamp(writer, stamp);
     writer.varint(this.#lastSequences.length);
     for (const last of this.#lastSequences) writer.varint(last);
-    this.#turn.store.put(nodeRecordKey, writer.finish());
+    this.#nodeContext.store.put(nodeRecordKey, writer.finish());
     return true;
   }
 
   /** Returns the response to a retry of a write that is already promoted, or null for any other write. */
-  #resultOfSettled(partition: QuorumlessPartition, id: WriteId): RetryResult | null {
-    const session = partition.state.sessions.find(id.client);
+  #resultOfSettled(replica: QuorumlessReplica, id: WriteId): RetryResult | null {
+    const session = replica.state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
-    const result = partition.state.resultOf(session, id);
+    const result = replica.state.resultOf(session, id);
     if (result?.kind !== 'promoted')
       return {
         answer: errorAnswer('SEQUENCE_ANSWERED', 'the response to this write was already delivered'),
         dot: null,
       };
-    return this.#promotedResult(partition, result);
+    return this.#promotedResult(replica, result);
   }
 
   /** The response if an earlier attempt with this idempotency key is committed. */
-  #resultOfIdempotencyKey(partition: QuorumlessPartition, idempotency: Idempotency): RetryResult | null {
-    const first = partition.state.idempotency.find(idempotency);
+  #resultOfIdempotencyKey(replica: QuorumlessReplica, idempotency: Idempotency): RetryResult | null {
+    const first = replica.state.idempotency.find(idempotency);
     if (first === null) return null;
     if (first.fingerprint !== idempotency.fingerprint) return { answer: keyReusedError, dot: null };
     return first.result.kind === 'promoted'
-      ? this.#promotedResult(partition, first.result)
+      ? this.#promotedResult(replica, first.result)
       : { answer: writeAnswer('update', '', first.result), dot: null };
   }
 
   #promotedResult(
-    { id }: QuorumlessPartition,
+    { id }: QuorumlessReplica,
     { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null },
   ): RetryResult {
-    const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(id), dot);
+    const receipt = formatReceipt(this.#nodeContext.options, this.#nodeContext.slices.of(id), dot);
     return {
       answer: { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(stamp), receipt },
       dot,
@@ -272,7 +270,7 @@ export class QuorumlessWrites {
 }
 
 /** Refuses a write that needs a value which this node does not show. */
-function refusalOf({ views, state }: QuorumlessPartition, operation: QuorumlessOperation): CommandResult | null {
+function refusalOf({ views, state }: QuorumlessReplica, operation: QuorumlessOperation): CommandResult | null {
   const { key } = operation;
   if (operation.kind === 'expire') return refusalOfDeadline(state, key, views.shown(views.latestView(key)));
   if (operation.kind !== 'update' || operation.change.type !== 'document' || operation.change.action !== 'change')
@@ -281,8 +279,8 @@ function refusalOf({ views, state }: QuorumlessPartition, operation: QuorumlessO
 }
 
 /** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
-function hasExpiredSession(partition: QuorumlessPartition, { client, retry }: WriteId): boolean {
-  const { state, turn, clusterTime, regionState } = partition;
+function hasExpiredSession(replica: QuorumlessReplica, { client, retry }: WriteId): boolean {
+  const { state, nodeContext, clusterTime, regionState } = replica;
   const session = state.sessions.find(client);
   const createdMs = sessionCreatedMs(client);
   if (session === null && createdMs < state.header.sessionQuorumlessHorizonMs) return true;
@@ -290,59 +288,59 @@ function hasExpiredSession(partition: QuorumlessPartition, { client, retry }: Wr
   // refused write in a new session, but it could not do that with a retry.
   const idleMs =
     session?.quorumless === true
-      ? clusterTime.at(turn.now.monoMs) - session.lastActiveMs
+      ? clusterTime.at(nodeContext.now.monoMs) - session.lastActiveMs
       : regionState.time.nowMs() - createdMs;
-  return !retry && idleMs > Math.max(sessionIdleMsMin, turn.options.timing.sessionIdleQuorumlessMs / 4);
+  return !retry && idleMs > Math.max(sessionIdleMsMin, nodeContext.options.timing.sessionIdleQuorumlessMs / 4);
 }
 
 /**
  * Called when the write is durable on this node. Responds to the client once the requested number of replicas have it.
  */
 export function acknowledge(
-  partition: QuorumlessPartition,
+  replica: QuorumlessReplica,
   { held, copies, timeoutMs, responder, early }: WriteHeld,
 ): void {
   const { answer, isOpen } = responder;
-  const response = early ?? acceptedAnswer(partition, held);
+  const response = early ?? acceptedAnswer(replica, held);
   if (copies <= 1) return answer(response);
-  partition.promotions.whenReplicated(held, { copies, run: () => answer(response), isOpen });
-  answerUndecidedAtDeadline(partition, response, { timeoutMs, responder });
+  replica.promotions.whenReplicated(held, { copies, run: () => answer(response), isOpen });
+  answerUndecidedAtDeadline(replica, response, { timeoutMs, responder });
 }
 
-function answerSettledRetry(partition: QuorumlessPartition, retry: Omit<WriteSettled, 'kind'>): void {
-  if (retry.copies > 1) partition.persistCommit();
-  partition.afterDisk({ kind: 'writeSettled', ...retry });
+function answerSettledRetry(replica: QuorumlessReplica, retry: Omit<WriteSettled, 'kind'>): void {
+  if (retry.copies > 1) replica.persistCommit();
+  replica.afterDisk({ kind: 'writeSettled', ...retry });
 }
 
 /** The first attempt may have timed out for lack of replicas, so a retry waits for them too. */
 export function acknowledgeRetry(
-  partition: QuorumlessPartition,
+  replica: QuorumlessReplica,
   { answer, dot, copies, timeoutMs, responder }: WriteSettled,
 ): void {
   if (copies <= 1 || dot === null || answer.kind !== 'key') return responder.answer(answer);
-  partition.promotions.replicationWaits.add(dot, null, {
+  replica.promotions.replicationWaits.add(dot, null, {
     copies,
     run: () => responder.answer(answer),
     isOpen: responder.isOpen,
   });
-  answerUndecidedAtDeadline(partition, answer, { timeoutMs, responder });
+  answerUndecidedAtDeadline(replica, answer, { timeoutMs, responder });
 }
 
 /** At the deadline, the write is stored and takes effect, but fewer replicas than requested have confirmed it. */
 function answerUndecidedAtDeadline(
-  { turn }: QuorumlessPartition,
+  { nodeContext }: QuorumlessReplica,
   response: Extract<Answer, { kind: 'key' }>,
   { timeoutMs, responder }: Pick<WriteHeld, 'timeoutMs' | 'responder'>,
 ): void {
   if (timeoutMs === null) return;
-  turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () =>
+  nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
     responder.answer({ ...response, valid: false, timeout: true, outcome: 'undecided' }),
   );
 }
 
-function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): Extract<Answer, { kind: 'key' }> {
+function acceptedAnswer(replica: QuorumlessReplica, { write }: HeldWrite): Extract<Answer, { kind: 'key' }> {
   const { body, dot, stamp } = write.op;
-  const receipt = formatReceipt(partition.turn.options, partition.turn.slices.of(partition.id), dot);
+  const receipt = formatReceipt(replica.nodeContext.options, replica.nodeContext.slices.of(replica.id), dot);
   const answer = {
     kind: 'key',
     valid: true,
@@ -355,7 +353,7 @@ function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): E
   if (body.type === 'register') return withDeadline(answer, body.expiresAtMs);
   // Include the resulting local value only for types whose values are small.
   const isSmall = body.type !== 'set' && body.type !== 'map' && body.type !== 'document' && body.type !== 'deadline';
-  const value = isSmall || body.deadline !== undefined ? partition.views.latestView(write.key) : null;
+  const value = isSmall || body.deadline !== undefined ? replica.views.latestView(write.key) : null;
   const view = isSmall ? viewOf(value) : null;
   const result = view?.type === body.type ? { ...answer, view } : answer;
   if (value === null || body.deadline === undefined) return result;
@@ -363,7 +361,7 @@ function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): E
 }
 
 /** Returns null if the operation has an invalid causal context. */
-function requestOf(operation: QuorumlessOperation, { state }: QuorumlessPartition): WriteRequest | null {
+function requestOf(operation: QuorumlessOperation, { state }: QuorumlessReplica): WriteRequest | null {
   switch (operation.kind) {
     case 'set':
       return { type: 'register', value: operation.value, expiresAtMs: deadlineMsOf(operation.expiry) };

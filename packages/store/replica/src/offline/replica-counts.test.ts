@@ -113,7 +113,7 @@ describe('the read quorum `r`', () => {
 
   it('returns a key as deleted and repairs the stale replicas, even if the tombstone was collected', () => {
     const world = stale(del('k'), { timing: { tombstoneKeepMs: 100 } });
-    expect(world.replica('n1').partitionsForTests[0]?.state.read('k')).toBeNull();
+    expect(world.core('n1').replicasForTests[0]?.state.read('k')).toBeNull();
     expect([valueAt(world, 'n4', 3), valueAt(world, 'n4'), valueAt(world, 'n5')]).toEqual([null, null, null]);
   });
 
@@ -139,7 +139,7 @@ describe('the read quorum `r`', () => {
     const world = stale();
     divide(world, ['n1', 'n4']);
     valueAt(world, 'n4', 2);
-    const after = { positions: world.replica('n4').status.seen().partitions[0]!.positions, dots: [] };
+    const after = { positions: world.core('n4').status.seen().partitions[0]!.positions, dots: [] };
     const readAt = (name: string, r = 1): Answer =>
       world.settle(world.callAfter(name, read(r), { after, timeoutMs: 300 }));
     expect(['n1', 'n4', 'n5'].map((name) => 'behind' in readAt(name))).toEqual([false, false, true]);

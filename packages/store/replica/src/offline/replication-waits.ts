@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import { dotToText, type Dot } from '@skerry/crdt';
-import type { OfflineCore } from './core.ts';
+import type { OfflineContext } from './offline-context.ts';
 import type { HeldWrite } from './pending.ts';
 
 export interface ReplicationWait {
@@ -29,12 +29,12 @@ const dotsAskedMax = 4_096;
 export class ReplicationWaits {
   /** The awaited writes that are still pending. `Promotions` pushes them to the replicas. */
   readonly pending: Set<HeldWrite> = new Set();
-  readonly #partition: OfflineCore;
+  readonly #replica: OfflineContext;
   readonly #byDot: Map<string, AwaitedWrite> = new Map();
   #askedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: OfflineCore) {
-    this.#partition = partition;
+  constructor(replica: OfflineContext) {
+    this.#replica = replica;
   }
 
   get count(): number {
@@ -46,15 +46,15 @@ export class ReplicationWaits {
     const name = dotToText(dot);
     const write = this.#byDot.get(name) ?? { dot, held, confirmed: new Set<NodeId>(), waits: [] };
     this.#byDot.set(name, write);
-    write.confirmed.add(this.#partition.turn.options.node);
+    write.confirmed.add(this.#replica.nodeContext.options.node);
     write.waits.push(wait);
     if (held?.released === false) this.pending.add(held);
-    this.#runSatisfied(write, this.#partition.replicas());
+    this.#runSatisfied(write, this.#replica.replicas());
   }
 
   confirm(from: NodeId, dots: readonly Dot[]): void {
     if (this.#byDot.size === 0) return;
-    const replicas = this.#partition.replicas();
+    const replicas = this.#replica.replicas();
     for (const dot of dots) {
       const write = this.#byDot.get(dotToText(dot));
       write?.confirmed.add(from);
@@ -64,16 +64,16 @@ export class ReplicationWaits {
 
   /** Committed writes reach the other replicas through the log, so this node asks them which ones they have applied. */
   tick(): void {
-    const { turn, id } = this.#partition;
-    if (this.#byDot.size === 0 || turn.now.monoMs - this.#askedMs < askEveryMs) return;
-    this.#askedMs = turn.now.monoMs;
-    const replicas = this.#partition.replicas();
+    const { nodeContext, id } = this.#replica;
+    if (this.#byDot.size === 0 || nodeContext.now.monoMs - this.#askedMs < askEveryMs) return;
+    this.#askedMs = nodeContext.now.monoMs;
+    const replicas = this.#replica.replicas();
     // The replicas may have changed, and callers may have left.
     for (const write of this.#byDot.values()) this.#runSatisfied(write, replicas);
     const committed = [...this.#byDot.values()].filter(({ held }) => held?.released !== false);
-    for (const node of replicas.filter((one) => turn.connected.has(one))) {
+    for (const node of replicas.filter((one) => nodeContext.connected.has(one))) {
       const dots = committed.flatMap((write) => (isStoredAt(write, node) ? [] : [write.dot])).slice(0, dotsAskedMax);
-      if (dots.length > 0) turn.send(node, { kind: 'settledAsk', partition: id, dots });
+      if (dots.length > 0) nodeContext.send(node, { kind: 'settledAsk', partition: id, dots });
     }
   }
 

@@ -2,7 +2,7 @@ import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Positions } from '../state/regions/region-record.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { fromClientForm, type Position } from '../state/slice.ts';
-import type { OfflineCore } from './core.ts';
+import type { OfflineContext } from './offline-context.ts';
 
 /*
  * A client does not ask a node to wait for a position that the node has reported, so a replica reports a position only
@@ -18,7 +18,7 @@ import type { OfflineCore } from './core.ts';
  * values. Elsewhere it means the log position itself.
  */
 
-type ReplicaView = Pick<OfflineCore, 'state' | 'newerRemoteValues'>;
+type ReplicaView = Pick<OfflineContext, 'state' | 'newerRemoteValues'>;
 
 const logIdModulus = 2 ** 32;
 /**

@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 const reportEveryMs = 500;
 const reportTtlMs = 3_000;
@@ -28,15 +28,15 @@ interface Report {
  * terminate. A region whose links all work sends no reports.
  */
 export class Connectivity {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #reports: Map<NodeId, Report> = new Map();
   #unreached: readonly NodeId[] = [];
   #reportedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   /** True if `peer` cannot reach a member that this node reaches. */
@@ -45,7 +45,7 @@ export class Connectivity {
   }
 
   receive(from: NodeId, unreached: readonly NodeId[]): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const own = this.#unreached;
     const isBetter = unreached.length < own.length && unreached.every((member) => own.includes(member));
     const betterSinceMs = isBetter ? (this.#reports.get(from)?.betterSinceMs ?? monoMs) : null;
@@ -55,7 +55,7 @@ export class Connectivity {
   }
 
   tick(members: readonly MemberRecord[]): void {
-    const { now, connected, options } = this.#turn;
+    const { now, connected, options } = this.#nodeContext;
     if (now.monoMs - this.#reportedMs < reportEveryMs) return;
     this.#reportedMs = now.monoMs;
     const unreached = members.flatMap(({ node }) => (node === options.node || connected.has(node) ? [] : [node]));
@@ -71,11 +71,11 @@ export class Connectivity {
   }
 
   #report(to: NodeId): void {
-    this.#turn.send(to, { kind: 'unreached', members: this.#unreached });
+    this.#nodeContext.send(to, { kind: 'unreached', members: this.#unreached });
   }
 
   #transferToBetterPeers(): void {
-    const { peersFull, disks, options } = this.#turn;
+    const { peersFull, disks, options } = this.#nodeContext;
     // A peer whose disk is the slower one would give the leadership back.
     const isUsable = (peer: NodeId): boolean =>
       !peersFull.has(peer) && (!disks.isSlow(peer) || disks.isSlow(options.node));
@@ -85,13 +85,13 @@ export class Connectivity {
       .map(([peer]) => peer)
       .filter(isUsable);
     if (better.length === 0) return;
-    for (const partition of this.#partitions) {
-      if (!partition.isLeader) continue;
-      const { peers, config } = partition.raft.status();
+    for (const replica of this.#replicas) {
+      if (!replica.isLeader) continue;
+      const { peers, config } = replica.raft.status();
       // Writes wait during a transfer, so it goes only to a voter that keeps up.
       const ready = peers.filter(({ state, recentActive }) => state === 'replicate' && recentActive);
       const to = better.find((peer) => config.voters.includes(peer) && ready.some(({ id }) => id === peer));
-      if (to !== undefined) partition.transferLeadership(to);
+      if (to !== undefined) replica.transferLeadership(to);
     }
   }
 }

@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import { parseTicket, ticketText, type Answer, type ClientRequest } from '@skerry/api';
 import { leaseOrderId, type LeaseOrder } from '../state/leases/lease-order.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { leaseKeysIn, withLeaseKeys } from '../writes/lease-keys.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
@@ -34,19 +34,19 @@ function hasOrder(answer: Answer): answer is AnswerWithOrder {
  * - A ticket, or a receipt from before the split, does not identify its key.
  */
 export class DescendantRequests {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #forwarder: RequestForwarder;
   readonly #regionMs: () => number;
 
-  constructor(turn: Turn, forwarder: RequestForwarder, regionMs: () => number) {
+  constructor(nodeContext: NodeContext, forwarder: RequestForwarder, regionMs: () => number) {
     this.#regionMs = regionMs;
-    this.#turn = turn;
+    this.#nodeContext = nodeContext;
     this.#forwarder = forwarder;
   }
 
   ask(request: ClientRequest, partitions: readonly PartitionId[], responder: Responder): void {
     const { operation } = request;
-    const startMs = this.#turn.now.monoMs;
+    const startMs = this.#nodeContext.now.monoMs;
     const isForRoot = operation.kind === 'leaseGrant' || operation.kind === 'leaseRevoke';
     const targets = isForRoot ? partitions.slice(0, 1) : partitions;
     this.#askAll(targets, { request, isWanted: responder.isOpen }, (answer) => {
@@ -60,7 +60,7 @@ export class DescendantRequests {
    * stops this. At the deadline the client gets a ticket, and resolving it resumes here.
    */
   #forwardOrder({ order, ...answer }: AnswerWithOrder, { request, partitions, responder, startMs }: Call): void {
-    const { options } = this.#turn;
+    const { options } = this.#nodeContext;
     const [root = 0, ...others] = partitions;
     const { sessionIdleMs } = options.timing;
     const send = (attempt: number): void => {
@@ -68,7 +68,7 @@ export class DescendantRequests {
       const times = { regionMs: this.#regionMs(), sessionIdleMs: attempt === 0 ? sessionIdleMs : 1 };
       this.#askAll(others, { request: orderRequest(order, times), isWanted: responder.isOpen }, (result) => {
         if (outcomeOf(result) !== 'SESSION_EXPIRED') return responder.answer(answer);
-        this.#turn.at(this.#turn.now.monoMs + Math.min(retryMsMax, retryMsMin * 2 ** attempt), () => {
+        this.#nodeContext.at(this.#nodeContext.now.monoMs + Math.min(retryMsMax, retryMsMin * 2 ** attempt), () => {
           if (responder.isOpen()) send(attempt + 1);
         });
       });
@@ -81,7 +81,7 @@ export class DescendantRequests {
     const timeoutAnswer = writeAnswer(operation.kind === 'resolve' ? 'resolve' : 'leaseRevoke', ticket, {
       kind: 'undecided',
     });
-    this.#turn.atDeadline(startMs + timeoutMs + options.timing.fenceGraceMs, responder.isOpen, () =>
+    this.#nodeContext.atDeadline(startMs + timeoutMs + options.timing.fenceGraceMs, responder.isOpen, () =>
       responder.answer(timeoutAnswer),
     );
   }

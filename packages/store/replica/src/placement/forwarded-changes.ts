@@ -1,7 +1,7 @@
 import { partitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
-import type { NodeAnswer, RequestHandle } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeAnswer, RequestHandle } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { Places } from './places.ts';
 import type { SentSubRequest, SubRequests } from './sub-requests.ts';
@@ -13,13 +13,13 @@ const sourceLost = errorAnswer('NO_LEADER', 'no replica in service is reachable:
  * only in a region with one partition, so each has one source. If that is lost, the client resumes from its last revision.
  */
 export class ForwardedChanges {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #places: Places;
   readonly #subRequests: SubRequests;
   readonly #open: Map<RequestHandle, SentSubRequest> = new Map();
 
-  constructor(turn: Turn, places: Places, subRequests: SubRequests) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, places: Places, subRequests: SubRequests) {
+    this.#nodeContext = nodeContext;
     this.#places = places;
     this.#subRequests = subRequests;
   }
@@ -27,10 +27,10 @@ export class ForwardedChanges {
   start(handle: RequestHandle, request: ClientRequest): void {
     const partition = partitionId(0);
     const to = this.#places.reachableReplicaOf(partition);
-    if (to === null) return this.#turn.answer(handle, sourceLost);
+    if (to === null) return this.#nodeContext.answer(handle, sourceLost);
     const onAnswer = (answer: NodeAnswer): void => {
       if (answer.kind !== 'changes') this.#open.delete(handle);
-      this.#turn.answer(handle, answer);
+      this.#nodeContext.answer(handle, answer);
     };
     const onEnd = (): void => onAnswer(sourceLost);
     this.#open.set(handle, this.#subRequests.send({ to, partitions: [partition], request, onAnswer, onEnd }));

@@ -2,7 +2,7 @@ import { nodeId, partitionId, type NodeId } from '@skerry/base';
 import { expect, test } from 'vitest';
 import type { GossipMessage } from '../gossip/message.ts';
 import type { GroupMembership } from '../messages/placement-message.ts';
-import { defaultTiming } from '../replica-api.ts';
+import { defaultTiming } from '../core-api.ts';
 import { GossipMembership } from './gossip-membership.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(nodeId) as [NodeId, NodeId, NodeId];
@@ -26,9 +26,12 @@ function setUp() {
     [a, b, c].map((node, replica) => {
       const send = (to: NodeId, { message }: { message: GossipMessage }) => inTransit.push({ from: node, to, message });
       const options = { node, replica, timing: defaultTiming };
-      const turn = { now, options, send, connected: new Set(), roundTrips: { slowestMs: 1 } };
+      const nodeContext = { now, options, send, connected: new Set(), roundTrips: { slowestMs: 1 } };
       const receiveReports = (_: NodeId, [group]: GroupMembership[]) => void received.set(node, group);
-      return [node, new GossipMembership(turn as never, { table: { copies: 2 }, receiveReports } as never, () => {})];
+      return [
+        node,
+        new GossipMembership(nodeContext as never, { table: { copies: 2 }, receiveReports } as never, () => {}),
+      ];
     }),
   );
   const run = (): void => {

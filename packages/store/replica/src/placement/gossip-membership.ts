@@ -5,7 +5,7 @@ import { Swim } from '../gossip/swim.ts';
 import { readNode } from '../state/fields.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import { groupsLayout, type GroupMembership } from '../messages/placement-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Places } from './places.ts';
 
 /**
@@ -20,7 +20,7 @@ const versionsPerTerm = 65_536;
  * broken links.
  */
 export class GossipMembership {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #places: Places;
   readonly #onChange: () => void;
   readonly #dead: Set<NodeId> = new Set();
@@ -32,15 +32,15 @@ export class GossipMembership {
   #led: readonly GroupMembership[] = [];
 
   /** `onChange` is called when a member dies or recovers, or a leader changes. */
-  constructor(turn: Turn, places: Places, onChange: () => void) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, places: Places, onChange: () => void) {
+    this.#nodeContext = nodeContext;
     this.#places = places;
     this.#onChange = onChange;
   }
 
   /** The number of ticks until gossip has work. */
   idleTicks(): number {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     return Math.max(
       1,
       Math.ceil(((this.#swim?.nextDueMs ?? Number.POSITIVE_INFINITY) - now.monoMs) / options.timing.tickMs),
@@ -48,10 +48,10 @@ export class GossipMembership {
   }
 
   tick(members: readonly MemberRecord[]): void {
-    const turn = this.#turn;
+    const nodeContext = this.#nodeContext;
     const replicationFactor = this.#places.table?.copies ?? Number.POSITIVE_INFINITY;
     if (members.length <= replicationFactor) {
-      this.#swim = turn.dead = null;
+      this.#swim = nodeContext.dead = null;
       return;
     }
     if (this.#swim === null) this.#begin();
@@ -60,16 +60,16 @@ export class GossipMembership {
       this.#members = members;
       swim.setMembers(
         members.map(({ node }) => node),
-        turn.now.monoMs,
+        nodeContext.now.monoMs,
       );
       for (const node of this.#dead) if (members.every((member) => member.node !== node)) this.#dead.delete(node);
     }
-    swim.setRoundTrip(turn.roundTrips.slowestMs);
-    swim.tick(turn.now.monoMs);
+    swim.setRoundTrip(nodeContext.roundTrips.slowestMs);
+    swim.tick(nodeContext.now.monoMs);
   }
 
   receive(from: NodeId, message: GossipMessage): void {
-    this.#swim?.receive(from, message, this.#turn.now.monoMs);
+    this.#swim?.receive(from, message, this.#nodeContext.now.monoMs);
   }
 
   /** Spreads the reports of the groups that this node leads. It is called when any of them changes. */
@@ -82,7 +82,7 @@ export class GossipMembership {
     const { partition: name, term } = group;
     const latest = this.#latest.get(name);
     if (this.#swim === null || name >= factNamesMax || (latest !== undefined && latest.term > term)) return;
-    const writer = new ByteWriter(128).text(this.#turn.options.node);
+    const writer = new ByteWriter(128).text(this.#nodeContext.options.node);
     groupsLayout.write(writer, [group]);
     const bytes = writer.finish();
     if (bytes.length > factBytesMax) return;
@@ -93,15 +93,15 @@ export class GossipMembership {
   }
 
   #begin(): void {
-    const turn = this.#turn;
-    const { node, replica } = turn.options;
+    const nodeContext = this.#nodeContext;
+    const { node, replica } = nodeContext.options;
     this.#dead.clear();
     this.#members = [];
-    turn.dead = this.#dead;
+    nodeContext.dead = this.#dead;
     this.#swim = new Swim({
       self: node,
-      random: new SeededRandom(replica + Math.floor(turn.now.wallMs)),
-      send: (to, message) => turn.send(to, { kind: 'gossip', message }),
+      random: new SeededRandom(replica + Math.floor(nodeContext.now.wallMs)),
+      send: (to, message) => nodeContext.send(to, { kind: 'gossip', message }),
       onChange: (member, health) => {
         if (this.#dead.has(member) === (health === 'dead')) return;
         if (!this.#dead.delete(member)) this.#dead.add(member);
@@ -120,7 +120,7 @@ export class GossipMembership {
     if (fact.version > (this.#latest.get(fact.name)?.version ?? -1)) this.#latest.set(fact.name, { ...fact, term });
     // The report of an earlier term has displaced this node's, which therefore needs a higher version.
     for (const group of this.#led) if (group.partition === fact.name && group.term > term) this.#spread(group);
-    const { connected, options } = this.#turn;
+    const { connected, options } = this.#nodeContext;
     if (leader === options.node || connected.has(leader)) return;
     if (this.#places.receiveReports(leader, groups)) this.#onChange();
   }

@@ -1,11 +1,11 @@
 import type { PartitionId } from '@skerry/base';
 import { noProgress, type WatchEvent, type WholeProgress } from '@skerry/api';
 import type { WatchOperation } from '../reads/feed-watcher.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { SentSubRequest, SubRequests } from './sub-requests.ts';
 
 interface Context {
-  readonly turn: Turn;
+  readonly nodeContext: NodeContext;
   readonly subRequests: SubRequests;
 }
 
@@ -33,7 +33,7 @@ export class HintWatches {
   start(partition: PartitionId): void {
     if (this.#open.has(partition)) return;
     const sent = this.#context.subRequests.send({
-      to: this.#context.turn.options.node,
+      to: this.#context.nodeContext.options.node,
       partitions: [partition],
       request: { operation: this.#operation, timeoutMs: null },
       isHinted: true,

@@ -1,8 +1,8 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, ValueChange } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isSeenIn } from '../state/regions/session-slices.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { markBehind } from '../writes/answers.ts';
 import { afterOf, isKeyRead, isQuorumlessWrite } from './scope.ts';
 import type { SubRequests } from './sub-requests.ts';
@@ -15,7 +15,7 @@ const readWaitMsMax = 100;
 const readAgainMs = 250;
 
 export interface HandoffParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly subRequests: SubRequests;
 }
 
@@ -31,11 +31,11 @@ interface Callbacks {
  * forward them later. A read shows the writes that the hint nodes hold, and is marked `behind`.
  */
 export class HintedHandoff {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: HandoffParts;
 
-  constructor(turn: Turn, parts: HandoffParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: HandoffParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -45,7 +45,7 @@ export class HintedHandoff {
     const { operation } = request;
     if (id === undefined || others.length > 0) return false;
     // A state that has diverged or conflicts must be neither read nor built upon.
-    const { outOfService = null } = this.#parts.partitions[id] ?? {};
+    const { outOfService = null } = this.#parts.replicas[id] ?? {};
     if (outOfService !== null && outOfService.kind !== 'halted') return false;
     if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
     else if (
@@ -64,7 +64,7 @@ export class HintedHandoff {
    * may be lower than theirs (I13).
    */
   #sessionHasSeen(request: ClientRequest, id: PartitionId): boolean {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const root = id % slices.roots;
     const marks = afterOf(request, root)?.partitions.find(({ partition }) => partition === root);
     return marks !== undefined && isSeenIn(marks, slices.of(id), slices.roots);
@@ -73,15 +73,15 @@ export class HintedHandoff {
   #read(request: ClientRequest & { operation: { kind: 'get' | 'read' } }, id: PartitionId, callbacks: Callbacks): void {
     const { operation } = request;
     const { onAnswer, onNothing } = callbacks;
-    const nextMs = this.#turn.now.monoMs + readAgainMs;
+    const nextMs = this.#nodeContext.now.monoMs + readAgainMs;
     const r =
-      1 + [...(this.#parts.partitions[id] as Partition).pushTargets(Math.max(hintNodeCount, operation.r ?? 1))].length;
-    const waitMs = Math.max(readWaitMsMax, Math.ceil(2 * this.#turn.roundTrips.slowestMs));
+      1 + [...(this.#parts.replicas[id] as Replica).pushTargets(Math.max(hintNodeCount, operation.r ?? 1))].length;
+    const waitMs = Math.max(readWaitMsMax, Math.ceil(2 * this.#nodeContext.roundTrips.slowestMs));
     const timeoutMs = Math.min(request.timeoutMs ?? waitMs, waitMs);
     const finish = (answer: Answer): void => {
       if (answer.kind !== 'key') return onAnswer(answer);
       // A response without a version means that the key does not exist, which is known only if it was deleted here.
-      if (answer.version === null && this.#parts.partitions[id]?.views.durableView(operation.key) === null)
+      if (answer.version === null && this.#parts.replicas[id]?.views.durableView(operation.key) === null)
         onNothing(nextMs);
       else onAnswer(markBehind(answer));
     };
@@ -97,7 +97,7 @@ export class HintedHandoff {
   }
 
   #serveHere(request: ClientRequest, id: PartitionId, { onAnswer, onNothing }: Callbacks): void {
-    const to = this.#turn.options.node;
+    const to = this.#nodeContext.options.node;
     this.#parts.subRequests.send({
       to,
       partitions: [id],

@@ -3,14 +3,14 @@ import { noProgress, PendingKeys, type StatePart, type WholeProgress } from '@sk
 import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from '../reads/cursors.ts';
 import { behindAfterMs } from '../reads/leader-contact.ts';
 import { stateBroken, type WatchOperation } from '../reads/feed-watcher.ts';
-import type { RequestHandle, WatchPage } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { RequestHandle, WatchPage } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { HintWatches } from './hint-watches.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
 import type { SubRequests, SentSubRequest } from './sub-requests.ts';
 
 interface Context {
-  readonly turn: Turn;
+  readonly nodeContext: NodeContext;
   readonly forwarder: RequestForwarder;
   readonly subRequests: SubRequests;
 }
@@ -67,7 +67,7 @@ export class JoinedWatch {
   constructor(context: Context, watch: ClientWatch) {
     this.#context = context;
     this.#watch = watch;
-    const { options, slices } = context.turn;
+    const { options, slices } = context.nodeContext;
     const { cursor, pendingKeys, whole } = watch.operation;
     if (pendingKeys !== undefined)
       this.#local = {
@@ -78,7 +78,7 @@ export class JoinedWatch {
       };
     const known = cursor ? parseCursor(cursor, options.region, slices) : null;
     this.#positions = known ?? Array.from({ length: slices.count }, () => null);
-    if (cursor === '' || isFromOtherEpoch(cursor, context.turn)) this.#startOver();
+    if (cursor === '' || isFromOtherEpoch(cursor, context.nodeContext)) this.#startOver();
     else this.#follow(watch.partitions);
   }
 
@@ -90,7 +90,7 @@ export class JoinedWatch {
     this.stop();
     const { handle, operation } = this.#watch;
     if (this.#isStatePartlySent) {
-      this.#context.turn.answer(handle, stateBroken);
+      this.#context.nodeContext.answer(handle, stateBroken);
       return null;
     }
     const cursor = this.#unsent.length > 0 ? '' : this.#hasPositions() ? this.#cursor() : null;
@@ -160,10 +160,10 @@ export class JoinedWatch {
 
   /** Schedules another attempt, and notifies the client when the partitions have had no source for too long. */
   #retry(partitions: readonly PartitionId[], run: () => void): void {
-    const { turn } = this.#context;
-    const { monoMs } = turn.now;
+    const { nodeContext } = this.#context;
+    const { monoMs } = nodeContext.now;
     const generation = this.#generation;
-    turn.at(monoMs + retryMs, () => generation === this.#generation && run());
+    nodeContext.at(monoMs + retryMs, () => generation === this.#generation && run());
     const wasBehind = this.#behind.size > 0;
     for (const id of partitions) {
       const sinceMs = this.#silentSinceMs.get(id) ?? monoMs;
@@ -198,7 +198,7 @@ export class JoinedWatch {
   #startOver(): void {
     this.stop();
     if (this.#isStatePartlySent) {
-      this.#context.turn.answer(this.#watch.handle, stateBroken);
+      this.#context.nodeContext.answer(this.#watch.handle, stateBroken);
       return this.#watch.onOver();
     }
     this.#buffered = [];
@@ -238,11 +238,11 @@ export class JoinedWatch {
     this.#local?.keys.note(plain.events);
     const page = this.#watch.operation.whole === undefined ? plain : { ...plain, whole };
     const marked: WatchPage = this.#behind.size > 0 ? { ...page, behind: true } : page;
-    this.#context.turn.answer(this.#watch.handle, marked);
+    this.#context.nodeContext.answer(this.#watch.handle, marked);
   }
 
   #advance({ partitions }: Source, cursor: string): void {
-    const { options, slices } = this.#context.turn;
+    const { options, slices } = this.#context.nodeContext;
     const reported = parseCursor(cursor, options.region, slices);
     for (const id of partitions) this.#positions[id] = reported?.[id] ?? this.#positions[id] ?? 0;
   }
@@ -257,12 +257,12 @@ export class JoinedWatch {
 
   /** Sources get no epoch, because this node has checked it. */
   #cursorWithoutEpoch(): string {
-    const { options, slices } = this.#context.turn;
+    const { options, slices } = this.#context.nodeContext;
     return formatCursor(options.region, this.#positions, slices);
   }
 
   #cursor(): string {
-    return withEpoch(this.#cursorWithoutEpoch(), this.#context.turn);
+    return withEpoch(this.#cursorWithoutEpoch(), this.#context.nodeContext);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Replica } from '../replica.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { Connectivity } from './connectivity.ts';
 import type { Places } from './places.ts';
 
@@ -26,33 +26,33 @@ const checkEveryMs = 250;
 export class LeaderBalancer {
   /** Moves leaders around broken links, which takes precedence over balance. */
   readonly connectivity: Connectivity;
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   #lastLeaders = '';
   #stableSinceMs = 0;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
-    this.connectivity = new Connectivity(turn, partitions);
+    this.connectivity = new Connectivity(nodeContext, replicas);
   }
 
   tick(): void {
-    const { now, connected, peersFull, disks, options } = this.#turn;
+    const { now, connected, peersFull, disks, options } = this.#nodeContext;
     if (this.#places.table === null || now.monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = now.monoMs;
-    if (!this.#partitions.some(({ isLeader }) => isLeader)) return;
-    const leaders = this.#partitions.map(({ id }) => this.#places.leaderOf(id)).join();
+    if (!this.#replicas.some(({ isLeader }) => isLeader)) return;
+    const leaders = this.#replicas.map(({ id }) => this.#places.leaderOf(id)).join();
     if (leaders !== this.#lastLeaders) {
       this.#lastLeaders = leaders;
       this.#stableSinceMs = now.monoMs;
     }
     if (now.monoMs - this.#stableSinceMs < stableLeadersMs) return;
     this.#stableSinceMs = now.monoMs;
-    const groups = this.#partitions.map(({ id, config, isLeader }): LedGroup => ({
+    const groups = this.#replicas.map(({ id, config, isLeader }): LedGroup => ({
       partition: id,
       leader: this.#places.leaderOf(id),
       voters:
@@ -61,15 +61,15 @@ export class LeaderBalancer {
               (node) =>
                 connected.has(node) &&
                 !peersFull.has(node) &&
-                this.#turn.outOfService.kindOf(node, id) === null &&
-                !this.#turn.outOfService.lacksRegionState(node) &&
+                this.#nodeContext.outOfService.kindOf(node, id) === null &&
+                !this.#nodeContext.outOfService.lacksRegionState(node) &&
                 !disks.isSlow(node) &&
                 !this.connectivity.isWorseConnected(node),
             )
           : [],
     }));
     const next = nextLeaderTransfer(options.node, groups);
-    if (next !== null) this.#partitions[next.partition]?.transferLeadership(next.to);
+    if (next !== null) this.#replicas[next.partition]?.transferLeadership(next.to);
   }
 }
 

@@ -1,9 +1,9 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Command } from '../state/command.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { placePartitions } from './place.ts';
 import type { Places } from './places.ts';
 import { agreedReplicationFactor, eligibleMembers, placeMembers } from './traits.ts';
@@ -32,28 +32,28 @@ interface Plan {
  * new leader resumes where the previous one stopped.
  */
 export class PlacementReconciler {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   #plannedMs = Number.NEGATIVE_INFINITY;
   /** The time since which this leader has seen each member as down. */
   readonly #downSinceMs: Map<NodeId, number> = new Map();
   #plan: Plan | null = null;
 
-  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
   }
 
   tick(members: readonly MemberRecord[]): void {
-    const [first] = this.#partitions;
-    const { now, options } = this.#turn;
+    const [first] = this.#replicas;
+    const { now, options } = this.#nodeContext;
     if (first?.isLeader !== true) {
       this.#downSinceMs.clear();
       return;
     }
-    if (options.replication === undefined || this.#partitions.length === 1 || members.length === 0) return;
+    if (options.replication === undefined || this.#replicas.length === 1 || members.length === 0) return;
     if (now.monoMs - this.#plannedMs < planEveryMs) return;
     this.#plannedMs = now.monoMs;
     this.#trackDownMembers(members);
@@ -65,9 +65,9 @@ export class PlacementReconciler {
   /** Creates the initial table, which matches the current placement: every partition is on all voters. */
   #initialCommands(members: readonly MemberRecord[]): Command[] {
     const holders = members.flatMap(({ node, learner }) => (learner ? [] : [node]));
-    const copies = this.#turn.options.replication ?? Math.max(defaultReplicationFactor, holders.length);
+    const copies = this.#nodeContext.options.replication ?? Math.max(defaultReplicationFactor, holders.length);
     return [
-      ...this.#turn.slices
+      ...this.#nodeContext.slices
         .all()
         .slice(1)
         .map((partition) => ({ kind: 'place' as const, partition, holders })),
@@ -83,7 +83,7 @@ export class PlacementReconciler {
     const copies = agreedReplicationFactor(table, eligibleMembers(table, members));
     if (drained.length < table.drained.length || copies !== table.copies)
       commands.push({ kind: 'placementRules', rules: { copies, drained } });
-    const ids = this.#turn.slices.all().slice(1);
+    const ids = this.#nodeContext.slices.all().slice(1);
     const unplaced = ids.filter((id) => !table.holders.has(id));
     // A partition that a split created starts on the nodes of its parent.
     for (const partition of unplaced) {
@@ -114,20 +114,20 @@ export class PlacementReconciler {
   #planOf(table: PlacementTable, members: readonly MemberRecord[]): Plan {
     const { copies } = table;
     const full = eligibleMembers(table, members);
-    const { replaceAfterMs } = this.#turn.options.timing;
-    const { monoMs } = this.#turn.now;
+    const { replaceAfterMs } = this.#nodeContext.options.timing;
+    const { monoMs } = this.#nodeContext.now;
     const available = full.filter((node) => monoMs - (this.#downSinceMs.get(node) ?? monoMs) < replaceAfterMs);
     // If too few nodes are up to reach the replication factor, excluding the down nodes gains nothing.
     const nodes = available.length >= copies ? available : full;
     const all = placeMembers(nodes, table);
-    const cacheKey = JSON.stringify([copies, all, this.#partitions.length]);
+    const cacheKey = JSON.stringify([copies, all, this.#replicas.length]);
     if (this.#plan?.cacheKey !== cacheKey)
-      this.#plan = { cacheKey, nodes, holders: placePartitions(all, this.#partitions.length, copies) };
+      this.#plan = { cacheKey, nodes, holders: placePartitions(all, this.#replicas.length, copies) };
     return this.#plan;
   }
 
   #trackDownMembers(members: readonly MemberRecord[]): void {
-    const { now, connected, dead, options } = this.#turn;
+    const { now, connected, dead, options } = this.#nodeContext;
     for (const { node } of members) {
       // If gossip is running, it must agree, because only this node's own link may be broken.
       if (node === options.node || connected.has(node) || dead?.has(node) === false) this.#downSinceMs.delete(node);

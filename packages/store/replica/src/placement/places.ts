@@ -1,13 +1,13 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { isVoter } from '@skerry/raft';
 import type { Dot } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
 import type { GroupMembership } from '../messages/placement-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { eligibleMembers, placeMembers } from './traits.ts';
 import { sliceNumberOf, sliceOf, type Slice } from '../state/slice.ts';
 import { ringOrders, type PlaceMember } from './place.ts';
@@ -24,7 +24,7 @@ interface PlacesEvents {
   onSliceReported(slice: Slice): void;
   /** The groups that this node leads, or their terms or members, have changed. */
   onLedGroupsChanged(groups: readonly GroupMembership[]): void;
-  /** See `PartitionHost`. */
+  /** See `ReplicaHost`. */
   saveState(): void;
 }
 
@@ -45,8 +45,8 @@ const noNodes: ReadonlySet<NodeId> = new Set();
  * partition or is about to receive it.
  */
 export class Places {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #events: PlacesEvents;
   /** The members that can act as hint nodes. */
   #members: readonly PlaceMember[] = [];
@@ -69,9 +69,9 @@ export class Places {
   /** This node's latest report of the groups that it leads, as JSON. */
   #lastReport = '';
 
-  constructor(turn: Turn, partitions: readonly Partition[], events: PlacesEvents) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], events: PlacesEvents) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#events = events;
   }
 
@@ -95,11 +95,11 @@ export class Places {
 
   /** True if this node is in the partition's group, even if its replica is out of service. */
   isHosted(partition: PartitionId): boolean {
-    return !this.#remote.has(partition) && this.#turn.slices.has(partition);
+    return !this.#remote.has(partition) && this.#nodeContext.slices.has(partition);
   }
 
   isMajorityHalted(partition: PartitionId): boolean {
-    return this.#turn.outOfService.isMajorityHalted(partition, this.replicasOf(partition));
+    return this.#nodeContext.outOfService.isMajorityHalted(partition, this.replicasOf(partition));
   }
 
   /**
@@ -107,8 +107,8 @@ export class Places {
    * can while no other replica can do better.
    */
   reviewBypasses(): void {
-    if (this.#turn.outOfService.isEmpty && this.#bypassed.size === 0) return;
-    for (const { id, outOfService } of this.#partitions) {
+    if (this.#nodeContext.outOfService.isEmpty && this.#bypassed.size === 0) return;
+    for (const { id, outOfService } of this.#replicas) {
       const isBypassed =
         outOfService?.kind === 'halted'
           ? !this.isMajorityHalted(id) && this.reachableReplicaOf(id) !== null
@@ -117,7 +117,7 @@ export class Places {
       else if (!this.#bypassed.has(id)) {
         this.#bypassed.add(id);
         // A replica leaves service during a flush, where no request may start.
-        this.#turn.at(this.#turn.now.monoMs, () => this.#events.onRemote(id));
+        this.#nodeContext.at(this.#nodeContext.now.monoMs, () => this.#events.onRemote(id));
       }
     }
   }
@@ -128,7 +128,7 @@ export class Places {
    */
   acceptsMessage(partition: PartitionId, { kind }: PeerMessage): boolean {
     const isRemote = !this.isHosted(partition);
-    const { outOfService = null } = this.#partitions[partition] ?? {};
+    const { outOfService = null } = this.#replicas[partition] ?? {};
     if (kind === 'viewAsk' && outOfService !== null && outOfService.kind !== 'halted') return false;
     // `push` carries pending writes, and `viewAsk` is a read with `r` above 1.
     if (kind === 'push' || kind === 'viewAsk') return !isRemote || !this.#canFinishLeaving(partition);
@@ -140,23 +140,23 @@ export class Places {
    * leaving the group. Without a leader it cannot finish, so it acts as a hint node like any other.
    */
   #canFinishLeaving(partition: PartitionId): boolean {
-    const { connected, now } = this.#turn;
+    const { connected, now } = this.#nodeContext;
     const group = this.#reports.get(partition);
     const hasLiveLeader = group !== undefined && connected.has(group.leader) && now.monoMs - group.toldMs < silentMsMax;
-    return hasLiveLeader && this.#partitions[partition]?.hasState === true;
+    return hasLiveLeader && this.#replicas[partition]?.hasState === true;
   }
 
   /** True if the partition needs no work, because this node has no data of it and is not assigned a replica. */
-  isDormant(partition: Partition): boolean {
-    const { slices, options } = this.#turn;
-    if (!slices.has(partition.id)) return true;
-    if (this.isHosted(partition.id) || partition.hasState) return false;
-    return partition.membership.desiredRoleOf(options.node) === null && !partition.hasWork;
+  isDormant(replica: Replica): boolean {
+    const { slices, options } = this.#nodeContext;
+    if (!slices.has(replica.id)) return true;
+    if (this.isHosted(replica.id) || replica.hasState) return false;
+    return replica.membership.desiredRoleOf(options.node) === null && !replica.hasWork;
   }
 
   /** The partitions whose groups this node is in, or is about to join. */
-  get hosted(): readonly Partition[] {
-    return this.#partitions.filter(({ id }) => this.isHosted(id));
+  get hosted(): readonly Replica[] {
+    return this.#replicas.filter(({ id }) => this.isHosted(id));
   }
 
   /** The number of partitions whose requests this node forwards. */
@@ -166,19 +166,19 @@ export class Places {
 
   /** The partition's Raft group, or null if no leader has reported it. */
   groupOf(partition: PartitionId): KnownGroup | null {
-    const here = this.#partitions[partition];
+    const here = this.#replicas[partition];
     return here?.isLeader === true ? this.#factsOf(here) : (this.#reports.get(partition) ?? null);
   }
 
   /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null {
-    const leader = this.#partitions[partition]?.leader ?? null;
+    const leader = this.#replicas[partition]?.leader ?? null;
     return leader === null || !this.isHosted(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
   }
 
   /** The voters of the partition's group, the outgoing ones included. */
   replicasOf(partition: PartitionId): readonly NodeId[] {
-    const config = this.isHosted(partition) ? this.#partitions[partition]?.config : undefined;
+    const config = this.isHosted(partition) ? this.#replicas[partition]?.config : undefined;
     if (config !== undefined) return [...new Set([...config.voters, ...config.votersOutgoing])];
     return this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
   }
@@ -196,9 +196,9 @@ export class Places {
    * the ring as hint nodes, until there are `nodeCountMin` nodes including this one.
    */
   pushTargetsOf(partition: PartitionId, nodeCountMin: number): Iterable<NodeId> {
-    const { options, slices, connected } = this.#turn;
+    const { options, slices, connected } = this.#nodeContext;
     if (this.#table === null || partition === 0) return connected;
-    const isPeer = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node);
+    const isPeer = (node: NodeId): boolean => node !== options.node && this.#nodeContext.canReach(node);
     const replicas = this.#knownReplicasOf(partition).filter(isPeer);
     if (replicas.length + 1 >= nodeCountMin) return replicas;
     if (this.#ringOrders.length !== slices.count) this.#ringOrders = ringOrders(this.#members, slices.count);
@@ -217,15 +217,15 @@ export class Places {
 
   /** A peer that can serve the partition, preferably its leader. Returns null if none is reachable. */
   reachableReplicaOf(partition: PartitionId): NodeId | null {
-    const { options, outOfService } = this.#turn;
-    const own = this.isHosted(partition) ? this.#partitions[partition] : undefined;
+    const { options, outOfService } = this.#nodeContext;
+    const own = this.isHosted(partition) ? this.#replicas[partition] : undefined;
     const group = own?.outOfService ? { leader: own.leader, voters: own.config.voters } : this.groupOf(partition);
     if (group === null) return null;
     const notHostedBy = (own?.outOfService ? null : this.#notHostedBy.get(partition)) ?? noNodes;
     const find = (kind: 'halted' | null): NodeId | undefined => {
       const canServe = (node: NodeId): boolean =>
         node !== options.node &&
-        this.#turn.canReach(node) &&
+        this.#nodeContext.canReach(node) &&
         !notHostedBy.has(node) &&
         outOfService.kindOf(node, partition) === kind;
       return group.leader !== null && canServe(group.leader) ? group.leader : group.voters.find(canServe);
@@ -241,7 +241,7 @@ export class Places {
   isDrained(partition: PartitionId, node: NodeId): boolean {
     const group = this.groupOf(partition);
     if (group === null || group.isChanging || group.voters.includes(node)) return false;
-    const { connected, options } = this.#turn;
+    const { connected, options } = this.#nodeContext;
     return !group.learners.includes(node) || (node !== options.node && !connected.has(node));
   }
 
@@ -255,12 +255,12 @@ export class Places {
   receiveReports(from: NodeId, groups: readonly GroupMembership[]): boolean {
     let hasLeaderChanged = false;
     for (const reported of groups) {
-      const slice = sliceOf(reported.partition, this.#turn.slices.roots);
+      const slice = sliceOf(reported.partition, this.#nodeContext.slices.roots);
       const group = { ...reported, partition: slice.id };
       this.#events.onSliceReported(slice);
       const known = this.#reports.get(group.partition);
       if (known !== undefined && group.term < known.term) continue;
-      this.#reports.set(group.partition, { ...group, leader: from, toldMs: this.#turn.now.monoMs });
+      this.#reports.set(group.partition, { ...group, leader: from, toldMs: this.#nodeContext.now.monoMs });
       this.#notHostedBy.delete(group.partition);
       hasLeaderChanged ||= known?.leader !== from;
     }
@@ -273,23 +273,22 @@ export class Places {
   }
 
   tick(): void {
-    const { now, slices } = this.#turn;
+    const { now, slices } = this.#nodeContext;
     this.reviewBypasses();
     const isPlaced = this.#table !== null || slices.isSplit;
     if ((!isPlaced && this.#bypassed.size === 0) || now.monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = now.monoMs;
-    for (const id of this.#bypassed) this.#queryPromoted(this.#partitions[id] as Partition);
+    for (const id of this.#bypassed) this.#queryPromoted(this.#replicas[id] as Replica);
     if (!isPlaced) return;
-    for (const partition of this.#partitions)
-      if (partition.id !== 0 && slices.has(partition.id)) this.#checkPartition(partition);
+    for (const replica of this.#replicas) if (replica.id !== 0 && slices.has(replica.id)) this.#checkPartition(replica);
     this.#reportLedGroups();
   }
 
   /** Initializes `half`, which has split off `parent`. It has its parent's members until its own leader reports. */
-  inherit(half: Partition, parent: PartitionId): void {
+  inherit(half: Replica, parent: PartitionId): void {
     const group = this.groupOf(parent);
     if (group !== null && !this.#reports.has(half.id))
-      this.#reports.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#turn.now.monoMs });
+      this.#reports.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#nodeContext.now.monoMs });
     if (!half.hasState || this.#remote.has(parent) || this.#bypassed.has(parent)) this.#remote.add(half.id);
   }
 
@@ -297,11 +296,11 @@ export class Places {
    * Decides whether this node serves the partition or forwards its requests, and advances the removal of an unwanted
    * replica.
    */
-  #checkPartition(partition: Partition): void {
-    const { id, config, hasState, membership, removal } = partition;
-    const { node } = this.#turn.options;
+  #checkPartition(replica: Replica): void {
+    const { id, config, hasState, membership, removal } = replica;
+    const { node } = this.#nodeContext.options;
     // A node that is being removed from the region keeps its replicas, because it will be shut down.
-    const isMember = this.#partitions[0]?.membership.desiredRoleOf(node) !== null;
+    const isMember = this.#replicas[0]?.membership.desiredRoleOf(node) !== null;
     const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null && !isVoter(config, node);
     // The leader counts this node as a voter, although the local log may not show that yet. The group needs the node,
     // and a snapshot can take long.
@@ -311,7 +310,7 @@ export class Places {
     // voter.
     const isCatchingUp = this.#remote.has(id) && membership.desiredRoleOf(node) === 'voter' && !isVoter(config, node);
     // The local state predates a split, so it has keys whose requests go to the other half.
-    const predatesSplit = partition.slice.modulus < this.#turn.slices.of(id).modulus;
+    const predatesSplit = replica.slice.modulus < this.#nodeContext.slices.of(id).modulus;
     if (hasState && !isLeaving && !isCatchingUp && !predatesSplit) {
       this.#remote.delete(id);
       return;
@@ -323,15 +322,15 @@ export class Places {
       this.#remote.add(id);
       this.#events.onRemote(id);
     }
-    this.#queryPromoted(partition);
-    if (isLeaving && !isNeeded) partition.leave(this.leaderOf(id));
+    this.#queryPromoted(replica);
+    if (isLeaving && !isNeeded) replica.leave(this.leaderOf(id));
   }
 
   /**
    * Queries a replica for which of this node's pending writes, including hints, have been promoted and can be dropped.
    * This node does not follow the partition's log, so it cannot see the promotions itself.
    */
-  #queryPromoted({ id, pending }: Partition): void {
+  #queryPromoted({ id, pending }: Replica): void {
     const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);
     if (replica === null) return;
     const replicaNodes = this.#knownReplicasOf(id);
@@ -340,25 +339,25 @@ export class Places {
       if (!replicaNodes.some((node) => held.isHeldBy(node))) continue;
       if (dots.push(held.write.op.dot) === dotsAskedMax) break;
     }
-    if (dots.length > 0) this.#turn.send(replica, { kind: 'settledAsk', partition: id, dots });
+    if (dots.length > 0) this.#nodeContext.send(replica, { kind: 'settledAsk', partition: id, dots });
   }
 
   /** Reports the groups that this node leads to all connected peers. */
   #reportLedGroups(): void {
-    const { now, connected, slices } = this.#turn;
-    const led = this.#partitions.filter(({ id, isLeader }) => id !== 0 && isLeader);
+    const { now, connected, slices } = this.#nodeContext;
+    const led = this.#replicas.filter(({ id, isLeader }) => id !== 0 && isLeader);
     const groups = led.map((one) => ({ ...this.#factsOf(one), partition: sliceNumberOf(one.slice, slices.roots) }));
     const text = JSON.stringify(groups);
     if (groups.length === 0 || (text === this.#lastReport && now.monoMs - this.#reportedMs < reportEveryMs)) return;
     if (text !== this.#lastReport) this.#events.onLedGroupsChanged(groups);
     this.#lastReport = text;
     this.#reportedMs = now.monoMs;
-    for (const peer of connected) this.#turn.send(peer, { kind: 'groups', groups });
+    for (const peer of connected) this.#nodeContext.send(peer, { kind: 'groups', groups });
   }
 
-  #factsOf({ id, config, currentTerm }: Partition): KnownGroup {
+  #factsOf({ id, config, currentTerm }: Replica): KnownGroup {
     const { voters, learners, votersOutgoing } = config;
-    const leader = this.#turn.options.node;
+    const leader = this.#nodeContext.options.node;
     return { partition: id, term: currentTerm, voters, learners, isChanging: votersOutgoing.length > 0, leader };
   }
 }

@@ -8,7 +8,7 @@ import { parseLocalReceipt } from '../state/public-ids.ts';
 import { isSeenIn, causalityForSlice } from '../state/regions/session-slices.ts';
 import { fromClientForm, rankOf, toClientForm } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { changeTimedOut, markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
@@ -74,16 +74,16 @@ interface Attempt extends Call {
  * merged.
  */
 export class RequestForwarder {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: RequestForwarderParts;
   readonly #handoff: HintedHandoff;
   /** The latest quorum-less writes that were accepted through this node, by partition. */
   readonly #recentDots: Map<PartitionId, Causality['dots']> = new Map();
 
-  constructor(turn: Turn, parts: RequestForwarderParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: RequestForwarderParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
-    this.#handoff = new HintedHandoff(turn, parts);
+    this.#handoff = new HintedHandoff(nodeContext, parts);
   }
 
   /** Forwards a client's request, taking into account the pending writes that this node holds for the replicas. */
@@ -93,7 +93,7 @@ export class RequestForwarder {
       return responder.answer({ kind: 'receipt', state: 'accepted', version: null, timeout: false });
     const call = this.#newCall(request, partitions, responder);
     if (isQuorumlessWrite(operation))
-      this.#turn.at(call.startMs + Math.min(request.timeoutMs ?? replicaWaitMsMax, replicaWaitMsMax), () =>
+      this.#nodeContext.at(call.startMs + Math.min(request.timeoutMs ?? replicaWaitMsMax, replicaWaitMsMax), () =>
         this.#acceptAsHint(call),
       );
     this.#whenPromoted(call, () => this.#begin(call));
@@ -119,7 +119,7 @@ export class RequestForwarder {
    * requires.
    */
   mayBeMissingWrites(id: PartitionId, after: After): boolean {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
     if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) return false;
     const own = causalityForSlice(marks, slices.of(id), slices.roots);
@@ -152,7 +152,7 @@ export class RequestForwarder {
 
   /** Adds to the request's `after` what this node has reported of the remote ones among `partitions`. */
   #withReported(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const given = afterOf(request, (partitions[0] ?? 0) % slices.roots);
     const byRoot = new Map(given?.partitions.map((part) => [part.partition, part]));
     for (const id of partitions) {
@@ -171,8 +171,8 @@ export class RequestForwarder {
 
   /** The latest quorum-less writes through this node that the operation could show. */
   #acceptedDots(operation: ClientRequest['operation'], id: PartitionId): Causality['dots'] {
-    const { slices } = this.#turn;
-    const pending = this.#parts.partitions[id]?.pending;
+    const { slices } = this.#nodeContext;
+    const pending = this.#parts.replicas[id]?.pending;
     if (pending === undefined || (operation.kind !== 'list' && !isKeyRead(operation))) return [];
     const keys = operation.kind === 'list' ? pending.keysWithPrefix(operation.prefix) : [operation.key];
     const held = keys.flatMap((key) => pending.ofKey(key)).sort((a, b) => a.heldSinceMs - b.heldSinceMs);
@@ -194,7 +194,7 @@ export class RequestForwarder {
     const { places } = this.#parts;
     const groups = new Map<NodeId | null, PartitionId[]>();
     for (const partition of partitions) {
-      const to = places.isRemote(partition) ? places.reachableReplicaOf(partition) : this.#turn.options.node;
+      const to = places.isRemote(partition) ? places.reachableReplicaOf(partition) : this.#nodeContext.options.node;
       if (groups.get(to)?.push(partition) === undefined) groups.set(to, [partition]);
     }
     return Array.from(groups, ([to, group]) => ({ to, partitions: group }));
@@ -206,16 +206,16 @@ export class RequestForwarder {
   }
 
   #newCall(request: SubRequest, partitions: readonly PartitionId[], responder: Responder): Call {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const progress = { isSent: request.id?.retry === true, isTakenHere: false };
     // The serving node enforces the deadline. This timer covers a node that has gone silent.
     if (request.timeoutMs !== null)
-      this.#turn.atDeadline(
+      this.#nodeContext.atDeadline(
         now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + responseSlackMs,
         responder.isOpen,
         () => {
           if (responder.isOpen())
-            responder.answer(timeoutAnswer(this.#turn, markedAsRetry(request, progress.isSent), partitions));
+            responder.answer(timeoutAnswer(this.#nodeContext, markedAsRetry(request, progress.isSent), partitions));
         },
       );
     return { request, partitions, responder, startMs: now.monoMs, progress };
@@ -224,20 +224,20 @@ export class RequestForwarder {
   /** True for the receipt of a write that this node holds and the replicas may not have yet. */
   #isLocalPendingReceipt(operation: ClientRequest['operation'], [id = -1]: readonly number[]): boolean {
     if (operation.kind !== 'receipt' || operation.wait || !this.#parts.places.isRemote(id as PartitionId)) return false;
-    const { region, partitionCount } = this.#turn.options;
+    const { region, partitionCount } = this.#nodeContext.options;
     const named = parseLocalReceipt(operation.receipt, region, partitionCount);
-    return named !== null && this.#parts.partitions[id]?.pending.find(named.dot) != null;
+    return named !== null && this.#parts.replicas[id]?.pending.find(named.dot) != null;
   }
 
   /** A consistent call first waits for the promotion of the pending writes that this node holds for its keys. */
   #whenPromoted({ request, partitions, responder }: Call, run: () => void): void {
     const keys = consistentKeysOf(request.operation);
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const ids = typeof keys === 'string' ? partitions : [...new Set(keys.map((key) => slices.partitionOf(key)))];
     const next = (at: number): void => {
-      const partition = this.#parts.partitions[ids[at] ?? -1];
-      if (partition === undefined) return run();
-      const { pending, pendingWriteBarriers } = partition;
+      const replica = this.#parts.replicas[ids[at] ?? -1];
+      if (replica === undefined) return run();
+      const { pending, pendingWriteBarriers } = replica;
       const held = (typeof keys === 'string' ? pending.keysWithPrefix(keys) : keys).flatMap((key) =>
         pending.ofKey(key),
       );
@@ -261,7 +261,7 @@ export class RequestForwarder {
   }
 
   #remainingRequest({ request, startMs }: Call): SubRequest {
-    return withRemainingTime(request, this.#turn.now.monoMs - startMs);
+    return withRemainingTime(request, this.#nodeContext.now.monoMs - startMs);
   }
 
   #begin(call: Call): void {
@@ -275,7 +275,7 @@ export class RequestForwarder {
         return responder.answer(given);
       if (answers.push(given) < groups.length) return;
       const merged = isHistoryQuery(operation)
-        ? mergeQuery(operation, answers, this.#turn.slices.all().length)
+        ? mergeQuery(operation, answers, this.#nodeContext.slices.all().length)
         : mergeAnswers(operation, answers);
       responder.answer(answers.some((one) => 'behind' in one) ? markBehind(merged) : merged);
     };
@@ -291,7 +291,7 @@ export class RequestForwarder {
   #attempt(one: Attempt): void {
     const { to, partitions, responder, mayBeDone, progress } = one;
     if (!responder.isOpen()) return;
-    const { now } = this.#turn;
+    const { now } = this.#nodeContext;
     const remaining = markedAsRetry(this.#remainingRequest(one), mayBeDone);
     const onAnswer = (answer: Answer): void => {
       // An earlier attempt, or this node, may have accepted the write, so a refusal is not definite.
@@ -299,7 +299,7 @@ export class RequestForwarder {
       if (refusalCodes.has(code)) this.#retry({ ...one, mayBeDone: true });
       // The record of that attempt expired with the session. A client that did not retry would repeat the write.
       else if (code === 'SESSION_EXPIRED' && one.request.id?.retry === false)
-        responder.answer(timeoutAnswer(this.#turn, markedAsRetry(remaining, true), partitions));
+        responder.answer(timeoutAnswer(this.#nodeContext, markedAsRetry(remaining, true), partitions));
       else this.#answer(answer, one);
     };
     // No replica is reachable: use hinted handoff if it applies, and otherwise retry until the deadline.
@@ -313,7 +313,7 @@ export class RequestForwarder {
       )
         progress.isSent = true;
       else if (remaining.timeoutMs === 0 && !mayBeDone)
-        responder.answer(timeoutAnswer(this.#turn, remaining, partitions));
+        responder.answer(timeoutAnswer(this.#nodeContext, remaining, partitions));
       else this.#retry(one);
       return;
     }
@@ -336,7 +336,7 @@ export class RequestForwarder {
   }
 
   #retry(one: Attempt): void {
-    this.#turn.at(this.#turn.now.monoMs + retryDelayMs, () => {
+    this.#nodeContext.at(this.#nodeContext.now.monoMs + retryDelayMs, () => {
       const [group, ...others] = this.groupByNode(one.partitions);
       if (group !== undefined && others.length === 0) this.#attempt({ ...one, to: group.to });
       // The partitions have moved to different nodes.
@@ -365,7 +365,7 @@ function markedAsRetry(request: SubRequest, mayBeDone: boolean): SubRequest {
 
 /** The response at the deadline if no replica has responded. */
 function timeoutAnswer(
-  { options }: Turn,
+  { options }: NodeContext,
   request: ClientRequest,
   [partition = 0 as PartitionId]: readonly PartitionId[],
 ): Answer {

@@ -3,7 +3,7 @@ import type { After, ClientRequest } from '@skerry/api';
 import { parseLocalReceipt, parseLocalTicket } from '../state/public-ids.ts';
 import { singleKeysOf } from '../state/program/shape.ts';
 import { overlaps } from '../state/slice.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { keysOf } from '../writes/to-command.ts';
 
 type AnyOperation = ClientRequest['operation'];
@@ -76,7 +76,7 @@ export function withRemainingTime<R extends ClientRequest>(request: R, elapsedMs
 /** The partitions that a node must host to serve the operation. The list is empty if any node can serve it. */
 export function scopeOf(
   operation: ClientRequest['operation'],
-  { slices, options: { region } }: Turn,
+  { slices, options: { region } }: NodeContext,
 ): readonly PartitionId[] | 'all' {
   switch (operation.kind) {
     case 'list':
@@ -171,7 +171,7 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
 export function partitionsSeenBy(
   { operation }: Pick<ClientRequest, 'operation'>,
   partitions: readonly PartitionId[],
-  { slices }: Turn,
+  { slices }: NodeContext,
 ): readonly PartitionId[] {
   if (operation.kind !== 'txn') return partitions;
   return [...new Set(keysOf(operation).map((key) => slices.partitionOf(key)))];

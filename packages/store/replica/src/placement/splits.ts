@@ -1,8 +1,8 @@
 import type { PartitionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { halvesOf, splitFactorMax, type Slice } from '../state/slice.ts';
 import { slicesKey } from '../store/keys.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Places } from './places.ts';
 
 const proposeEveryMs = 50;
@@ -14,15 +14,15 @@ const campaignAfterHeartbeats = 1.5;
 
 interface SplitsParts {
   /** The partitions by ID. A split extends the array, and replaces the placeholder for the new partition. */
-  readonly partitions: Partition[];
+  readonly replicas: Replica[];
   readonly places: Places;
-  readonly open: (id: PartitionId) => Partition;
-  /** See `PartitionHost`. */
+  readonly open: (id: PartitionId) => Replica;
+  /** See `ReplicaHost`. */
   readonly saveState: () => void;
   /** A partition is about to split. */
   readonly onBeforeSplit: () => void;
   /** `half` has split off `parent`, and now serves the requests for its keys. */
-  readonly onSplit: (half: Partition, parent: PartitionId) => void;
+  readonly onSplit: (half: Replica, parent: PartitionId) => void;
 }
 
 /**
@@ -31,12 +31,12 @@ interface SplitsParts {
  * the partition, from the leader of one half.
  */
 export class Splits {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: SplitsParts;
   #proposedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: Turn, parts: SplitsParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: SplitsParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -45,14 +45,14 @@ export class Splits {
    * applied.
    */
   tick(): void {
-    const { partitions } = this.#parts;
-    const { now, slices } = this.#turn;
-    const wantedCount = partitions[0]?.state.header.split.wanted ?? 0;
+    const { replicas } = this.#parts;
+    const { now, slices } = this.#nodeContext;
+    const wantedCount = replicas[0]?.state.header.split.wanted ?? 0;
     if ((wantedCount === 0 && !slices.isSplit) || now.monoMs - this.#proposedMs < proposeEveryMs) return;
     this.#proposedMs = now.monoMs;
-    for (const partition of partitions) {
-      const { isLeader, state, slice, split, proposals } = partition;
-      const raft = partition.driveRaft();
+    for (const replica of replicas) {
+      const { isLeader, state, slice, split, proposals } = replica;
+      const raft = replica.driveRaft();
       if (!isLeader) continue;
       const { stage } = state.header.split;
       const { modulus } = slice;
@@ -70,26 +70,26 @@ export class Splits {
    * the turn.
    */
   flush(): void {
-    const { schedule } = this.#turn;
+    const { schedule } = this.#nodeContext;
     for (const id of schedule.active) {
       if (!schedule.isAwake(id)) continue;
-      const parent = this.#parts.partitions[id] as Partition;
+      const parent = this.#parts.replicas[id] as Replica;
       const { split } = parent;
       if (!split.isDue) continue;
       do split.step();
-      while (!split.isCopyReady && split.canProceed && this.#turn.hasTime() && !this.#shouldSaveState);
+      while (!split.isCopyReady && split.canProceed && this.#nodeContext.hasTime() && !this.#shouldSaveState);
       if (this.#shouldSaveState) this.#parts.saveState();
       if (split.isCopyReady) this.#completeSplit(parent);
     }
   }
 
   get #shouldSaveState(): boolean {
-    return this.#turn.store.deferredBytes >= 2 ** 21;
+    return this.#nodeContext.store.deferredBytes >= 2 ** 21;
   }
 
   /** Records the splits that this node missed: `parent` has installed a snapshot that covers a smaller hash range. */
-  recordMissedSplits(parent: Partition, wasHosted: boolean): void {
-    const { slices } = this.#turn;
+  recordMissedSplits(parent: Replica, wasHosted: boolean): void {
+    const { slices } = this.#nodeContext;
     const isUnharmed = wasHosted || slices.mayVoteWhileEmpty(parent.id);
     while (slices.of(parent.id).modulus < parent.slice.modulus) this.#openNewHalf(parent, isUnharmed);
   }
@@ -99,10 +99,10 @@ export class Splits {
    * waits for the split in the log instead, which also supplies the data.
    */
   recordReportedSlice({ id, modulus }: Slice): void {
-    const { slices } = this.#turn;
-    const { partitions, places } = this.#parts;
+    const { slices } = this.#nodeContext;
+    const { replicas, places } = this.#parts;
     for (let at = slices.roots; at < Math.min(modulus, slices.roots * splitFactorMax); at *= 2) {
-      const parent = partitions[id % at] as Partition;
+      const parent = replicas[id % at] as Replica;
       if (slices.of(parent.id).modulus > at) continue;
       if (!places.isRemote(parent.id)) return;
       this.#parts.onBeforeSplit();
@@ -111,8 +111,8 @@ export class Splits {
     }
   }
 
-  #completeSplit(parent: Partition): void {
-    const { slices, now, options } = this.#turn;
+  #completeSplit(parent: Replica): void {
+    const { slices, now, options } = this.#nodeContext;
     const isNew = !slices.has(halvesOf(parent.slice)[1].id);
     this.#parts.onBeforeSplit();
     parent.completeSplit();
@@ -121,7 +121,7 @@ export class Splits {
     const half = this.#openNewHalf(parent, false);
     if (!parent.isLeader) return;
     const { heartbeatTicks, tickMs } = options.timing;
-    this.#turn.at(now.monoMs + campaignAfterHeartbeats * heartbeatTicks * tickMs, () => {
+    this.#nodeContext.at(now.monoMs + campaignAfterHeartbeats * heartbeatTicks * tickMs, () => {
       if (half.leader === null && half.raft.status().term === half.state.header.term) half.driveRaft().takeOver();
     });
   }
@@ -131,14 +131,14 @@ export class Splits {
    * that this node missed the split as a member, so it has acknowledged nothing in the new partition and may vote there
    * while empty.
    */
-  #openNewHalf(parent: Partition, isUnharmed: boolean): Partition {
-    const { slices, store } = this.#turn;
-    const { partitions, places, open, onSplit } = this.#parts;
+  #openNewHalf(parent: Replica, isUnharmed: boolean): Replica {
+    const { slices, store } = this.#nodeContext;
+    const { replicas, places, open, onSplit } = this.#parts;
     const id = slices.split(parent.id, { isUnharmed });
     store.put(slicesKey, slices.encode());
-    while (partitions.length < slices.count) partitions.push(open(partitions.length as PartitionId));
+    while (replicas.length < slices.count) replicas.push(open(replicas.length as PartitionId));
     const half = open(id);
-    partitions[id] = half;
+    replicas[id] = half;
     half.pending.inherit(parent.pending);
     this.#parts.saveState();
     places.inherit(half, parent.id);

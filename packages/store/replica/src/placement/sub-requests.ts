@@ -3,8 +3,8 @@ import type { ClientRequest } from '@skerry/api';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Notice } from '../messages/notice.ts';
 import type { PlacementMessage } from '../messages/placement-message.ts';
-import type { NodeAnswer, RequestHandle, Seen } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeAnswer, RequestHandle, Seen } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { isRegionWide, partitionsSeenBy } from './scope.ts';
 
 type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }> | Extract<Notice, { kind: 'progressAsk' }>;
@@ -99,7 +99,7 @@ const doublingsMax = 4;
  * the next page or, with `isOver`, cancels.
  */
 export class SubRequests {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #peerRequests: PeerRequests;
   readonly #server: SubRequestServer;
   readonly #served: Map<RequestHandle, Served> = new Map();
@@ -110,8 +110,8 @@ export class SubRequests {
   #nextHandle = firstHandle;
   #checkedMs = 0;
 
-  constructor(turn: Turn, table: PeerRequests, server: SubRequestServer) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, table: PeerRequests, server: SubRequestServer) {
+    this.#nodeContext = nodeContext;
     this.#peerRequests = table;
     this.#server = server;
   }
@@ -119,10 +119,10 @@ export class SubRequests {
   /** Sends a sub-request. Neither callback is called before this method returns. */
   send(outgoing: Outgoing): SentSubRequest {
     const { to, partitions, request, onAnswer, onEnd } = outgoing;
-    const turn = this.#turn;
+    const nodeContext = this.#nodeContext;
     const { open } = this.#peerRequests;
     let receivedCount = 0;
-    let lastResponseMs = turn.now.monoMs;
+    let lastResponseMs = nodeContext.now.monoMs;
     const sendControl = (isOver: boolean): void => {
       if (open.has(ask)) this.#transmit(to, { kind: 'asked', ask, isOver });
     };
@@ -137,24 +137,30 @@ export class SubRequests {
       if (from !== to || response.kind !== 'told') return;
       const reply = response.answer as SubRequestResponse | null;
       if (reply === null || reply.count === partitionGoneMarker) return fail(reply !== null);
-      lastResponseMs = turn.now.monoMs;
+      lastResponseMs = nodeContext.now.monoMs;
       const { answer, count, seen } = reply;
       // The network can repeat a response, or lose one.
       if (answer !== null && count <= receivedCount) return;
       if (count !== receivedCount + (answer === null ? 0 : 1)) return giveUp();
       if (answer === null) return;
       receivedCount = count;
-      if (from !== turn.options.node) this.#server.onSeen(seen);
+      if (from !== nodeContext.options.node) this.#server.onSeen(seen);
       if (!isStream(answer)) open.delete(ask);
       onAnswer(answer);
     };
     const ask = this.#peerRequests.add({
       onResponse,
-      onCheck: () => turn.now.monoMs - lastResponseMs >= this.#timeoutMs(outgoing) && giveUp(),
+      onCheck: () => nodeContext.now.monoMs - lastResponseMs >= this.#timeoutMs(outgoing) && giveUp(),
       onPeerDown: (node) => node === to && fail(true),
     });
-    if (to === turn.options.node) this.#toSelf.push([ask, outgoing]);
-    else turn.send(to, { kind: 'ask', ask, partitions: partitions.map((id) => turn.slices.numberOf(id)), request });
+    if (to === nodeContext.options.node) this.#toSelf.push([ask, outgoing]);
+    else
+      nodeContext.send(to, {
+        kind: 'ask',
+        ask,
+        partitions: partitions.map((id) => nodeContext.slices.numberOf(id)),
+        request,
+      });
     const cancel = (): void => {
       sendControl(true);
       open.delete(ask);
@@ -165,7 +171,7 @@ export class SubRequests {
 
   flush(): void {
     for (const [ask, assignment] of this.#toSelf.splice(0))
-      if (this.#peerRequests.open.has(ask)) this.#serve(this.#turn.options.node, ask, assignment);
+      if (this.#peerRequests.open.has(ask)) this.#serve(this.#nodeContext.options.node, ask, assignment);
   }
 
   get isBehind(): boolean {
@@ -182,7 +188,7 @@ export class SubRequests {
       if (handle !== undefined && message.isOver) this.#drop(handle);
       else if (handle !== undefined) this.#server.ready(handle);
     } else if (!this.#handles.has(handleKeyOf(from, message.ask))) {
-      const partitions = message.partitions.flatMap((number) => this.#turn.slices.idOf(number) ?? []);
+      const partitions = message.partitions.flatMap((number) => this.#nodeContext.slices.idOf(number) ?? []);
       // One of the two nodes has not learned of a split yet.
       if (partitions.length < message.partitions.length) this.#respond(from, message.ask, null);
       else this.#serve(from, message.ask, { partitions, request: message.request as SubRequest });
@@ -197,7 +203,7 @@ export class SubRequests {
   /** Fails the sub-requests for a partition that has left this node, or all of them after a split (null), so that they are routed again. */
   partitionGone(partition: PartitionId | null): void {
     if (partition === null)
-      for (const [ask] of this.#toSelf.splice(0)) this.#respond(this.#turn.options.node, ask, null);
+      for (const [ask] of this.#toSelf.splice(0)) this.#respond(this.#nodeContext.options.node, ask, null);
     for (const [handle, { from, ask, partitions }] of [...this.#served]) {
       if (partition !== null && !partitions.includes(partition)) continue;
       this.#drop(handle);
@@ -206,7 +212,7 @@ export class SubRequests {
   }
 
   tick(): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const served of this.#served.values()) {
@@ -218,10 +224,10 @@ export class SubRequests {
   }
 
   /** Sends the turn's responses to sub-requests, and returns the responses for clients. */
-  routeAnswers(): ReturnType<Turn['takeAnswers']> {
-    if (this.#served.size === 0) return this.#turn.takeAnswers();
-    const answers: ReturnType<Turn['takeAnswers']> = [];
-    for (let taken = this.#turn.takeAnswers(); taken.length > 0; taken = this.#turn.takeAnswers()) {
+  routeAnswers(): ReturnType<NodeContext['takeAnswers']> {
+    if (this.#served.size === 0) return this.#nodeContext.takeAnswers();
+    const answers: ReturnType<NodeContext['takeAnswers']> = [];
+    for (let taken = this.#nodeContext.takeAnswers(); taken.length > 0; taken = this.#nodeContext.takeAnswers()) {
       for (const one of taken) {
         if (one.handle < firstHandle) answers.push(one);
         else this.#onAnswer(one.handle, one.answer);
@@ -234,7 +240,7 @@ export class SubRequests {
     if (isStream(request.operation)) return 3 * keepaliveMs;
     // These may take long, and a second attempt could find its own change and refuse it.
     if (isRegionWide(request.operation)) return Number.POSITIVE_INFINITY;
-    const { roundTrips, options } = this.#turn;
+    const { roundTrips, options } = this.#nodeContext;
     const { forwardRetryMs, electionTicksMax, tickMs } = options.timing;
     const minMs = isDeposed?.() === true ? Math.min(forwardRetryMs, electionTicksMax * tickMs) : forwardRetryMs;
     return roundTrips.attemptTimeoutMs(minMs) * 2 ** Math.min(givenUp, doublingsMax);
@@ -243,8 +249,8 @@ export class SubRequests {
   #onAnswer(handle: RequestHandle, answer: NodeAnswer): void {
     const served = this.#served.get(handle);
     if (served === undefined) return;
-    const partitions = partitionsSeenBy(served.request, served.partitions, this.#turn);
-    served.respondedMs = this.#turn.now.monoMs;
+    const partitions = partitionsSeenBy(served.request, served.partitions, this.#nodeContext);
+    served.respondedMs = this.#nodeContext.now.monoMs;
     if (!isStream(answer)) this.#drop(handle);
     this.#respond(served.from, served.ask, {
       answer,
@@ -256,7 +262,14 @@ export class SubRequests {
   #serve(from: NodeId, ask: number, assignment: Assignment): void {
     const { partitions, request } = assignment;
     const handle = this.#nextHandle++;
-    this.#served.set(handle, { from, ask, partitions, request, responseCount: 0, respondedMs: this.#turn.now.monoMs });
+    this.#served.set(handle, {
+      from,
+      ask,
+      partitions,
+      request,
+      responseCount: 0,
+      respondedMs: this.#nodeContext.now.monoMs,
+    });
     this.#handles.set(handleKeyOf(from, ask), handle);
     if (this.#server.serve(handle, assignment)) return;
     this.#drop(handle);
@@ -277,8 +290,8 @@ export class SubRequests {
   }
 
   #transmit(to: NodeId, message: SubRequestMessage): void {
-    if (to === this.#turn.options.node) this.receive(to, message);
-    else this.#turn.send(to, message);
+    if (to === this.#nodeContext.options.node) this.receive(to, message);
+    else this.#nodeContext.send(to, message);
   }
 }
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { MemberPlacement, PlacementTable } from '../state/cluster/placement.ts';
-import type { ReplicaOptions } from '../replica-api.ts';
+import type { CoreOptions } from '../core-api.ts';
 import type { PlaceMember } from './place.ts';
 
 /** The placement table stores weights as integers, in hundredths. */
@@ -29,7 +29,7 @@ export function placeMembers(nodes: readonly NodeId[], table: Pick<PlacementTabl
  */
 export function changedTraits(
   { traits, copies }: Pick<PlacementTable, 'traits' | 'copies'>,
-  { node, zone = '', weight = 1, replication }: Pick<ReplicaOptions, 'node' | 'zone' | 'weight' | 'replication'>,
+  { node, zone = '', weight = 1, replication }: Pick<CoreOptions, 'node' | 'zone' | 'weight' | 'replication'>,
 ): MemberPlacement | null {
   const known = traits.get(node) ?? { zone: '', weight: defaultWeight, copies };
   const own = {

@@ -39,7 +39,7 @@ beforeAll(() => {
     () =>
       world
         .world('r1')
-        .replica('n1')
+        .core('n1')
         .status.conflictCounts()
         .reduce((sum, { count }) => sum + count, 0) === keyCount,
     60_000,

@@ -1,4 +1,4 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Answer, ConflictEntry, ReadOperation } from '@skerry/api';
 import { conflictEntry, conflictKey, decodeConflict } from '../state/values/ledger.ts';
 import { errorAnswer } from '../writes/answers.ts';
@@ -10,21 +10,21 @@ type ConflictsOperation = Extract<ReadOperation, { kind: 'conflicts' }> & Narrow
 const positionText = /^\d{1,5}:\d{1,15}$/;
 
 /** Reads one page from the conflict ledgers of the partitions. */
-export function conflictsPage(partitions: readonly Partition[], operation: ConflictsOperation): Answer {
+export function conflictsPage(replicas: readonly Replica[], operation: ConflictsOperation): Answer {
   const { limit, before } = operation;
   const parts = before?.split(',');
   if (parts?.every((part) => positionText.test(part)) === false)
     return errorAnswer('BAD_REQUEST', 'before must be a comma-separated list of PARTITION:NUMBER');
   const upperBound = parts && new Map(parts.map(positionOf));
-  const ledgers = partitions
+  const ledgers = replicas
     .filter(({ id }) => upperBound?.has(id) !== false)
-    .map((partition) => readLedger(partition, operation, upperBound?.get(partition.id) ?? Number.MAX_SAFE_INTEGER));
+    .map((replica) => readLedger(replica, operation, upperBound?.get(replica.id) ?? Number.MAX_SAFE_INTEGER));
   return mergeConflicts(ledgers, limit);
 }
 
 /** The partition's matching records whose number is less than `upperBound`, newest first. */
 function* readLedger(
-  { id, state }: Partition,
+  { id, state }: Replica,
   operation: ConflictsOperation,
   upperBound: number,
 ): Iterable<ConflictEntry> {

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import { parentOf, splitFactorMax } from '../state/slice.ts';
 import type { HashRanges } from '../node-records/hash-ranges.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /*
  * A *cursor* is the text from which a client resumes a watch, like a revision in etcd. Each partition has its own Raft
@@ -35,32 +35,32 @@ export function formatCursor(region: RegionId, positions: Readonly<CursorPositio
 }
 
 /** Appends `@EPOCH`, unless the epoch is 0. */
-export function withEpoch(cursor: string, turn: Turn): string {
-  const { value } = turn.epoch;
+export function withEpoch(cursor: string, nodeContext: NodeContext): string {
+  const { value } = nodeContext.epoch;
   return value === 0 ? cursor : `${cursor}@${value.toString(36)}`;
 }
 
 /** Formats the cursors of a node's watches. Thousands of them get the same one in a row. */
 export class CursorFormatter {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   #positions: Readonly<CursorPositions> = [];
   #epoch = 0;
   #plain = '';
   #withEpoch = '';
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext) {
+    this.#nodeContext = nodeContext;
   }
 
   /** `hasEpoch` is false for a source of a `JoinedWatch`, which merges several cursors and appends the epoch itself. */
   format(positions: Readonly<CursorPositions>, { hasEpoch }: { readonly hasEpoch: boolean }): string {
-    const { options, slices, epoch } = this.#turn;
+    const { options, slices, epoch } = this.#nodeContext;
     const isSame = this.#epoch === epoch.value && positions.length === this.#positions.length;
     if (!isSame || !this.#positions.every((position, id) => position === positions[id])) {
       this.#positions = [...positions];
       this.#epoch = epoch.value;
       this.#plain = formatCursor(options.region, positions, slices);
-      this.#withEpoch = withEpoch(this.#plain, this.#turn);
+      this.#withEpoch = withEpoch(this.#plain, this.#nodeContext);
     }
     return hasEpoch ? this.#withEpoch : this.#plain;
   }
@@ -70,7 +70,7 @@ export class CursorFormatter {
  * True if the cursor's indices may refer to other entries, because the region has reused them since, as after a
  * restore.
  */
-export function isFromOtherEpoch(cursor: string | null, { epoch }: Turn): boolean {
+export function isFromOtherEpoch(cursor: string | null, { epoch }: NodeContext): boolean {
   return (
     cursor !== null && !beforeFirstWrite.test(cursor) && (cursor.split('@')[1] ?? '0') !== epoch.value.toString(36)
   );

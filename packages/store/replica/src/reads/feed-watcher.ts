@@ -8,9 +8,9 @@ import {
   type WholeProgress,
   type WholeRequest,
 } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { parentOf } from '../state/slice.ts';
-import type { RequestHandle, WatchPage } from '../replica-api.ts';
+import type { RequestHandle, WatchPage } from '../core-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { CursorPositions, CursorFormatter } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
@@ -117,12 +117,12 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   /** True if the cursor comes from a node that has applied more of the partition. */
-  protected isAheadOf({ id, state }: Partition): boolean {
+  protected isAheadOf({ id, state }: Replica): boolean {
     return (this.#positions[id] as number) > state.applied;
   }
 
-  isSource(partition: Partition): boolean {
-    return this.#isInScope(partition) && (this.prefix || partition.turn.slices.partitionOf(this.key) === partition.id);
+  isSource(replica: Replica): boolean {
+    return this.#isInScope(replica) && (this.prefix || replica.nodeContext.slices.partitionOf(this.key) === replica.id);
   }
 
   accepts({ origin: { partition, index }, events }: EntryChanges<PendingEvent>): boolean {
@@ -149,7 +149,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
    */
   verifyCursor(): void {
     this.isResumed = true;
-    const { slices } = this.#host.turn;
+    const { slices } = this.#host.nodeContext;
     const positions = this.#positions;
     const splitting: Set<number> = new Set();
     for (let id = slices.roots; id < positions.length; id++) {
@@ -159,16 +159,16 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       splitting.add(ancestor);
     }
     const isOpen = (): boolean => this.isOpen && this.#positions === positions && this.state === null;
-    for (const partition of this.#sources()) {
-      const { id } = partition;
-      const isAhead = (): boolean => splitting.has(id) || this.isAheadOf(partition);
+    for (const replica of this.#sources()) {
+      const { id } = replica;
+      const isAhead = (): boolean => splitting.has(id) || this.isAheadOf(replica);
       if (!isAhead()) continue;
       this.#awaitsSplit ||= splitting.has(id);
       this.isReplaying ||= this.#awaitsSplit;
       const serve = (): void => {
         if (isOpen() && isAhead()) this.beginReset();
       };
-      partition.linearize({ serve, isOpen });
+      replica.linearize({ serve, isOpen });
     }
   }
 
@@ -176,10 +176,10 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
    * Handles a snapshot that replaced the partition's state. This node has not seen the changes that the snapshot
    * skipped.
    */
-  onSnapshotInstalled(partition: Partition): void {
-    if (!this.isSource(partition) || this.state?.isReading(partition) === false) return;
+  onSnapshotInstalled(replica: Replica): void {
+    if (!this.isSource(replica) || this.state?.isReading(replica) === false) return;
     // A cursor from a node that is ahead can already cover the snapshot.
-    if (this.state === null && (this.#positions[partition.id] as number) >= partition.state.applied) return;
+    if (this.state === null && (this.#positions[replica.id] as number) >= replica.state.applied) return;
     if (!this.endIfStateIsPartial()) this.beginReset();
   }
 
@@ -195,7 +195,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
 
   /** Discards the queued changes, and starts sending the current state. */
   beginReset(): WatchState {
-    const { partitions, overwritten, sendingState } = this.#host;
+    const { replicas, overwritten, sendingState } = this.#host;
     this.takeQueued();
     this.isReplaying = false;
     this.isWaiting = false;
@@ -204,7 +204,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     this.state?.close();
     this.state = new WatchState(
       this,
-      partitions.filter((one) => this.#isInScope(one)),
+      replicas.filter((one) => this.#isInScope(one)),
       overwritten,
     );
     sendingState.add(this);
@@ -215,12 +215,12 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   /** Advances the positions to the applied index of each partition. */
   advanceToApplied(): void {
     const positions = this.#positions;
-    for (const one of this.#host.partitions)
+    for (const one of this.#host.replicas)
       if (this.#isInScope(one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
   }
 
   protected get sendsSpans(): boolean {
-    return this.whole !== undefined && this.prefix && this.#host.turn.slices.count > 1;
+    return this.whole !== undefined && this.prefix && this.#host.nodeContext.slices.count > 1;
   }
 
   /** Adds the field `whole`, if this is a whole watch and there is something to report. */
@@ -235,7 +235,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     this.#hasSentPage = true;
     if (page.reset !== 'last') return isDue ? { ...page, whole } : page;
     const seen = this.whole?.seen ?? [];
-    const hasRetiredSeen = hasRetiredAny(this.#host.partitions, seen);
+    const hasRetiredSeen = hasRetiredAny(this.#host.replicas, seen);
     const parts = this.#sources().map((one) => ({
       ...this.#host.txnMarks.statePart(one, this, this.#positions[one.id] as number),
       mayBeLost: mayBeLost(one, seen),
@@ -275,7 +275,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   #buildLivePage(room: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const liveChanges = this.takeQueued();
-    const { partitions, txnMarks } = this.#host;
+    const { replicas, txnMarks } = this.#host;
     for (const { origin, events } of liveChanges) {
       for (const event of events) {
         if (!isWithin(event.change.key, this)) continue;
@@ -283,9 +283,9 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
         batch.add(event);
       }
       if (!this.sendsSpans) continue;
-      const partition = partitions[origin.partition] as Partition;
-      if (!txnMarks.covers(partition, origin.index)) return this.#statePage(this.beginReset(), room);
-      batch.endSpan(partition.id, txnMarks.between(partition, this, [origin.index, origin.index]).get(origin.index));
+      const replica = replicas[origin.partition] as Replica;
+      if (!txnMarks.covers(replica, origin.index)) return this.#statePage(this.beginReset(), room);
+      batch.endSpan(replica.id, txnMarks.between(replica, this, [origin.index, origin.index]).get(origin.index));
     }
     const page = this.#withProgress(this.#page(sharedEvents(batch.events, liveChanges)), batch.spans);
     // An empty page would reveal that a hidden key has changed.
@@ -314,53 +314,53 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     const batch = new EventBatch();
     const room = { ...fullRoom };
     const { txnMarks, cache } = this.#host;
-    for (const partition of this.#sources()) {
-      const position = this.#positions[partition.id] as number;
-      const ranges = feedRanges(this.#host.partitions, partition, position + 1);
+    for (const replica of this.#sources()) {
+      const position = this.#positions[replica.id] as number;
+      const ranges = feedRanges(this.#host.replicas, replica, position + 1);
       if (ranges === null) return this.#statePage(this.beginReset(), fullRoom);
-      if (position >= partition.state.applied) continue;
+      if (position >= replica.state.applied) continue;
       // The marks from before a split name the partitions of that time.
       if (this.sendsSpans && ranges.length > 1) return this.#statePage(this.beginReset(), fullRoom);
-      const marks = this.sendsSpans ? txnMarks.between(partition, this, [position + 1, partition.state.applied]) : null;
+      const marks = this.sendsSpans ? txnMarks.between(replica, this, [position + 1, replica.state.applied]) : null;
       /** Adds the marks of the entries before `index`, which changed no watched key. */
       const addEmptySpans = (index: number): void => {
         for (const [at, txns] of marks ?? []) {
           if (at >= index) return;
-          batch.endSpan(partition.id, txns);
+          batch.endSpan(replica.id, txns);
           marks?.delete(at);
         }
       };
-      for (const { index, changes } of readFeed(partition, ranges, { target: this, cache })) {
+      for (const { index, changes } of readFeed(replica, ranges, { target: this, cache })) {
         if (!hasRoom(room)) return this.#withProgress(this.#page(batch.events), batch.spans);
-        if (marks !== null && !txnMarks.covers(partition, index)) return this.#statePage(this.beginReset(), fullRoom);
+        if (marks !== null && !txnMarks.covers(replica, index)) return this.#statePage(this.beginReset(), fullRoom);
         addEmptySpans(index);
         for (const change of changes) {
           // A purge from before a split is recorded in the partition that had the key then.
           if (
             ranges.some(({ source }) => source.state.values.history.isPurged(change)) ||
-            isOutdatedRecord(partition, change)
+            isOutdatedRecord(replica, change)
           )
             return this.#statePage(this.beginReset(), fullRoom);
-          const event = batch.add(new PendingEvent(partition, change));
+          const event = batch.add(new PendingEvent(replica, change));
           room.events--;
           room.bytes -= event === null ? 0 : eventBytes(event);
         }
-        if (marks !== null) batch.endSpan(partition.id, marks.get(index));
+        if (marks !== null) batch.endSpan(replica.id, marks.get(index));
         marks?.delete(index);
-        this.#positions[partition.id] = index;
+        this.#positions[replica.id] = index;
       }
       addEmptySpans(Number.POSITIVE_INFINITY);
-      this.#positions[partition.id] = Math.max(position, partition.state.applied);
+      this.#positions[replica.id] = Math.max(position, replica.state.applied);
     }
     this.isReplaying = false;
     return this.#withProgress(this.#page(batch.events), batch.spans);
   }
 
-  #sources(): readonly Partition[] {
-    return this.#host.partitions.filter((one) => this.isSource(one));
+  #sources(): readonly Replica[] {
+    return this.#host.replicas.filter((one) => this.isSource(one));
   }
 
-  #isInScope({ id, turn }: Partition): boolean {
-    return this.scope === null ? turn.slices.has(id) : this.scope.has(id);
+  #isInScope({ id, nodeContext }: Replica): boolean {
+    return this.scope === null ? nodeContext.slices.has(id) : this.scope.has(id);
   }
 }

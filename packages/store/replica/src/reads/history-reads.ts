@@ -1,11 +1,11 @@
 import { Fifo, type PartitionId } from '@skerry/base';
 import { intervalOf, shareList, type Answer, type RangeOperation, type KeyInterval } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { buildBlocks } from '../state/history/block-reads.ts';
 import { stateBytes } from '../state/history/selection.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
 import { answerQuery } from './history-queries.ts';
@@ -52,8 +52,8 @@ const heldBytesMax = 32 * 1_024 * 1_024;
  * Identical queries share one job, which reads once for all callers that arrived before that read began.
  */
 export class HistoryReads {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #cache: ReadCache;
   readonly #hints = new SuccessorHints();
   readonly #jobs: Fifo<Job> = new Fifo();
@@ -63,11 +63,11 @@ export class HistoryReads {
   /** The bytes that all unfinished jobs hold. */
   #heldBytes = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], cache: ReadCache) {
+    this.#nodeContext = nodeContext;
     this.#cache = cache;
-    this.#partitions = partitions;
-    this.#startedMs = turn.now.monoMs;
+    this.#replicas = replicas;
+    this.#startedMs = nodeContext.now.monoMs;
   }
 
   get isBehind(): boolean {
@@ -77,8 +77,13 @@ export class HistoryReads {
   read(operation: HistoryQuery, scope: readonly PartitionId[], call: Call): void {
     if (operation.kind === 'range' && operation.select !== undefined) return this.#select(operation, call);
     const { timeoutMs, responder } = call;
-    const turn = this.#turn;
-    if (operation.kind === 'range' && operation.prefix && operation.revision !== undefined && turn.slices.count > 1)
+    const nodeContext = this.#nodeContext;
+    if (
+      operation.kind === 'range' &&
+      operation.prefix &&
+      operation.revision !== undefined &&
+      nodeContext.slices.count > 1
+    )
       return responder.answer(
         errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
       );
@@ -87,12 +92,14 @@ export class HistoryReads {
         this.#answer(operation, scope),
       );
     if (timeoutMs !== null)
-      turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutQuery(operation)));
+      nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
+        responder.answer(timedOutQuery(operation)),
+      );
     if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
-    const partitions = scope.map((id) => this.#partitions[id] as Partition);
+    const replicas = scope.map((id) => this.#replicas[id] as Replica);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
     const revisionsIn = operation.kind === 'historyStatus' ? [] : currentIntervalsOf(operation);
-    whenLinearized(partitions, keys, { run: begin, isOpen: responder.isOpen, revisionsIn });
+    whenLinearized(replicas, keys, { run: begin, isOpen: responder.isOpen, revisionsIn });
   }
 
   /**
@@ -100,13 +107,13 @@ export class HistoryReads {
    * without a front end needs it once it has applied their transactions.
    */
   tick(): void {
-    if (this.isIndexing) buildBlocks((this.#partitions[0] as Partition).state);
+    if (this.isIndexing) buildBlocks((this.#replicas[0] as Replica).state);
   }
 
   get isIndexing(): boolean {
-    const { options, slices } = this.#turn;
+    const { options, slices } = this.#nodeContext;
     if (slices.count !== 1) return false;
-    const { blocks } = (this.#partitions[0] as Partition).state.values.history;
+    const { blocks } = (this.#replicas[0] as Replica).state.values.history;
     return (options.hasFrontEnd === true || blocks.isWanted) && blocks.hasStep;
   }
 
@@ -121,7 +128,7 @@ export class HistoryReads {
           this.#jobs.push(job);
         }
       }
-      if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
+      if (!this.#nodeContext.mayRespond || !this.#nodeContext.hasTime()) return;
     }
   }
 
@@ -152,47 +159,49 @@ export class HistoryReads {
     const bytes = entries.reduce((sum, entry) => sum + stateBytes(entry), 0);
     if (callers.length > 1) shareList(entries);
     for (const [at, { responder, isLocal }] of callers.entries()) {
-      if (at > 0 && !this.#turn.mayRespond) yield;
-      responder.answer('kind' in outcome ? outcome : answerOf(this.#partitions[0] as Partition, outcome, isLocal));
-      this.#turn.countResponse(bytes);
+      if (at > 0 && !this.#nodeContext.mayRespond) yield;
+      responder.answer('kind' in outcome ? outcome : answerOf(this.#replicas[0] as Replica, outcome, isLocal));
+      this.#nodeContext.countResponse(bytes);
     }
   }
 
   #select(operation: RangeOperation, { timeoutMs, responder }: Call): void {
-    const turn = this.#turn;
-    whenHistoryBegun(this.#partitions[0] as Partition, responder.isOpen, () => this.#beginSelect(operation, responder));
+    const nodeContext = this.#nodeContext;
+    whenHistoryBegun(this.#replicas[0] as Replica, responder.isOpen, () => this.#beginSelect(operation, responder));
     if (timeoutMs !== null && responder.isOpen())
-      turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutQuery(operation)));
+      nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
+        responder.answer(timedOutQuery(operation)),
+      );
   }
 
   #beginSelect(operation: RangeOperation, responder: Responder): void {
-    const refusal = refusalOfRevisions(this.#partitions[0] as Partition);
+    const refusal = refusalOfRevisions(this.#replicas[0] as Replica);
     if (refusal !== null) return responder.answer(refusal);
     let hasBegun = false;
     const begin = (isLocal: boolean): void => {
       if (hasBegun) return;
       hasBegun = true;
-      const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
+      const answer = readKey(this.#replicas[0] as Replica, operation, isLocal);
       if (answer !== null) return responder.answer(answer);
       this.#joinOrStartJob(JSON.stringify(operation), { responder, isLocal }, (held) =>
         this.#readWithRestarts(0, (one) => readInterval(one, operation, { cache: this.#cache, held })),
       );
     };
     if (!operation.consistent) return begin(true);
-    const partition = this.#partitions[0] as Partition;
+    const replica = this.#replicas[0] as Replica;
     const { isOpen } = responder;
     const run = (): void =>
-      partition.expiryBarrier.whenPublished(currentIntervalsOf(operation), { run: () => begin(false), isOpen });
-    whenReadable(partition, intervalOf(operation), { run, isOpen });
-    if (operation.orStale === true) whenWithoutQuorum(partition, this.#startedMs, { run: () => begin(true), isOpen });
+      replica.expiryBarrier.whenPublished(currentIntervalsOf(operation), { run: () => begin(false), isOpen });
+    whenReadable(replica, intervalOf(operation), { run, isOpen });
+    if (operation.orStale === true) whenWithoutQuorum(replica, this.#startedMs, { run: () => begin(true), isOpen });
   }
 
   *#answer(operation: HistoryQuery, scope: readonly PartitionId[]): Steps<Answer> {
-    const partitionCount = this.#turn.slices.all().length;
+    const partitionCount = this.#nodeContext.slices.all().length;
     const answers: Answer[] = [];
     for (const id of scope) {
       const answer = yield* this.#readWithRestarts(id, ({ state }) =>
-        answerQuery(state, operation, { partitionCount, nowMs: this.#turn.clocks.wallMs(), hints: this.#hints }),
+        answerQuery(state, operation, { partitionCount, nowMs: this.#nodeContext.clocks.wallMs(), hints: this.#hints }),
       );
       if (answer.kind === 'error') return answer;
       answers.push(answer);
@@ -201,14 +210,14 @@ export class HistoryReads {
   }
 
   /** Starts again if a snapshot replaces the state, or trimming overtakes the read. */
-  *#readWithRestarts<Result>(id: number, read: (partition: Partition) => Steps<Result>): Steps<Result> {
+  *#readWithRestarts<Result>(id: number, read: (replica: Replica) => Steps<Result>): Steps<Result> {
     for (; ; yield) {
-      const partition = this.#partitions[id] as Partition;
-      const { state } = partition;
+      const replica = this.#replicas[id] as Replica;
+      const { state } = replica;
       const { generation } = state.header.history;
-      const steps = read(partition);
+      const steps = read(replica);
       try {
-        while (state === this.#partitions[id]?.state && generation === state.header.history.generation) {
+        while (state === this.#replicas[id]?.state && generation === state.header.history.generation) {
           const step = steps.next();
           if (step.done === true) return step.value;
           yield;

@@ -10,7 +10,7 @@ import {
   type RangeOperation,
   type RangeSummary,
 } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { IntervalCounts, intervalCountsBytes } from '../state/history/interval-counts.ts';
 import { currentState, revisionErrorOf } from '../state/history/interval-reader.ts';
 import type { Steps } from '../state/history/reader.ts';
@@ -38,7 +38,7 @@ interface Wait {
 
 /** Runs a consistent read once the interval's pending writes are promoted and this node has caught up with the leader. */
 export function whenReadable(
-  { pending, pendingWriteBarriers, lockedKeyReads }: Partition,
+  { pending, pendingWriteBarriers, lockedKeyReads }: Replica,
   interval: KeyInterval,
   wait: Wait,
 ): void {
@@ -53,22 +53,23 @@ export function whenReadable(
  * Runs `wait` once the node has no quorum. If the node has never had contact with a leader, the time counts from
  * `startedMs`.
  */
-export function whenWithoutQuorum(partition: Partition, startedMs: number, wait: Wait): void {
-  const { turn, staleness, quiet } = partition;
-  const leftMs = (): number => noQuorumAfterMs - Math.min(quiet.awakeMs, staleness.ms ?? turn.now.monoMs - startedMs);
+export function whenWithoutQuorum(replica: Replica, startedMs: number, wait: Wait): void {
+  const { nodeContext, staleness, quiet } = replica;
+  const leftMs = (): number =>
+    noQuorumAfterMs - Math.min(quiet.awakeMs, staleness.ms ?? nodeContext.now.monoMs - startedMs);
   const check = (): void => {
     if (!wait.isOpen()) return;
     if (leftMs() <= 0) wait.run();
-    else turn.at(turn.now.monoMs + leftMs(), check);
+    else nodeContext.at(nodeContext.now.monoMs + leftMs(), check);
   };
-  if (partition.canPropose) turn.at(turn.now.monoMs + Math.max(connectedWaitMs, leftMs()), check);
+  if (replica.canPropose) nodeContext.at(nodeContext.now.monoMs + Math.max(connectedWaitMs, leftMs()), check);
   else check();
 }
 
 /** The response to a read of one key at the latest revision, which takes one lookup; null: the read needs {@link readInterval}. */
-export function readKey(partition: Partition, operation: RangeOperation, isLocal: boolean): Answer | null {
+export function readKey(replica: Replica, operation: RangeOperation, isLocal: boolean): Answer | null {
   const { key, select = {}, within } = operation;
-  const { state } = partition;
+  const { state } = replica;
   const { isEnabled, revision } = state.header.history;
   if (operation.prefix || operation.end !== undefined || within !== undefined || !isEnabled) return null;
   if ((operation.revision ?? revision) !== revision) return null;
@@ -78,7 +79,7 @@ export function readKey(partition: Partition, operation: RangeOperation, isLocal
   if (found !== null) selector.add(found);
   const lastChange = operation.lastChange === true ? found?.modRevision : undefined;
   const { entries, count, more } = selector.result();
-  return answerOf(partition, { entries: entries.map(toRangeEntry), count, more, revision, lastChange }, isLocal);
+  return answerOf(replica, { entries: entries.map(toRangeEntry), count, more, revision, lastChange }, isLocal);
 }
 
 /** The result that all callers of one read share. */
@@ -98,11 +99,11 @@ interface ReadContext {
 
 /** Reads the interval in steps. The first step fixes the revision, so later writes are not visible. */
 export function* readInterval(
-  partition: Partition,
+  replica: Replica,
   operation: RangeOperation,
   context: ReadContext,
 ): Steps<IntervalOutcome | Answer> {
-  const { state } = partition;
+  const { state } = replica;
   const meta = state.header.history;
   const latest = meta.revision;
   const { revision = latest } = operation;
@@ -112,7 +113,7 @@ export function* readInterval(
   if (problem === 'compacted') return errorAnswer('HISTORY_TRIMMED', `revision ${revision} was compacted`);
   if (problem !== null)
     return errorAnswer('REVISION_UNKNOWN', `revision ${revision} does not exist yet; the latest one is ${latest}`);
-  const found = yield* findOrSelect(partition, operation, context);
+  const found = yield* findOrSelect(replica, operation, context);
   if ('kind' in found) return found;
   const { entries, count, more, changed, removed } = found;
   // The last change includes deletions, which can matter only for an interval or a missing key.
@@ -123,11 +124,11 @@ export function* readInterval(
 }
 
 function* findOrSelect(
-  partition: Partition,
+  replica: Replica,
   operation: RangeOperation,
   { cache, held }: ReadContext,
 ): Steps<Found | Failure> {
-  const { meta, purges } = partition.state.values.history;
+  const { meta, purges } = replica.state.values.history;
   const { select = {}, within, lastChange, separator, revision = meta.revision } = operation;
   const { key, end } = intervalOf(operation);
   // Only a purge changes the past.
@@ -137,7 +138,7 @@ function* findOrSelect(
   if (known !== undefined) return known;
   const reservation = cache.reserve<Found>(name, past !== null ? null : end === undefined ? { key } : { key, end });
   const counts = cache.getOrCreate(`counts ${meta.generation}`, intervalCountsBytes, () => new IntervalCounts());
-  const selected = yield* selectInterval(operation, { partition, revision, counts, held });
+  const selected = yield* selectInterval(operation, { replica, revision, counts, held });
   if ('kind' in selected) return selected;
   if (select.keysOnly !== true && selected.entries.some(({ value }) => value === null))
     return errorAnswer('HISTORY_TRIMMED', `a value of revision ${revision} was purged`) as Failure;
@@ -148,7 +149,7 @@ function* findOrSelect(
 }
 
 export function answerOf(
-  partition: Partition,
+  replica: Replica,
   { entries, count, more, revision, lastChange }: IntervalOutcome,
   isLocal: boolean,
 ): RangeAnswer {
@@ -156,10 +157,10 @@ export function answerOf(
     count,
     more,
     revision,
-    term: partition.currentTerm,
-    hasLeader: !isLocal || partition.canPropose,
+    term: replica.currentTerm,
+    hasLeader: !isLocal || replica.canPropose,
   };
-  const stalenessMs = isLocal ? partition.staleness.ms : undefined;
+  const stalenessMs = isLocal ? replica.staleness.ms : undefined;
   if (stalenessMs !== undefined) summary.stalenessMs = stalenessMs;
   if (lastChange !== undefined) summary.lastChange = lastChange;
   return { kind: 'range', entries, next: null, timeout: false, summary };

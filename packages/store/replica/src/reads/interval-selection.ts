@@ -9,7 +9,7 @@ import {
   type RangeOperation,
   type Selection,
 } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { lastChangeUnder } from '../state/history/block-reads.ts';
 import type { IntervalCounts } from '../state/history/interval-counts.ts';
 import { scanInOrder, scanInterval, type KeyStateScan } from '../state/history/interval-reader.ts';
@@ -35,7 +35,7 @@ export interface Selected extends IntervalResult {
 }
 
 export interface SelectionContext {
-  readonly partition: Partition;
+  readonly replica: Replica;
   readonly revision: number;
   readonly counts: IntervalCounts;
   readonly held: HeldBytes;
@@ -56,17 +56,17 @@ function* selectPage(
   select: Selection,
   context: SelectionContext,
 ): Steps<Selected | Failure> {
-  const { partition, revision, counts } = context;
+  const { replica, revision, counts } = context;
   const { limit = 0, countOnly = false, descending = false } = select;
   const selector = new Selector(select);
   if (!countOnly) {
     const scan = { revision, isWithoutValues: isWithoutValues(select), wantedCount: limit + 1, descending };
-    const states = scanInOrder(partition.state, interval, scan);
+    const states = scanInOrder(replica.state, interval, scan);
     const failure = yield* collect(states, selector, { ...context, isDone: () => selector.isFull });
     if (failure !== null) return failure;
   }
   const { entries, more, count: visited } = selector.result();
-  const count = more || countOnly ? yield* counts.count(partition.state, interval, revision) : visited;
+  const count = more || countOnly ? yield* counts.count(replica.state, interval, revision) : visited;
   counts.record({ ...interval, revision, count });
   const last = entries.at(-1)?.key;
   // The next page lies in the rest of the interval, which here includes the last key. Filters may have skipped keys before that one.
@@ -79,8 +79,8 @@ function* selectPage(
 
 /** Reads each part of the interval that the caller may see. */
 function* selectFromParts(operation: RangeOperation, context: SelectionContext): Steps<Selected | Failure> {
-  const { partition, revision, counts } = context;
-  const { state } = partition;
+  const { replica, revision, counts } = context;
+  const { state } = replica;
   const { select = {}, within, separator, lastChange = false } = operation;
   const fullInterval = intervalOf(operation);
   const parts = within?.flatMap((prefix) => intersection(fullInterval, prefixInterval(prefix)) ?? []) ?? [fullInterval];
@@ -134,9 +134,9 @@ interface CollectContext extends SelectionContext {
 function* collect(
   states: KeyStateScan,
   selector: Selector,
-  { partition, held, onMatch, isDone }: CollectContext,
+  { replica, held, onMatch, isDone }: CollectContext,
 ): Steps<Failure | null> {
-  const { intervalKeysMax = Number.POSITIVE_INFINITY } = partition.turn.options;
+  const { intervalKeysMax = Number.POSITIVE_INFINITY } = replica.nodeContext.options;
   for (const found of states) {
     if (found === undefined) {
       yield;

@@ -1,65 +1,65 @@
 import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
 import { deadlineOf, stampToText, valueAsOf, valueVersion, type Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
 
 type KeyRead = Extract<ClientRequest['operation'], { kind: 'get' | 'read' }>;
 
 /** Serves reads of one key: from the local view, from the merged views of several replicas, or linearizably. */
 export class KeyReads {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #replicaReads: ReplicaReads;
   readonly #peerRequests: PeerRequests;
 
-  constructor(turn: Turn, parts: ReplicaReadParts) {
-    this.#turn = turn;
-    this.#replicaReads = new ReplicaReads(turn, parts);
+  constructor(nodeContext: NodeContext, parts: ReplicaReadParts) {
+    this.#nodeContext = nodeContext;
+    this.#replicaReads = new ReplicaReads(nodeContext, parts);
     this.#peerRequests = parts.peerRequests;
   }
 
   /** Returns the response immediately if the read needs only this node's view, and otherwise null. */
-  readImmediately(partition: Partition, operation: KeyRead): Answer | null {
-    return isLocal(operation) ? localAnswer(partition, operation) : null;
+  readImmediately(replica: Replica, operation: KeyRead): Answer | null {
+    return isLocal(operation) ? localAnswer(replica, operation) : null;
   }
 
   /**
    * Prepares a fallback response for a read whose wait stage may last until its deadline. No time would be left to
    * contact other nodes, so a read that needs them also starts immediately.
    */
-  prepareFallback(partition: Partition, operation: KeyRead, isOpen: () => boolean): () => Answer {
-    if (isLocal(operation)) return () => localAnswer(partition, operation);
+  prepareFallback(replica: Replica, operation: KeyRead, isOpen: () => boolean): () => Answer {
+    if (isLocal(operation)) return () => localAnswer(replica, operation);
     let fallback: Answer = timedOutRead;
     const answer = (given: Answer): void => {
       fallback = given;
     };
-    this.read(partition, operation, { timeoutMs: null, responder: { isOpen, answer } });
+    this.read(replica, operation, { timeoutMs: null, responder: { isOpen, answer } });
     return () => fallback;
   }
 
-  receive(partition: Partition, from: NodeId, message: ReadMessage): void {
+  receive(replica: Replica, from: NodeId, message: ReadMessage): void {
     switch (message.kind) {
       case 'viewAsk':
       case 'repair':
-        this.#replicaReads.receive(partition, from, message);
+        this.#replicaReads.receive(replica, from, message);
         break;
       case 'readAsk': {
         const { ask, key } = message;
         const respond = (value: Value | null): void =>
-          this.#turn.send(from, {
+          this.#nodeContext.send(from, {
             kind: 'read',
-            partition: partition.id,
+            partition: replica.id,
             ask,
-            applied: partition.state.applied,
-            ...(deadlineOf(value) !== undefined && { timeMs: partition.expiryBarrier.timeMs }),
+            applied: replica.state.applied,
+            ...(deadlineOf(value) !== undefined && { timeMs: replica.expiryBarrier.timeMs }),
             value,
           });
-        if (partition.isLeader) readLinearizably(partition, key, { isOpen: () => partition.isLeader, respond });
+        if (replica.isLeader) readLinearizably(replica, key, { isOpen: () => replica.isLeader, respond });
         break;
       }
       case 'replicaView':
@@ -70,32 +70,34 @@ export class KeyReads {
   }
 
   read(
-    partition: Partition,
+    replica: Replica,
     operation: KeyRead,
     { timeoutMs, responder }: { timeoutMs: number | null; responder: Responder },
   ): void {
     if (!operation.consistent) {
       const { key, r = 1 } = operation;
-      const answerOf = (value: Value | null, { views, staleness }: Partition): Answer =>
+      const answerOf = (value: Value | null, { views, staleness }: Replica): Answer =>
         localReadAnswer(views.shown(value), typeOf(operation), staleness.ms);
-      return this.#replicaReads.read(partition, { key, r, timeoutMs, responder, answerOf });
+      return this.#replicaReads.read(replica, { key, r, timeoutMs, responder, answerOf });
     }
     if (timeoutMs !== null)
-      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutRead));
-    if (this.#turn.storageStalled && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
-      return this.#readAtLeader(partition, operation, responder);
+      this.#nodeContext.atDeadline(this.#nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
+        responder.answer(timedOutRead),
+      );
+    if (this.#nodeContext.storageStalled && !replica.isLeader && replica.pending.ofKey(operation.key).length === 0)
+      return this.#readAtLeader(replica, operation, responder);
     const respond = (value: Value | null): void =>
-      responder.answer(consistentAnswer(operation, valueAsOf(value, partition.expiryBarrier.timeMs)));
-    readLinearizably(partition, operation.key, { isOpen: responder.isOpen, respond });
+      responder.answer(consistentAnswer(operation, valueAsOf(value, replica.expiryBarrier.timeMs)));
+    readLinearizably(replica, operation.key, { isOpen: responder.isOpen, respond });
   }
 
   /** A consistent read for a node that cannot follow the log because its disk is full. */
-  #readAtLeader(partition: Partition, operation: KeyRead, responder: Responder): void {
+  #readAtLeader(replica: Replica, operation: KeyRead, responder: Responder): void {
     const { key } = operation;
     const onResponse = (_from: NodeId, response: PeerResponse): void => {
       if (response.kind !== 'read') return;
       this.#peerRequests.open.delete(ask);
-      partition.newerRemoteValues.record(key, {
+      replica.newerRemoteValues.record(key, {
         value: response.value,
         applied: response.applied,
         positions: new Map(),
@@ -104,35 +106,35 @@ export class KeyReads {
     };
     const ask = this.#peerRequests.add({ onResponse });
     this.#peerRequests.repeat(ask, responder.isOpen, () => {
-      if (partition.isLeader) {
+      if (replica.isLeader) {
         // This node has been elected meanwhile, so no other node will respond.
         this.#peerRequests.open.delete(ask);
-        this.read(partition, operation, { timeoutMs: null, responder });
-      } else if (partition.leader !== null)
-        this.#turn.send(partition.leader, { kind: 'readAsk', partition: partition.id, ask, key });
+        this.read(replica, operation, { timeoutMs: null, responder });
+      } else if (replica.leader !== null)
+        this.#nodeContext.send(replica.leader, { kind: 'readAsk', partition: replica.id, ask, key });
     });
   }
 }
 
 /** Promotes the key's pending writes, catches up with the leader, and waits for the transactions that hold the key. */
 function readLinearizably(
-  partition: Partition,
+  replica: Replica,
   key: string,
   { isOpen, respond }: { readonly isOpen: () => boolean; readonly respond: (value: Value | null) => void },
 ): void {
-  const { expiryBarrier } = partition;
-  const serve = (): void => respond(partition.state.read(key)?.value ?? null);
+  const { expiryBarrier } = replica;
+  const serve = (): void => respond(replica.state.read(key)?.value ?? null);
   const run = (): void =>
     expiryBarrier.isNeeded ? expiryBarrier.whenDecided([{ key }], { run: serve, isOpen }) : serve();
-  const read = (): void => partition.lockedKeyReads.whenReadable((one) => one === key, { run, isOpen });
-  partition.pendingWriteBarriers.wait(partition.pending.ofKey(key), read, isOpen);
+  const read = (): void => replica.lockedKeyReads.whenReadable((one) => one === key, { run, isOpen });
+  replica.pendingWriteBarriers.wait(replica.pending.ofKey(key), read, isOpen);
 }
 
 function isLocal({ consistent, r = 1 }: KeyRead): boolean {
   return !consistent && r <= 1;
 }
 
-function localAnswer({ views, staleness }: Partition, operation: KeyRead): Answer {
+function localAnswer({ views, staleness }: Replica, operation: KeyRead): Answer {
   const value = views.shown(views.durableView(operation.key));
   return withDeletion(operation, value, localReadAnswer(value, typeOf(operation), staleness.ms));
 }

@@ -1,51 +1,51 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 
 /** A partition counts as behind this long after its last contact with a leader. An ordinary election takes less. */
 export const behindAfterMs = 2_000;
 
 /** Finds the partitions whose changes no longer reach this node, so that watches can report `behind` (I16). */
 export class LeaderContact {
-  readonly #onChange: (partition: Partition) => void;
+  readonly #onChange: (replica: Replica) => void;
   /** Since when each partition has been out of contact. */
-  readonly #lostSinceMs: WeakMap<Partition, number> = new WeakMap();
-  readonly #behind: WeakSet<Partition> = new WeakSet();
-  readonly #catchingUp: WeakSet<Partition> = new WeakSet();
+  readonly #lostSinceMs: WeakMap<Replica, number> = new WeakMap();
+  readonly #behind: WeakSet<Replica> = new WeakSet();
+  readonly #catchingUp: WeakSet<Replica> = new WeakSet();
 
-  constructor(onChange: (partition: Partition) => void) {
+  constructor(onChange: (replica: Replica) => void) {
     this.#onChange = onChange;
   }
 
-  isBehind(partition: Partition): boolean {
+  isBehind(replica: Replica): boolean {
     // A rebuilt region lacks the other regions' data. The partition is recorded, so that its watchers learn when that ends.
-    if (!partition.turn.isSynchronized) this.#behind.add(partition);
-    return this.#behind.has(partition) || partition.outOfService !== null;
+    if (!replica.nodeContext.isSynchronized) this.#behind.add(replica);
+    return this.#behind.has(replica) || replica.outOfService !== null;
   }
 
-  check(partition: Partition): void {
-    const { now, storageStalled, isSynchronized } = partition.turn;
+  check(replica: Replica): void {
+    const { now, storageStalled, isSynchronized } = replica.nodeContext;
     // A follower with a full disk is in contact with the leader, but cannot store its entries.
-    const isInService = partition.outOfService === null;
-    if (!partition.hasState || (isInService && partition.canPropose && (partition.isLeader || !storageStalled))) {
-      this.#lostSinceMs.delete(partition);
-      if (this.#behind.has(partition) && partition.hasState && isSynchronized) this.#catchUp(partition);
+    const isInService = replica.outOfService === null;
+    if (!replica.hasState || (isInService && replica.canPropose && (replica.isLeader || !storageStalled))) {
+      this.#lostSinceMs.delete(replica);
+      if (this.#behind.has(replica) && replica.hasState && isSynchronized) this.#catchUp(replica);
       return;
     }
-    const lostMs = this.#lostSinceMs.get(partition) ?? now.monoMs - (partition.staleness.contactMs ?? 0);
-    this.#lostSinceMs.set(partition, lostMs);
-    if ((isInService && now.monoMs - lostMs < behindAfterMs) || this.#behind.has(partition)) return;
-    this.#behind.add(partition);
-    this.#onChange(partition);
+    const lostMs = this.#lostSinceMs.get(replica) ?? now.monoMs - (replica.staleness.contactMs ?? 0);
+    this.#lostSinceMs.set(replica, lostMs);
+    if ((isInService && now.monoMs - lostMs < behindAfterMs) || this.#behind.has(replica)) return;
+    this.#behind.add(replica);
+    this.#onChange(replica);
   }
 
   /** The partition stays behind until this node has applied what was committed meanwhile. */
-  #catchUp(partition: Partition): void {
-    if (this.#catchingUp.has(partition)) return;
-    this.#catchingUp.add(partition);
+  #catchUp(replica: Replica): void {
+    if (this.#catchingUp.has(replica)) return;
+    this.#catchingUp.add(replica);
     const serve = (): void => {
-      this.#catchingUp.delete(partition);
-      this.#behind.delete(partition);
-      this.#onChange(partition);
+      this.#catchingUp.delete(replica);
+      this.#behind.delete(replica);
+      this.#onChange(replica);
     };
-    partition.linearize({ serve, isOpen: () => true });
+    replica.linearize({ serve, isOpen: () => true });
   }
 }

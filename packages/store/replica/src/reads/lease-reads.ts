@@ -1,10 +1,10 @@
 import { compareText, Fifo } from '@skerry/base';
 import type { Answer, LeaseInfo, LeasesAnswer, LeasesOperation } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Lease } from '../state/leases/leases.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { isForeignLease, leaseKeysOf, type LeaseUser } from '../writes/lease-keys.ts';
 
 /** Leases that a listing examines before it lets other work run. */
@@ -20,7 +20,7 @@ export const timedOutLeases: LeasesAnswer = {
 };
 
 interface Query {
-  readonly partition: Partition;
+  readonly replica: Replica;
   readonly operation: LeasesOperation;
   /** Null if the caller may read every key. */
   readonly viewer: LeaseUser | null;
@@ -34,7 +34,7 @@ interface Listing extends Query {
 
 /** Serves the `leases` operation, in a region with one partition. */
 export class LeaseReads {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #listings: Fifo<Listing> = new Fifo();
   /** Queries that wait for the session index to rise. None can proceed while the index is `#waitingAtIndex`. */
   #waiting: Query[] = [];
@@ -42,8 +42,8 @@ export class LeaseReads {
   /** Cancelled queries are dropped when `#waiting` reaches this length. */
   #pruneAtLength = 64;
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext) {
+    this.#nodeContext = nodeContext;
   }
 
   get isBehind(): boolean {
@@ -52,15 +52,17 @@ export class LeaseReads {
 
   get #hasIndexChanged(): boolean {
     const first = this.#waiting[0];
-    return first !== undefined && first.partition.state.leases.sessionIndex !== this.#waitingAtIndex;
+    return first !== undefined && first.replica.state.leases.sessionIndex !== this.#waitingAtIndex;
   }
 
   read(query: Query, timeoutMs: number | null): void {
-    const { partition, operation, responder } = query;
-    const turn = this.#turn;
+    const { replica, operation, responder } = query;
+    const nodeContext = this.#nodeContext;
     if (timeoutMs !== null)
-      turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutLeases));
-    if (operation.consistent) partition.linearize({ isOpen: responder.isOpen, serve: () => this.#begin(query) });
+      nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
+        responder.answer(timedOutLeases),
+      );
+    if (operation.consistent) replica.linearize({ isOpen: responder.isOpen, serve: () => this.#begin(query) });
     else this.#begin(query);
   }
 
@@ -73,13 +75,13 @@ export class LeaseReads {
     for (let listing = this.#listings.peek(); listing !== undefined; listing = this.#listings.peek()) {
       this.#listings.shift();
       if (listing.responder.isOpen() && !continueListing(listing)) this.#listings.push(listing);
-      if (!this.#turn.hasTime()) return;
+      if (!this.#nodeContext.hasTime()) return;
     }
   }
 
   #begin(query: Query): void {
-    const { operation, partition, responder } = query;
-    const { sessionIndex } = partition.state.leases;
+    const { operation, replica, responder } = query;
+    const { sessionIndex } = replica.state.leases;
     if (sessionIndex <= (operation.waitAbove ?? 0)) this.#wait(query, sessionIndex);
     else if (operation.prefix) this.#listings.push({ ...query, entries: [], after: operation.after });
     else responder.answer(inspect(query));
@@ -95,8 +97,8 @@ export class LeaseReads {
 
 /** Returns true once it has responded. A page never ends at a hidden lease, because `next` would reveal that lease's ID. */
 function continueListing(listing: Listing): boolean {
-  const { partition, operation, viewer, entries, responder } = listing;
-  const { state } = partition;
+  const { replica, operation, viewer, entries, responder } = listing;
+  const { state } = replica;
   const names = operation.limit === 0 ? [] : state.leases.names(operation.name, listing.after, leasesPerStep);
   for (const name of names) {
     const lease = state.leases.findLive(name);
@@ -105,15 +107,15 @@ function continueListing(listing: Listing): boolean {
       responder.answer(answerOf(state, entries, entries.at(-1)?.lease ?? null));
       return true;
     }
-    entries.push(infoOf(partition, name, lease));
+    entries.push(infoOf(replica, name, lease));
   }
   listing.after = names.at(-1) ?? '';
   if (names.length < leasesPerStep) responder.answer(answerOf(state, entries, null));
   return names.length < leasesPerStep;
 }
 
-function inspect({ partition, operation: { name, after, limit }, viewer }: Query): Answer {
-  const { state } = partition;
+function inspect({ replica, operation: { name, after, limit }, viewer }: Query): Answer {
+  const { state } = replica;
   const lease = state.leases.findLive(name);
   if (lease === null) return answerOf(state, [], null);
   if (!isVisible(state, name, viewer))
@@ -125,14 +127,14 @@ function inspect({ partition, operation: { name, after, limit }, viewer }: Query
   }
   const keys = found.slice(0, limit);
   const next = found.length > limit ? (keys.at(-1) ?? null) : null;
-  return answerOf(state, [{ ...infoOf(partition, name, lease), keys }], next);
+  return answerOf(state, [{ ...infoOf(replica, name, lease), keys }], next);
 }
 
 function isVisible(state: StateMachine, lease: string, viewer: LeaseUser | null): boolean {
   return viewer === null || !isForeignLease(leaseKeysOf(state, lease, viewer.prefixes), viewer);
 }
 
-function infoOf({ proposals }: Partition, name: string, { ttlMs, expiresMs, keyless }: Lease): LeaseInfo {
+function infoOf({ proposals }: Replica, name: string, { ttlMs, expiresMs, keyless }: Lease): LeaseInfo {
   const remainingMs = Math.min(ttlMs, Math.max(0, Math.floor(expiresMs - proposals.clusterMs())));
   const session = keyless?.session ?? null;
   return { lease: name, ttlMs, remainingMs, ...(session !== null && { session }) };

@@ -30,7 +30,7 @@ describe('a listing of a prefix in which many keys were deleted', () => {
       world.until(() => calls.every(({ answer }) => answer !== undefined));
       world.piecesPerTurn = 1;
       world.step();
-      const replica = world.replica(node);
+      const core = world.core(node);
       const call = world.call(node, list(consistent));
       let turns = 0;
       while (call.answer === undefined) {
@@ -38,7 +38,7 @@ describe('a listing of a prefix in which many keys were deleted', () => {
         turns++;
       }
       expect(turns).toBeGreaterThan(3);
-      expect(replica.isBehind).toBe(false);
+      expect(core.isBehind).toBe(false);
       const first = keysIn(call.answer);
       expect(first.keys).toEqual(kept.slice(0, 3).map((i) => `a/${number(i)}`));
       expect(first.next).toBe(first.keys.at(-1));

@@ -1,13 +1,13 @@
 import type { Responder } from '../turn/responder.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
 import { isTombstone, stampToText, valueVersion, expiredForm, type Value } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { contentBytes, shareList, intervalOf, type ListEntry, type ReadOperation, type KeyInterval } from '@skerry/api';
 import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
 import { deletedRecord } from '../state/values/deleted-ranges.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { flagsOf, entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
 import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
 import type { ReadCache, Reservation } from './read-cache.ts';
@@ -41,17 +41,17 @@ interface Listing extends Query {
 
 /** Lists this node's partitions in key order, page by page. A scan that exceeds the turn's time budget continues in the next turns. */
 export class Lists {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #cache: ReadCache;
   readonly #queue: Fifo<Listing> = new Fifo();
   /** The listings whose scan has not begun, by {@link queryKeyOf}. */
   readonly #waiting: Map<string, Listing> = new Map();
 
-  constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], cache: ReadCache) {
+    this.#nodeContext = nodeContext;
     this.#cache = cache;
-    this.#partitions = partitions;
+    this.#replicas = replicas;
   }
 
   get isBehind(): boolean {
@@ -62,16 +62,18 @@ export class Lists {
   read(query: Query, timeoutMs: number | null, responder: Responder): void {
     if (!query.operation.consistent) return this.#enqueue(query, responder);
     const begin = { run: () => this.#enqueue(query, responder), isOpen: responder.isOpen };
-    whenLinearized(inScope(this.#partitions, query.scope), query.operation.prefix, begin);
+    whenLinearized(inScope(this.#replicas, query.scope), query.operation.prefix, begin);
     if (timeoutMs === null) return;
-    this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutList));
+    this.#nodeContext.atDeadline(this.#nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
+      responder.answer(timedOutList),
+    );
   }
 
   /** Serves as many queued listings as the turn has time for. */
   flush(): void {
     for (let first = this.#queue.peek(); first !== undefined; first = this.#queue.peek()) {
       if ((first.steps ??= this.#serve(first)).next().done === true) this.#queue.shift();
-      if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
+      if (!this.#nodeContext.mayRespond || !this.#nodeContext.hasTime()) return;
     }
   }
 
@@ -92,7 +94,7 @@ export class Lists {
     const { operation, scope, callers } = listing;
     const { prefix, after, limit, keysOnly, withExpired } = operation;
     this.#waiting.delete(queryKeyOf(listing));
-    const parts = inScope(this.#partitions, scope).map((one) => new ListPart(one, operation));
+    const parts = inScope(this.#replicas, scope).map((one) => new ListPart(one, operation));
     const name = JSON.stringify(['list', prefix, after, limit, keysOnly, withExpired, scope]);
     let page = parts.some((part) => part.pendingKeys().length > 0) ? undefined : this.#cache.find<Page>(name);
     if (page === undefined || hasExpired(page, parts)) {
@@ -109,9 +111,9 @@ export class Lists {
     const answer = listPage(page, parts);
     if (callers.length > 1) shareList(page.entries);
     for (const [at, responder] of callers.entries()) {
-      if (at > 0 && !this.#turn.mayRespond) yield;
+      if (at > 0 && !this.#nodeContext.mayRespond) yield;
       responder.answer(answer);
-      this.#turn.countResponse(page.bytes);
+      this.#nodeContext.countResponse(page.bytes);
     }
   }
 }
@@ -142,11 +144,11 @@ interface LinearizedRead {
  * separately and each key is read when the scan reaches it, so a page is not a snapshot.
  */
 export function whenLinearized(
-  partitions: readonly Partition[],
+  replicas: readonly Replica[],
   keys: readonly string[] | string,
   { run: read, isOpen, revisionsIn }: LinearizedRead,
 ): void {
-  let left = partitions.length;
+  let left = replicas.length;
   const done = {
     isOpen,
     run(): void {
@@ -154,7 +156,7 @@ export function whenLinearized(
     },
   };
   const isIncluded = (key: string): boolean => (typeof keys === 'string' ? key.startsWith(keys) : keys.includes(key));
-  for (const { pending, pendingWriteBarriers, lockedKeyReads, expiryBarrier } of partitions) {
+  for (const { pending, pendingWriteBarriers, lockedKeyReads, expiryBarrier } of replicas) {
     const run = (): void => {
       if (!expiryBarrier.isNeeded) done.run();
       else if (revisionsIn !== undefined) expiryBarrier.whenPublished(revisionsIn, done);
@@ -171,8 +173,8 @@ export function whenLinearized(
   }
 }
 
-export function inScope(partitions: readonly Partition[], scope: Query['scope']): readonly Partition[] {
-  return scope === null ? partitions : partitions.filter(({ id }) => scope.includes(id));
+export function inScope(replicas: readonly Replica[], scope: Query['scope']): readonly Replica[] {
+  return scope === null ? replicas : replicas.filter(({ id }) => scope.includes(id));
 }
 
 function queryKeyOf({ operation: { prefix, after, limit, consistent, keysOnly, withExpired }, scope }: Query): string {
@@ -190,27 +192,27 @@ class ListPart implements ListPage {
   /** The page shows pending writes, or expiries that are not published yet. */
   hasPending = false;
   readonly stalenessMs?: number;
-  readonly #partition: Partition;
+  readonly #replica: Replica;
   readonly #operation: ListOperation;
   /** The last key scanned. */
   #after: string;
   #bytes = 0;
 
-  constructor(partition: Partition, operation: ListOperation) {
-    this.#partition = partition;
+  constructor(replica: Replica, operation: ListOperation) {
+    this.#replica = replica;
     this.#operation = operation;
     this.#after = operation.after;
-    const stalenessMs = operation.consistent ? undefined : partition.staleness.ms;
+    const stalenessMs = operation.consistent ? undefined : replica.staleness.ms;
     if (stalenessMs !== undefined) this.stalenessMs = stalenessMs;
   }
 
   get timeMs(): number {
-    return (this.#operation.consistent ? this.#partition.expiryBarrier : this.#partition.views).timeMs;
+    return (this.#operation.consistent ? this.#replica.expiryBarrier : this.#replica.views).timeMs;
   }
 
   /** Scans the next records. */
   step(): void {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const range = userRange(state.keys, this.#operation.prefix, this.#after);
     const pending = this.pendingKeys();
     this.hasPending ||= pending.length > 0 || state.values.expiry.hasUnpublished;
@@ -252,7 +254,7 @@ class ListPart implements ListPage {
   pendingKeys(): readonly string[] {
     if (this.#operation.consistent) return [];
     const { prefix } = this.#operation;
-    const { pending, newerRemoteValues, state } = this.#partition;
+    const { pending, newerRemoteValues, state } = this.#replica;
     const overlaid = new Set(
       [...pending.keysWithPrefix(prefix), ...newerRemoteValues.keysWithPrefix(prefix)].filter(state.owns),
     );
@@ -260,7 +262,7 @@ class ListPart implements ListPage {
   }
 
   #addView(key: string): void {
-    this.#add(key, this.#partition.views.durableView(key));
+    this.#add(key, this.#replica.views.durableView(key));
   }
 
   #add(key: string, value: Value | null): void {

@@ -1,6 +1,6 @@
 import { isSameEntry, isSystemKey, noVersion, type WatchEvent } from '@skerry/api';
 import { deadlineOf, stampToText, valueVersion, type Value } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { publishedValue } from '../state/values/key-record.ts';
 import { eventOf } from './watch-events.ts';
 
@@ -17,13 +17,13 @@ export class LocalEvents {
    * What a local read of the key returns, or null if watches show that as the committed state. System keys are never pending,
    * because rollouts, restart slots and access rules rely on a quorum (I22, I32).
    */
-  pending(partition: Partition, key: string): WatchEvent | null {
+  pending(replica: Replica, key: string): WatchEvent | null {
     if (isSystemKey(key)) return null;
     let event = this.#pending.get(key);
     if (event === undefined) {
-      const value = partition.views.durableView(key);
-      const local = eventShowing(key, partition.views.shown(value), value);
-      event = isSameEntry(local, committedEvent(partition, key)) ? null : { ...local, pending: true };
+      const value = replica.views.durableView(key);
+      const local = eventShowing(key, replica.views.shown(value), value);
+      event = isSameEntry(local, committedEvent(replica, key)) ? null : { ...local, pending: true };
       this.#pending.set(key, event);
     }
     return event;
@@ -31,13 +31,13 @@ export class LocalEvents {
 }
 
 /** False if a local read returns what the committed event shows, unless later events follow. It reads no storage. */
-export function mayBeHidden({ pending, newerRemoteValues, state, views }: Partition, event: WatchEvent): boolean {
+export function mayBeHidden({ pending, newerRemoteValues, state, views }: Replica, event: WatchEvent): boolean {
   const { key, expiresAtMs } = event;
   if (pending.ofKey(key).length > 0 || newerRemoteValues.find(key, state.applied) !== undefined) return true;
   return expiresAtMs !== undefined && expiresAtMs <= views.timeMs;
 }
 
-export function committedEvent({ state }: Partition, key: string): WatchEvent {
+export function committedEvent({ state }: Replica, key: string): WatchEvent {
   const record = state.read(key);
   return eventShowing(key, publishedValue(record), record?.value ?? null);
 }

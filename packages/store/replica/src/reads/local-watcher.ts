@@ -1,6 +1,6 @@
 import { isSameEntry, noProgress, noVersion, resumedAfter, type WatchEvent } from '@skerry/api';
-import type { Partition } from '../partition.ts';
-import type { RequestHandle, WatchPage } from '../replica-api.ts';
+import type { Replica } from '../replica.ts';
+import type { RequestHandle, WatchPage } from '../core-api.ts';
 import { FeedWatcher, type FeedHost, type FeedStart, type WatchOperation } from './feed-watcher.ts';
 import { committedEvent, mayBeHidden, type LocalEvents } from './local-events.ts';
 import { eventBytes, eventOverheadBytes, isWatched } from './watch-events.ts';
@@ -71,11 +71,11 @@ export class LocalWatcher extends FeedWatcher {
 
   touchAll(): void {
     for (const key of this.#shown.keys()) this.touch(key);
-    for (const partition of this.#host.partitions) {
-      if (!this.isSource(partition)) continue;
+    for (const replica of this.#host.replicas) {
+      if (!this.isSource(replica)) continue;
       if (!this.prefix) this.touch(this.key);
       else
-        for (const source of [partition.pending, partition.newerRemoteValues])
+        for (const source of [replica.pending, replica.newerRemoteValues])
           for (const key of source.keysWithPrefix(this.key)) this.touch(key);
     }
   }
@@ -137,8 +137,8 @@ export class LocalWatcher extends FeedWatcher {
   }
 
   #pendingOver(committed: WatchEvent): WatchEvent | null {
-    const partition = this.#partitionOf(committed.key);
-    return mayBeHidden(partition, committed) ? this.#events.pending(partition, committed.key) : null;
+    const replica = this.#partitionOf(committed.key);
+    return mayBeHidden(replica, committed) ? this.#events.pending(replica, committed.key) : null;
   }
 
   /** Replaces a committed event that a local read would not return. */
@@ -173,10 +173,10 @@ export class LocalWatcher extends FeedWatcher {
       this.#settled.delete(key);
       if (!this.#shown.has(key)) continue;
       room.events--;
-      const partition = this.#partitionOf(key);
-      const event = this.whole ? { key, value: null, version: noVersion } : committedEvent(partition, key);
+      const replica = this.#partitionOf(key);
+      const event = this.whole ? { key, value: null, version: noVersion } : committedEvent(replica, key);
       // The watcher skips the changes up to its cursor, so the key stays pending until this node has applied them.
-      if (this.whole === undefined && this.isAheadOf(partition))
+      if (this.whole === undefined && this.isAheadOf(replica))
         this.#addPending({ ...event, pending: true }, { events, room, dueMs: 0 });
       else {
         this.#shown.delete(key);
@@ -213,9 +213,9 @@ export class LocalWatcher extends FeedWatcher {
     return isWatched(key, this) && this.isSource(this.#partitionOf(key));
   }
 
-  #partitionOf(key: string): Partition {
-    const { partitions, turn } = this.#host;
-    return partitions[turn.slices.partitionOf(key)] as Partition;
+  #partitionOf(key: string): Replica {
+    const { replicas, nodeContext } = this.#host;
+    return replicas[nodeContext.slices.partitionOf(key)] as Replica;
   }
 }
 

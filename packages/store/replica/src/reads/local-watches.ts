@@ -1,7 +1,7 @@
 import { deadlineOf } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { LocalEvents } from './local-events.ts';
 import type { LocalWatcher } from './local-watcher.ts';
 import { WatchIndex } from './watch-index.ts';
@@ -23,15 +23,15 @@ interface DueSearch {
 /** Notifies the local watchers of the keys whose local view may have changed. Without such watchers, it does nothing. */
 export class LocalWatches {
   readonly events: LocalEvents = new LocalEvents();
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #watchers: WatchIndex<LocalWatcher> = new WatchIndex();
-  readonly #searches: Map<Partition, DueSearch> = new Map();
+  readonly #searches: Map<Replica, DueSearch> = new Map();
   #checkedWallMs = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   add(watcher: LocalWatcher): void {
@@ -66,41 +66,41 @@ export class LocalWatches {
   /** Finds the values that have expired for local reads, or have returned because the clock was set back. */
   checkDeadlines(): void {
     if (this.#watchers.all.size === 0) return;
-    const wallMs = this.#turn.clocks.wallMs();
+    const wallMs = this.#nodeContext.clocks.wallMs();
     if (wallMs < this.#checkedWallMs) this.touchAll();
     this.#checkedWallMs = wallMs;
     for (const watcher of this.#watchers.all) watcher.touchDue();
-    for (const partition of this.#partitions) {
+    for (const replica of this.#replicas) {
       // A leader publishes the expiries itself.
-      if (partition.canPropose && !this.#turn.storageStalled) this.#searches.delete(partition);
-      else this.#searchDue(partition);
+      if (replica.canPropose && !this.#nodeContext.storageStalled) this.#searches.delete(replica);
+      else this.#searchDue(replica);
     }
   }
 
-  #searchDue(partition: Partition): void {
-    const search: DueSearch = this.#searches.get(partition) ?? { after: '', isRepeatDue: false, extended: new Map() };
-    this.#searches.set(partition, search);
-    const { timeMs } = partition.views;
+  #searchDue(replica: Replica): void {
+    const search: DueSearch = this.#searches.get(replica) ?? { after: '', isRepeatDue: false, extended: new Map() };
+    this.#searches.set(replica, search);
+    const { timeMs } = replica.views;
     for (const [atMs, keys] of search.extended) {
       if (atMs > timeMs) continue;
       search.extended.delete(atMs);
       for (const key of keys) this.touch(key);
     }
-    const due = partition.state.values.expiry.waitingKeysAfter(search.after, timeMs, dueKeysMax);
+    const due = replica.state.values.expiry.waitingKeysAfter(search.after, timeMs, dueKeysMax);
     for (const { key } of due)
       for (const watchers of this.#watchers.matching(key)) {
         for (const watcher of watchers) watcher.touch(key);
         this.#recordIfExtended(key);
       }
     search.after = due.at(-1)?.name ?? search.after;
-    if (due.length < dueKeysMax && search.isRepeatDue) this.#searches.delete(partition);
+    if (due.length < dueKeysMax && search.isRepeatDue) this.#searches.delete(replica);
   }
 
   /** The search passes such a key before its deadline, and only a leader can move it in the queue. */
   #recordIfExtended(key: string): void {
-    const partition = this.#partitions[this.#turn.slices.partitionOf(key)] as Partition;
-    const extended = this.#searches.get(partition)?.extended;
-    const record = extended === undefined ? null : partition.state.read(key);
+    const replica = this.#replicas[this.#nodeContext.slices.partitionOf(key)] as Replica;
+    const extended = this.#searches.get(replica)?.extended;
+    const record = extended === undefined ? null : replica.state.read(key);
     if (extended === undefined || record?.indexedAtMs === undefined) return;
     const atMs = Math.ceil((deadlineOf(record.value) as number) / groupMs) * groupMs;
     extended.set(atMs, (extended.get(atMs) ?? new Set<string>()).add(key));

@@ -1,7 +1,7 @@
 import { shareList } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { WatchIndex, type Watched } from './watch-index.ts';
 
 /**
@@ -45,8 +45,8 @@ interface Source {
  * and its name includes the prefixes to which it was narrowed.
  */
 export class ReadCache {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   /** The slots by name, least recently used first. */
   readonly #slots: Map<string, Slot> = new Map();
   readonly #byKeys: WatchIndex<Slot> = new WatchIndex();
@@ -55,9 +55,9 @@ export class ReadCache {
   #hitCount = 0;
   #missCount = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -106,7 +106,7 @@ export class ReadCache {
   tick(): void {
     if (this.#sources.length === 0) return;
     for (const slot of this.#slots.values()) {
-      if (this.#turn.now.monoMs - slot.usedMs < unusedMsMax) return;
+      if (this.#nodeContext.now.monoMs - slot.usedMs < unusedMsMax) return;
       this.#drop(slot);
     }
     this.#sources = [];
@@ -118,14 +118,14 @@ export class ReadCache {
     if (slot === undefined) return undefined;
     this.#slots.delete(name);
     this.#slots.set(name, slot);
-    slot.usedMs = this.#turn.now.monoMs;
+    slot.usedMs = this.#nodeContext.now.monoMs;
     return slot;
   }
 
   #add(name: string, keys: Watched | null): Slot {
     const earlier = this.#touch(name);
     if (earlier !== undefined) this.#drop(earlier);
-    const slot: Slot = { name, keys, result: undefined, bytes: 0, usedMs: this.#turn.now.monoMs };
+    const slot: Slot = { name, keys, result: undefined, bytes: 0, usedMs: this.#nodeContext.now.monoMs };
     this.#slots.set(name, slot);
     if (keys !== null) this.#byKeys.add(keys, slot);
     this.#grow(slot, name.length);
@@ -160,8 +160,8 @@ export class ReadCache {
 
   /** A snapshot, a move or a split changes keys without writing them one by one, so it drops all results. */
   #dropIfSourcesChanged(): void {
-    const { slices } = this.#turn;
-    const isKnown = ({ id, state }: Partition): boolean => {
+    const { slices } = this.#nodeContext;
+    const isKnown = ({ id, state }: Replica): boolean => {
       const source = this.#sources[id];
       return (
         source?.state === state &&
@@ -169,9 +169,9 @@ export class ReadCache {
         source.knownModulus === slices.of(id).modulus
       );
     };
-    if (this.#partitions.every(isKnown)) return;
+    if (this.#replicas.every(isKnown)) return;
     for (const slot of this.#slots.values()) this.#drop(slot);
-    this.#sources = this.#partitions.map(({ id, state }) => {
+    this.#sources = this.#replicas.map(({ id, state }) => {
       state.values.records.onChange = this.#onChange;
       return { state, modulus: state.header.split.modulus, knownModulus: slices.of(id).modulus };
     });

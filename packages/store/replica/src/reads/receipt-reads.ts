@@ -3,14 +3,14 @@ import type { Dot } from '@skerry/crdt';
 import type { Responder } from '../turn/responder.ts';
 import { versionOf } from '../state/public-ids.ts';
 import { withSubject } from '../writes/answers.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 
 /**
  * Responds with the state of a quorum-less write's receipt. With `wait`, it responds once the write is decided or the
  * timeout expires.
  */
 export function readReceipt(
-  partition: Partition,
+  replica: Replica,
   { dot, dotText }: { readonly dot: Dot; readonly dotText: string },
   {
     wait,
@@ -19,10 +19,10 @@ export function readReceipt(
   }: { readonly wait: boolean; readonly timeoutMs: number | null; readonly responder: Responder },
 ): void {
   const respond = (timeout: boolean): void => {
-    const held = partition.pending.find(dot);
-    const key = held?.write.key ?? partition.state.receipts.keyOf(dot);
+    const held = replica.pending.find(dot);
+    const key = held?.write.key ?? replica.state.receipts.keyOf(dot);
     const answer = (given: Answer): void => responder.answer(withSubject(given, key));
-    const record = partition.state.receipts.find(dot);
+    const record = replica.state.receipts.find(dot);
     if (record === null)
       return answer({ kind: 'receipt', state: held === null ? 'unknown' : 'accepted', version: null, timeout });
     const reason = record.reason === null ? {} : { reason: record.reason };
@@ -30,8 +30,9 @@ export function readReceipt(
   };
   // Checking the causal context is not enough: a re-seeded region adopts another region's context, which may lack the
   // dot.
-  if (!wait || partition.context.has(dot) || partition.state.receipts.find(dot) !== null) return respond(false);
-  partition.promotions.whenSettled(dotText, { run: () => respond(false), isOpen: responder.isOpen });
-  const { turn } = partition;
-  if (timeoutMs !== null) turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => respond(true));
+  if (!wait || replica.context.has(dot) || replica.state.receipts.find(dot) !== null) return respond(false);
+  replica.promotions.whenSettled(dotText, { run: () => respond(false), isOpen: responder.isOpen });
+  const { nodeContext } = replica;
+  if (timeoutMs !== null)
+    nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () => respond(true));
 }

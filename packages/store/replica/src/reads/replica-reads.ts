@@ -2,21 +2,21 @@ import type { Answer } from '@skerry/api';
 import type { NodeId, PartitionId } from '@skerry/base';
 import { compareStamps, equalDots, equalStamps, valueDigest, valueStamp, type Value } from '@skerry/crdt';
 import { withPendingWrite } from '../offline/local-views.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { ReplicaValue, PeerMessage } from '../messages/peer-message.ts';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { timedOutRead } from '../writes/answers.ts';
 
 /** A read waits this long for the confirmations of its repairs, unless links are slow. */
 const repairMsMax = 100;
 
 export interface ReplicaReadParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: { isRemote(partition: PartitionId): boolean };
   readonly peerRequests: PeerRequests;
   /** The positions that this node reports to sessions have changed. */
@@ -28,7 +28,7 @@ interface ReplicaRead {
   readonly r: number;
   readonly timeoutMs: number | null;
   readonly responder: Responder;
-  readonly answerOf: (value: Value | null, partition: Partition) => Answer;
+  readonly answerOf: (value: Value | null, replica: Replica) => Answer;
 }
 
 type View = Extract<PeerResponse, { kind: 'replicaView' }>;
@@ -42,23 +42,23 @@ interface Newest {
 
 /** Local reads with `r` above 1, which merge the views of several replicas and repair the stale ones before they respond. */
 export class ReplicaReads {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: ReplicaReadParts;
 
-  constructor(turn: Turn, parts: ReplicaReadParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: ReplicaReadParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
-  read({ id }: Partition, { key, r, timeoutMs, responder, answerOf }: ReplicaRead): void {
-    const { partitions, places, peerRequests } = this.#parts;
-    const turn = this.#turn;
+  read({ id }: Replica, { key, r, timeoutMs, responder, answerOf }: ReplicaRead): void {
+    const { replicas, places, peerRequests } = this.#parts;
+    const nodeContext = this.#nodeContext;
     // The object is replaced if this node leaves the group meanwhile.
-    const partition = (): Partition => partitions[id] as Partition;
+    const replica = (): Replica => replicas[id] as Replica;
     // Only a hinted read is served without a replica here, and it consults the hint nodes.
     const isHinted = places.isRemote(id);
     const eligibleNodes = (): readonly NodeId[] =>
-      isHinted ? [turn.options.node, ...partition().pushTargets(r)] : partition().replicas();
+      isHinted ? [nodeContext.options.node, ...replica().pushTargets(r)] : replica().replicas();
     const views = new Map<NodeId, View>();
     let unrepaired: Set<NodeId> | null = null;
     let answer: Answer = timedOutRead;
@@ -71,51 +71,53 @@ export class ReplicaReads {
     };
     const finishIfEnough = (): void => {
       const nodes = eligibleNodes();
-      const count = nodes.filter((node) => node === turn.options.node || views.has(node)).length;
+      const count = nodes.filter((node) => node === nodeContext.options.node || views.has(node)).length;
       if (count === 0 || count < Math.min(r, nodes.length)) return;
-      const newest = newestOf(partition(), key, [...views.values()]);
-      answer = answerOf(mergedView(partition(), newest), partition());
+      const newest = newestOf(replica(), key, [...views.values()]);
+      answer = answerOf(mergedView(replica(), newest), replica());
       const stale = isHinted ? [] : [...views].filter(([node, view]) => this.#sendRepair(node, view, newest));
-      unrepaired = new Set([turn.options.node, ...stale.map(([node]) => node)]);
-      this.#repair(partition(), newest);
-      const done = (): void => onRepaired(turn.options.node);
+      unrepaired = new Set([nodeContext.options.node, ...stale.map(([node]) => node)]);
+      this.#repair(replica(), newest);
+      const done = (): void => onRepaired(nodeContext.options.node);
       if (
-        partition()
+        replica()
           .pending.ofKey(key)
-          .some(({ durable, origin }) => !durable && origin !== turn.options.node)
+          .some(({ durable, origin }) => !durable && origin !== nodeContext.options.node)
       )
-        partition().pending.acknowledgeWhenDurable({ kind: 'repairHeld', done });
+        replica().pending.acknowledgeWhenDurable({ kind: 'repairHeld', done });
       else done();
-      if (unrepaired.size > 0) turn.at(turn.now.monoMs + Math.max(repairMsMax, 2 * turn.roundTrips.slowestMs), finish);
+      if (unrepaired.size > 0)
+        nodeContext.at(nodeContext.now.monoMs + Math.max(repairMsMax, 2 * nodeContext.roundTrips.slowestMs), finish);
     };
     const onResponse = (from: NodeId, response: PeerResponse): void => {
       if (response.kind === 'repaired') return onRepaired(from);
       if (response.kind !== 'replicaView' || unrepaired !== null) return;
-      if (response.writes.length > 0) partition().promotions.receivePush(from, response.writes);
+      if (response.writes.length > 0) replica().promotions.receivePush(from, response.writes);
       views.set(from, { ...response, partition: id, writes: response.writes.map(copyOfPending) });
       finishIfEnough();
     };
     const ask = peerRequests.add({ onResponse });
-    if (timeoutMs !== null) turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, finish);
+    if (timeoutMs !== null) nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, finish);
     peerRequests.repeat(ask, responder.isOpen, () => {
       if (unrepaired === null) finishIfEnough();
       for (const node of unrepaired === null ? eligibleNodes() : [])
-        if (turn.connected.has(node) && !views.has(node)) turn.send(node, { kind: 'viewAsk', partition: id, ask, key });
+        if (nodeContext.connected.has(node) && !views.has(node))
+          nodeContext.send(node, { kind: 'viewAsk', partition: id, ask, key });
     });
   }
 
   /** `viewAsk` requests this replica's view of a key, and `repair` carries a newer value for it. */
-  receive(partition: Partition, from: NodeId, message: Extract<PeerMessage, { kind: 'viewAsk' | 'repair' }>): void {
+  receive(replica: Replica, from: NodeId, message: Extract<PeerMessage, { kind: 'viewAsk' | 'repair' }>): void {
     const { ask, key } = message;
-    const { id, pending } = partition;
+    const { id, pending } = replica;
     if (message.kind === 'repair') {
-      this.#repair(partition, message);
-      const done = (): void => this.#turn.send(from, { kind: 'repaired', partition: id, ask });
+      this.#repair(replica, message);
+      const done = (): void => this.#nodeContext.send(from, { kind: 'repaired', partition: id, ask });
       return pending.acknowledgeWhenDurable({ kind: 'repairHeld', done });
     }
-    const copy = replicaValueOf(partition, key);
+    const copy = replicaValueOf(replica, key);
     const writes = pending.ofKey(key).filter(({ durable }) => durable);
-    this.#turn.send(from, { kind: 'replicaView', partition: id, ask, writes, copy });
+    this.#nodeContext.send(from, { kind: 'replicaView', partition: id, ask, writes, copy });
   }
 
   /**
@@ -125,9 +127,9 @@ export class ReplicaReads {
   #sendRepair(node: NodeId, view: View, { key, copy, writes }: Newest): boolean {
     const { partition } = view;
     const missing = writes.filter((one) => !view.writes.some((theirs) => isSameWrite(one, theirs)));
-    if (missing.length > 0) this.#turn.send(node, { kind: 'push', partition, writes: missing });
+    if (missing.length > 0) this.#nodeContext.send(node, { kind: 'push', partition, writes: missing });
     if (missing.length === 0 && !isNewer(key, copy, view.copy)) return false;
-    this.#turn.send(node, { kind: 'repair', partition, ask: view.ask, key, copy });
+    this.#nodeContext.send(node, { kind: 'repair', partition, ask: view.ask, key, copy });
     return true;
   }
 
@@ -135,10 +137,10 @@ export class ReplicaReads {
    * Repairs this node's view. This needs cluster version 0.4: sessions learn of a repaired value through marks, which a
    * 0.3 node would never reach.
    */
-  #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
-    const { id, state, newerRemoteValues, clock } = partition;
-    if (this.#parts.places.isRemote(id) || !isAtLeast(this.#turn.versions.cluster, 4)) return;
-    if (!state.owns(key) || !isNewer(key, copy, replicaValueOf(partition, key))) return;
+  #repair(replica: Replica, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
+    const { id, state, newerRemoteValues, clock } = replica;
+    if (this.#parts.places.isRemote(id) || !isAtLeast(this.#nodeContext.versions.cluster, 4)) return;
+    if (!state.owns(key) || !isNewer(key, copy, replicaValueOf(replica, key))) return;
     newerRemoteValues.record(key, copy);
     // A later write at this node must replace the value (I6).
     if (copy.value !== null) clock.observe(valueStamp(copy.value));
@@ -146,26 +148,25 @@ export class ReplicaReads {
   }
 }
 
-function replicaValueOf({ state, newerRemoteValues }: Partition, key: string): ReplicaValue {
+function replicaValueOf({ state, newerRemoteValues }: Replica, key: string): ReplicaValue {
   const positions = laterPositions(state.regions.positions(), state.regions.positionsAhead());
   const own = { value: state.read(key)?.value ?? null, applied: state.applied, positions };
   return newerRemoteValues.replicaValueOf(key, state.applied) ?? own;
 }
 
 /** All replicas apply one log, so the highest index has the newest value. A merge would undo a delete whose tombstone was collected. */
-function newestOf(partition: Partition, key: string, views: readonly View[]): Newest {
-  let copy = replicaValueOf(partition, key);
-  const writes: PendingWrite[] = partition.pending.ofKey(key).filter(({ durable }) => durable);
+function newestOf(replica: Replica, key: string, views: readonly View[]): Newest {
+  let copy = replicaValueOf(replica, key);
+  const writes: PendingWrite[] = replica.pending.ofKey(key).filter(({ durable }) => durable);
   for (const view of views) {
     if (view.copy.applied > copy.applied) copy = view.copy;
     for (const one of view.writes)
-      if (!partition.context.has(one.write.op.dot) && !writes.some((known) => isSameWrite(one, known)))
-        writes.push(one);
+      if (!replica.context.has(one.write.op.dot) && !writes.some((known) => isSameWrite(one, known))) writes.push(one);
   }
   return { key, copy, writes: writes.sort((a, b) => compareStamps(a.write.op.stamp, b.write.op.stamp)) };
 }
 
-function mergedView({ state }: Partition, { copy, writes }: Newest): Value | null {
+function mergedView({ state }: Replica, { copy, writes }: Newest): Value | null {
   let { value } = copy;
   for (const op of state.duplicates.distinctOperations(writes, value))
     value = withPendingWrite(value, op, state.header.context);

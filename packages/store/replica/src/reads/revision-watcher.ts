@@ -7,13 +7,13 @@ import {
   type ChangesOperation,
   type KeyState,
 } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { RegisterVersion } from '../state/history/chunk.ts';
 import { stateOf } from '../state/history/interval-reader.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { replayPage, type ReplayPage, type RevisionEvent } from '../state/history/replay.ts';
 import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
-import type { RequestHandle } from '../replica-api.ts';
+import type { RequestHandle } from '../core-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { isWithin } from './narrowed.ts';
@@ -48,7 +48,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     super(handle);
     this.#host = host;
     this.operation = operation;
-    const { revision } = this.#partition.state.header.history;
+    const { revision } = this.#replica.state.header.history;
     this.#position = Math.max(0, (operation.fromRevision ?? revision + 1) - 1);
     this.isReplaying = this.#position < revision;
   }
@@ -57,7 +57,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     return this.isProgressDue || super.hasWork;
   }
 
-  isSource({ id }: Partition): boolean {
+  isSource({ id }: Replica): boolean {
     return id === 0;
   }
 
@@ -77,7 +77,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   }
 
   nextPage(room: PageRoom): ChangesAnswer | null {
-    const { revision } = this.#partition.state.header.history;
+    const { revision } = this.#replica.state.header.history;
     if (this.isReplaying) return this.isReportDue ? this.#page([]) : this.#replay(room);
     if (this.queued.length > 0 && !this.isReportDue) {
       const liveChanges = this.takeQueued(livePageBytes);
@@ -96,8 +96,8 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     return { ...this.#page([]), progress: true };
   }
 
-  get #partition(): Partition {
-    return this.#host.partitions[0] as Partition;
+  get #replica(): Replica {
+    return this.#host.replicas[0] as Replica;
   }
 
   #advanceTo(revision: number): void {
@@ -114,7 +114,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   }
 
   #replay(room: PageRoom): ChangesAnswer | null {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const meta = state.header.history;
     if (!meta.isEnabled) return this.#end(historyDisabled);
     // The first revision of a region that began with history has no changes, so none of them is lost.
@@ -132,7 +132,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     }));
     try {
       let step = steps.next();
-      while (step.done !== true && this.#host.turn.hasTime()) step = steps.next();
+      while (step.done !== true && this.#host.nodeContext.hasTime()) step = steps.next();
       if (step.done !== true) return null;
       this.#cancelReplay();
       if (step.value === null) return this.#end(revisionTooLarge);
@@ -146,7 +146,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
 
   #quietSpans(): QuietSpans {
     const { key, end, within } = this.operation;
-    const name = JSON.stringify(['history', this.#partition.state.header.history.generation, key, end, within]);
+    const name = JSON.stringify(['history', this.#replica.state.header.history.generation, key, end, within]);
     return this.#host.cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans());
   }
 
@@ -178,7 +178,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   }
 
   #page(events: readonly ChangeEvent[]): ChangesAnswer {
-    const { state, currentTerm: term } = this.#partition;
+    const { state, currentTerm: term } = this.#replica;
     const latestRevision = state.header.history.revision;
     return { kind: 'changes', events, revision: Math.min(this.#position, latestRevision), latestRevision, term };
   }

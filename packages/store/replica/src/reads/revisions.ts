@@ -1,5 +1,5 @@
 import type { ClientRequest } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { historyDisabled } from './history-queries.ts';
 
@@ -17,20 +17,20 @@ export const singlePartitionRequired = {
 
 /** Returns the reason why the region cannot serve such an operation, or null if it can once its history has begun. */
 export function refusalOfRevisions({
-  turn,
+  nodeContext,
   regionState,
-}: PartitionCore): (Refusal & { readonly kind: 'error' }) | null {
-  if (turn.slices.count > 1) return singlePartitionRequired;
-  return regionState.wantsHistory || turn.options.hasFrontEnd === true ? null : historyDisabled;
+}: ReplicaContext): (Refusal & { readonly kind: 'error' }) | null {
+  if (nodeContext.slices.count > 1) return singlePartitionRequired;
+  return regionState.wantsHistory || nodeContext.options.hasFrontEnd === true ? null : historyDisabled;
 }
 
 const historyPollMs = 20;
 
 /** Runs `run` once this node has applied the start of the history. A front end can be called before that, as in a new region. */
-export function whenHistoryBegun(first: PartitionCore, isOpen: () => boolean, run: () => void): void {
-  const { turn, regionState } = first;
+export function whenHistoryBegun(first: ReplicaContext, isOpen: () => boolean, run: () => void): void {
+  const { nodeContext, regionState } = first;
   if (regionState.history.isEnabled || refusalOfRevisions(first) !== null) return run();
-  turn.at(turn.now.monoMs + historyPollMs, () => {
+  nodeContext.at(nodeContext.now.monoMs + historyPollMs, () => {
     if (isOpen()) whenHistoryBegun(first, isOpen, run);
   });
 }

@@ -1,6 +1,6 @@
 import { hashText, type PartitionId } from '@skerry/base';
 import { isSystemKey, type StatePart, type TxnMark } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import { attemptKey, writesOf, type TxnWrites } from '../state/transactions/cross-partition-txn.ts';
 import { isWatched, type WatchTarget } from './watch-events.ts';
@@ -32,14 +32,14 @@ const stateMarksMax = 32;
 export class TxnMarks {
   readonly #byPartition: Map<PartitionId, PartitionMarks> = new Map();
 
-  onApplied(partition: Partition, { index, txnParts }: AppliedBatch): void {
-    const marks = this.#of(partition, index);
+  onApplied(replica: Replica, { index, txnParts }: AppliedBatch): void {
+    const marks = this.#of(replica, index);
     for (const { txn, branch } of txnParts) {
       const writes = writesOf(txn, branch);
       marks.parts.push({ index, name: attemptKey(txn), writes });
       marks.keyCount += writes.length;
     }
-    if (marks.keyCount * partition.turn.slices.count <= keysMax) return;
+    if (marks.keyCount * replica.nodeContext.slices.count <= keysMax) return;
     // Dropping a quarter at a time keeps the cost per transaction constant.
     for (const dropped of marks.parts.splice(0, Math.ceil(marks.parts.length / 4))) {
       marks.keyCount -= dropped.writes.length;
@@ -53,36 +53,36 @@ export class TxnMarks {
   }
 
   /** True if the marks of the entry are known. */
-  covers(partition: Partition, index: number): boolean {
-    return index >= this.#of(partition).first;
+  covers(replica: Replica, index: number): boolean {
+    return index >= this.#of(replica).first;
   }
 
   /** The watched transactions of the entries `first` to `last`, by log index. */
-  between(partition: Partition, target: WatchTarget, [first, last]: readonly [number, number]): Map<number, TxnMark[]> {
-    const { parts } = this.#of(partition);
+  between(replica: Replica, target: WatchTarget, [first, last]: readonly [number, number]): Map<number, TxnMark[]> {
+    const { parts } = this.#of(replica);
     const found = new Map<number, TxnMark[]>();
     let at = parts.length;
     while (at > 0 && (parts[at - 1] as AppliedPart).index >= first) at--;
     for (const part of parts.slice(at)) {
-      const mark = part.index > last ? null : markOf(part, partition.id, target);
+      const mark = part.index > last ? null : markOf(part, replica.id, target);
       if (mark !== null) found.set(part.index, [...(found.get(part.index) ?? []), mark]);
     }
     return found;
   }
 
   /** Describes the state of the partition as it was at `index`. */
-  statePart(partition: Partition, target: WatchTarget, index: number): Omit<StatePart, 'mayBeLost' | 'hasRetiredSeen'> {
-    const { parts, inherited } = this.#of(partition);
+  statePart(replica: Replica, target: WatchTarget, index: number): Omit<StatePart, 'mayBeLost' | 'hasRetiredSeen'> {
+    const { parts, inherited } = this.#of(replica);
     const recent = parts.slice(-recentPartsMax).filter((part) => part.index <= index);
-    const open = partition.state.crossPartition.writersOf((key) => isWatched(key, target));
+    const open = replica.state.crossPartition.writersOf((key) => isWatched(key, target));
     return {
-      partition: partition.id,
-      txns: recent.flatMap((part) => markOf(part, partition.id, target) ?? []).slice(-stateMarksMax),
+      partition: replica.id,
+      txns: recent.flatMap((part) => markOf(part, replica.id, target) ?? []).slice(-stateMarksMax),
       inDoubt: open.some((name) => inherited.has(name)),
     };
   }
 
-  #of({ id, state }: Partition, first = state.applied + 1): PartitionMarks {
+  #of({ id, state }: Replica, first = state.applied + 1): PartitionMarks {
     let marks = this.#byPartition.get(id);
     if (marks === undefined) {
       marks = { parts: [], keyCount: 0, first, inherited: new Set(state.crossPartition.prepared.keys()) };

@@ -1,7 +1,7 @@
 import { registerValue } from '@skerry/crdt';
-import type { ReplicaLimits } from '../replica-api.ts';
+import type { NodeLimits } from '../core-api.ts';
 import { hasTypedSteps, type TxnOperation, type WriteOperation } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isReadOnly, txnCommands, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { limitExceededMessage, type Refusal } from '../validation/validate.ts';
@@ -16,7 +16,7 @@ import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 export function refusalOfReads(
   { then, otherwise }: Extract<WriteOperation, { kind: 'txn' }>,
   state: Pick<StateMachine, 'read'>,
-  { txnReadBytesMax, valueBytesMax }: Pick<ReplicaLimits, 'txnReadBytesMax' | 'valueBytesMax'>,
+  { txnReadBytesMax, valueBytesMax }: Pick<NodeLimits, 'txnReadBytesMax' | 'valueBytesMax'>,
 ): Refusal | null {
   if (hasTypedSteps({ then, otherwise })) return null;
   const sizes = new Map<string, number>();
@@ -46,7 +46,7 @@ export function refusalOfReads(
   return { code: 'TXN_TOO_LARGE', detail };
 }
 
-export function withReadLimit(command: TxnCommand, { txnReadBytesMax }: ReplicaLimits): TxnCommand {
+export function withReadLimit(command: TxnCommand, { txnReadBytesMax }: NodeLimits): TxnCommand {
   return hasTypedSteps(command) ? { ...command, added: { readBytesMax: txnReadBytesMax } } : command;
 }
 
@@ -56,7 +56,7 @@ export function withReadLimit(command: TxnCommand, { txnReadBytesMax }: ReplicaL
  * committed when the retry arrived.
  */
 export function rereadIfResultDropped(
-  partition: Pick<Partition, 'lockedKeyReads' | 'state' | 'turn'>,
+  replica: Pick<Replica, 'lockedKeyReads' | 'state' | 'nodeContext'>,
   command: TxnCommand,
   { waiter, timeoutMs }: { readonly waiter: WriteWaiter; readonly timeoutMs: number | null },
 ): void {
@@ -69,13 +69,13 @@ export function rereadIfResultDropped(
       if (isOpen) tell(last);
       isOpen = false;
     };
-    const { turn, lockedKeyReads } = partition;
+    const { nodeContext, lockedKeyReads } = replica;
     const keys = new Set([...command.compares, ...command.then, ...command.otherwise].map(({ key }) => key));
-    const run = (): void => finish(txnCommands.txn.answer(partition.state, command));
+    const run = (): void => finish(txnCommands.txn.answer(replica.state, command));
     lockedKeyReads.whenReadable((key) => keys.has(key), { run, isOpen: () => isOpen });
     if (timeoutMs !== null)
-      turn.atDeadline(
-        turn.now.monoMs + timeoutMs,
+      nodeContext.atDeadline(
+        nodeContext.now.monoMs + timeoutMs,
         () => isOpen,
         () => finish({ kind: 'timedOut' }),
       );

@@ -1,6 +1,6 @@
 import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
 import { compareStamps, stampToText, valueVersion, type Value } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Change } from '../state/values/feed.ts';
 import { entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
@@ -40,13 +40,13 @@ export function stateEventOf(key: string, value: Value | null, { whole }: WatchT
 }
 
 /** A partition's records and feed can still contain keys that a split has moved to another partition. */
-export function belongsTo({ id, turn: { slices } }: Partition, key: string): boolean {
+export function belongsTo({ id, nodeContext: { slices } }: Replica, key: string): boolean {
   return !slices.isSplit || slices.partitionOf(key) === id;
 }
 
 /** True for a past state of a record that `isPurgeable` names, which a watch must not replay. */
-export function isOutdatedRecord({ state, turn }: Partition, { key, value, stamp }: Change): boolean {
-  if (value === null || !turn.options.isPurgeable(key)) return false;
+export function isOutdatedRecord({ state, nodeContext }: Replica, { key, value, stamp }: Change): boolean {
+  if (value === null || !nodeContext.options.isPurgeable(key)) return false;
   const current = state.read(key)?.value ?? null;
   return current === null || compareStamps(valueVersion(current), stamp) !== 0;
 }
@@ -61,18 +61,18 @@ function storedEventOf({ key, value, stamp, expiresAtMs }: Change): WatchEvent {
 /** A change to deliver. All watchers of the key share one, because building the view of a large value is slow. */
 export class PendingEvent {
   readonly change: Change;
-  readonly #partition: Partition;
+  readonly #replica: Replica;
   #event: WatchEvent | null = null;
   /** The applied index at which `#event` was read. */
   #readAtIndex = -1;
 
-  constructor(partition: Partition, change: Change) {
-    this.#partition = partition;
+  constructor(replica: Replica, change: Change) {
+    this.#replica = replica;
     this.change = change;
   }
 
   get isPurged(): boolean {
-    return this.#partition.state.values.history.isPurged(this.change);
+    return this.#replica.state.values.history.isPurged(this.change);
   }
 
   /**
@@ -82,7 +82,7 @@ export class PendingEvent {
   event(): WatchEvent | null {
     const { key, stamp, typed } = this.change;
     if (!typed) return (this.#event ??= storedEventOf(this.change));
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     if (this.#readAtIndex !== state.applied) {
       this.#readAtIndex = state.applied;
       const current = publishedValue(state.read(key));

@@ -1,5 +1,5 @@
 import { logIndex } from '@skerry/raft';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { decodeChanges, resolveChange, type Change } from '../state/values/feed.ts';
 import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
@@ -9,7 +9,7 @@ import { belongsTo, isWatched, type WatchTarget } from './watch-events.ts';
 
 /** The log entries `first` to `last`, whose changes are in the feed of `source`. */
 export interface FeedRange extends EntryRange {
-  readonly source: Partition;
+  readonly source: Replica;
 }
 
 /**
@@ -17,17 +17,17 @@ export interface FeedRange extends EntryRange {
  * all. A partition created by a split continues the indices of its parent, whose feed keeps the changes from before the
  * split.
  */
-export function feedRanges(partitions: readonly Partition[], partition: Partition, first: number): FeedRange[] | null {
-  const { roots } = partition.turn.slices;
+export function feedRanges(replicas: readonly Replica[], replica: Replica, first: number): FeedRange[] | null {
+  const { roots } = replica.nodeContext.slices;
   const ranges: FeedRange[] = [];
-  let source = partition;
-  let last = partition.state.applied;
+  let source = replica;
+  let last = replica.state.applied;
   while (first < source.state.header.feedFirst) {
     if (source.id < roots) return null;
     const { feedFirst, split } = source.state.header;
     const { id, modulus } = parentOf(source.id, roots);
     const cut = split.cuts.find((one) => one.modulus === modulus);
-    const parent = partitions[id];
+    const parent = replicas[id];
     if (cut?.index !== feedFirst - 1 || parent === undefined || parent.state.applied < cut.index) return null;
     ranges.unshift({ source, first: feedFirst, last });
     source = parent;
@@ -41,13 +41,12 @@ export function feedRanges(partitions: readonly Partition[], partition: Partitio
  * earlier scans found no such changes: watchers of one prefix share quiet spans, and all watchers of single keys share filters.
  */
 export function* readFeed(
-  partition: Partition,
+  replica: Replica,
   ranges: readonly FeedRange[],
   { target, cache }: { readonly target: WatchTarget; readonly cache: ReadCache },
 ): Iterable<{ readonly index: number; readonly changes: readonly Change[] }> {
-  const isIncluded = ({ key }: { readonly key: string }): boolean =>
-    isWatched(key, target) && belongsTo(partition, key);
-  const name = JSON.stringify(['feed', partition.id, target.key, target.within]);
+  const isIncluded = ({ key }: { readonly key: string }): boolean => isWatched(key, target) && belongsTo(replica, key);
+  const name = JSON.stringify(['feed', replica.id, target.key, target.within]);
   const quiet = target.prefix ? cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans()) : new QuietSpans();
   for (const range of target.prefix ? ranges : rangesWithKey(target.key, ranges, cache)) {
     let quietAfter = range.first - 1;

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import type { WatchEvent } from '@skerry/api';
 import { valueStamp, type Stamp } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { userRange } from '../state/stored.ts';
 import type { ScannedRecord } from '../state/values/deleted-ranges.ts';
 import type { AppliedChange } from '../state/values/feed.ts';
@@ -75,15 +75,15 @@ export class WatchState {
   readonly #target: WatchTarget;
   readonly #shared: OverwrittenValues;
   /** The partitions that are not completely sent. The first one is being read, once it has a position. */
-  readonly #unsent: Partition[];
+  readonly #unsent: Replica[];
   readonly #overwritten: Map<string, Overwritten> = new Map();
   /** The last key read from the first partition; null: all were read. */
   #after: string | null = '';
 
-  constructor(target: WatchTarget, partitions: readonly Partition[], shared: OverwrittenValues) {
-    this.positions = Array.from({ length: partitions[0]?.turn.slices.count ?? 0 }, () => null);
+  constructor(target: WatchTarget, replicas: readonly Replica[], shared: OverwrittenValues) {
+    this.positions = Array.from({ length: replicas[0]?.nodeContext.slices.count ?? 0 }, () => null);
     this.#target = target;
-    this.#unsent = [...partitions];
+    this.#unsent = [...replicas];
     this.#shared = shared;
   }
 
@@ -96,12 +96,12 @@ export class WatchState {
   }
 
   /** True if the partition is partly sent. */
-  isReading({ id }: Partition): boolean {
+  isReading({ id }: Replica): boolean {
     return this.#unsent[0]?.id === id && this.positions[id] != null;
   }
 
-  onChange(partition: Partition, change: AppliedChange): void {
-    if (!this.isReading(partition) || this.#overwritten.has(change.key) || !isWithin(change.key, this.#target)) return;
+  onChange(replica: Replica, change: AppliedChange): void {
+    if (!this.isReading(replica) || this.#overwritten.has(change.key) || !isWithin(change.key, this.#target)) return;
     if (this.#after === null || compareText(change.key, this.#after) <= 0) return;
     const value = this.#shared.retain(change);
     this.#overwritten.set(change.key, value);
@@ -143,13 +143,13 @@ export class WatchState {
 
   #readPage(room: PageRoom): WatchEvent[] | null {
     const events: WatchEvent[] = [];
-    for (let partition = this.#unsent[0]; partition !== undefined && hasRoom(room); partition = this.#unsent[0]) {
-      this.positions[partition.id] ??= partition.state.applied;
-      for (const { event, stamp, bytes } of this.#read(partition)) {
+    for (let replica = this.#unsent[0]; replica !== undefined && hasRoom(room); replica = this.#unsent[0]) {
+      this.positions[replica.id] ??= replica.state.applied;
+      for (const { event, stamp, bytes } of this.#read(replica)) {
         if (!hasRoom(room)) return events;
         room.bytes -= bytes;
         if (event === null) continue;
-        if (stamp !== undefined && partition.state.values.history.isPurged({ ...event, stamp })) return null;
+        if (stamp !== undefined && replica.state.values.history.isPurged({ ...event, stamp })) return null;
         room.events--;
         events.push(event);
       }
@@ -164,18 +164,18 @@ export class WatchState {
   }
 
   /** Yields the rest of the partition. A key counts as sent only when the caller requests the next one. */
-  *#read(partition: Partition): Iterable<Pick<Overwritten, 'event' | 'stamp' | 'bytes'>> {
-    const { state } = partition;
+  *#read(replica: Replica): Iterable<Pick<Overwritten, 'event' | 'stamp' | 'bytes'>> {
+    const { state } = replica;
     const { key: watched, prefix } = this.#target;
     if (!prefix) {
-      if (belongsTo(partition, watched))
+      if (belongsTo(replica, watched))
         yield { event: stateEventOf(watched, publishedValue(state.read(watched)), this.#target), bytes: 0 };
       return;
     }
     if (this.#after !== null) {
-      for (const record of recordsAfter(partition, this.#target, this.#after)) {
+      for (const record of recordsAfter(replica, this.#target, this.#after)) {
         const key = record.key.slice(state.keys.userFrom.length);
-        if (!belongsTo(partition, key)) continue;
+        if (!belongsTo(replica, key)) continue;
         yield (
           this.#overwritten.get(key) ?? {
             event: stateEventOf(key, record.decode(), this.#target),
@@ -204,7 +204,7 @@ export class WatchState {
 }
 
 function* recordsAfter(
-  { state }: Partition,
+  { state }: Replica,
   { key, within = [key], whole }: WatchTarget,
   after: string,
 ): Iterable<ScannedRecord> {

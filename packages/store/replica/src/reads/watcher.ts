@@ -1,8 +1,8 @@
 import type { PartitionId } from '@skerry/base';
 import { shareList, type Answer, type ChangesAnswer } from '@skerry/api';
-import type { Partition } from '../partition.ts';
-import type { RequestHandle, WatchPage } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Replica } from '../replica.ts';
+import type { RequestHandle, WatchPage } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { ReadCache } from './read-cache.ts';
 import type { PageRoom } from './watch-state.ts';
 
@@ -54,8 +54,8 @@ export type Page = WatchPage | ChangesAnswer;
 
 /** The interface that `Watches` offers to its watchers. */
 export interface WatchHost {
-  readonly turn: Turn;
-  readonly partitions: readonly Partition[];
+  readonly nodeContext: NodeContext;
+  readonly replicas: readonly Replica[];
   readonly cache: ReadCache;
   /** The watchers that are partway through building a replayed page. They add and remove themselves. */
   readonly replaying: Set<Watcher<unknown>>;
@@ -111,7 +111,7 @@ export abstract class Watcher<Event> {
   }
 
   /** The partition can hold a watched key. */
-  abstract isSource(partition: Partition): boolean;
+  abstract isSource(replica: Replica): boolean;
 
   /** True if the watcher queues the changes of this entry. */
   abstract accepts(changes: EntryChanges<Event>): boolean;

@@ -1,11 +1,11 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ChangesOperation } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { eventSize, latestEvents, type RevisionEvent } from '../state/history/replay.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import { writesOf } from '../state/transactions/cross-partition-txn.ts';
-import type { RequestHandle } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { RequestHandle } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { CursorFormatter, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
 import { FeedWatcher, type FeedHost, type WatchOperation } from './feed-watcher.ts';
@@ -64,8 +64,8 @@ interface HistoryMark {
  */
 export class Watches {
   readonly local: LocalWatches;
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #host: FeedHost;
   readonly #byHandle: Map<RequestHandle, FeedWatcher | RevisionWatcher> = new Map();
   readonly #feedWatchers: WatchIndex<FeedWatcher> = new WatchIndex();
@@ -77,8 +77,8 @@ export class Watches {
   readonly #periodic: Set<RevisionWatcher> = new Set();
   /** Whole watchers whose client has seen positions that this node may lack. */
   readonly #awaitingFinal: Set<FeedWatcher> = new Set();
-  readonly #contact: LeaderContact = new LeaderContact((partition) => {
-    for (const watcher of this.#byHandle.values()) if (watcher.isSource(partition)) this.#forcePage(watcher);
+  readonly #contact: LeaderContact = new LeaderContact((replica) => {
+    for (const watcher of this.#byHandle.values()) if (watcher.isSource(replica)) this.#forcePage(watcher);
   });
   #checkedMs = 0;
   /** The epoch in which the open watches got their positions. */
@@ -86,16 +86,16 @@ export class Watches {
   /** Valid while there are watchers of revisions. */
   #mark: HistoryMark = { revision: 0, discontinuities: 0 };
 
-  constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
-    this.#turn = turn;
-    this.#partitions = partitions;
-    this.#epoch = turn.epoch.value;
-    this.local = new LocalWatches(turn, partitions);
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], cache: ReadCache) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
+    this.#epoch = nodeContext.epoch.value;
+    this.local = new LocalWatches(nodeContext, replicas);
     this.#host = {
-      turn,
-      partitions,
+      nodeContext,
+      replicas,
       cache,
-      cursors: new CursorFormatter(turn),
+      cursors: new CursorFormatter(nodeContext),
       lastLivePage: null,
       txnMarks: new TxnMarks(),
       report: (watcher) => this.#forcePage(watcher),
@@ -122,7 +122,7 @@ export class Watches {
     operation: Omit<WatchOperation, 'kind'>,
     scope: ReadonlySet<PartitionId> | null = null,
   ): boolean {
-    const { options, slices } = this.#turn;
+    const { options, slices } = this.#nodeContext;
     const { key, prefix, whole, cursor, pendingKeys } = operation;
     const within = narrowedTo(whole?.prefixes ?? [], operation);
     const positions =
@@ -134,7 +134,7 @@ export class Watches {
         ? new FeedWatcher(this.#host, handle, start)
         : new LocalWatcher(this.#host, handle, { ...start, pendingKeys, events: this.local.events });
     if (watcher instanceof LocalWatcher) this.local.add(watcher);
-    if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#turn))) watcher.beginReset();
+    if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#nodeContext))) watcher.beginReset();
     else if (cursor !== null) watcher.verifyCursor();
     this.#byHandle.set(handle, watcher);
     this.#feedWatchers.add(watcher, watcher);
@@ -146,7 +146,7 @@ export class Watches {
 
   /** The region must have one partition, with history. */
   startChanges(handle: RequestHandle, operation: ChangesOperation): void {
-    this.#mark = markOf(this.#partitions[0] as Partition);
+    this.#mark = markOf(this.#replicas[0] as Replica);
     const watcher = new RevisionWatcher(this.#host, handle, operation);
     this.#byHandle.set(handle, watcher);
     this.#revisionWatchers.add(operation, watcher);
@@ -195,7 +195,7 @@ export class Watches {
   detachWatches(
     partition: PartitionId | null,
   ): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     if (partition !== null) this.#host.txnMarks.forget(partition);
     if ((partition ?? 0) === 0)
       for (const watcher of this.#revisionWatchers.all)
@@ -229,10 +229,10 @@ export class Watches {
   }
 
   tick(): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
-    for (const partition of this.#partitions) this.#contact.check(partition);
+    for (const replica of this.#replicas) this.#contact.check(replica);
     this.local.checkDeadlines();
     for (const { progress } of this.#awaitingFinal) progress?.tick();
     for (const { handle, sentMs, operation } of this.#periodic)
@@ -244,47 +244,47 @@ export class Watches {
     }
   }
 
-  onApplied(partition: Partition, batch: AppliedBatch): void {
-    this.#host.txnMarks.onApplied(partition, batch);
-    if (this.#feedWatchers.all.size > 0) this.#offerFeed(partition, batch);
+  onApplied(replica: Replica, batch: AppliedBatch): void {
+    this.#host.txnMarks.onApplied(replica, batch);
+    if (this.#feedWatchers.all.size > 0) this.#offerFeed(replica, batch);
     this.local.onApplied(batch);
-    if (this.#revisionWatchers.all.size > 0 && partition.id === 0) this.#offerRevisions(partition, batch);
+    if (this.#revisionWatchers.all.size > 0 && replica.id === 0) this.#offerRevisions(replica, batch);
   }
 
   /**
    * Handles a snapshot that replaced the partition's state. This node has not seen the changes that the snapshot
    * skipped.
    */
-  onSnapshotInstalled(partition: Partition): void {
-    this.#host.txnMarks.forget(partition.id);
-    for (const watcher of this.#feedWatchers.all) watcher.onSnapshotInstalled(partition);
+  onSnapshotInstalled(replica: Replica): void {
+    this.#host.txnMarks.forget(replica.id);
+    for (const watcher of this.#feedWatchers.all) watcher.onSnapshotInstalled(replica);
     this.local.touchAll();
-    if (partition.id === 0) this.#restartRevisions(partition);
+    if (replica.id === 0) this.#restartRevisions(replica);
   }
 
   /** The entry after the partition's applied index was undone, so no watcher may get its changes. */
-  onRolledBack(partition: Partition): void {
+  onRolledBack(replica: Replica): void {
     const isUndone = ({ origin }: EntryChanges<unknown>): boolean =>
-      origin.partition === partition.id && origin.index > partition.state.applied;
+      origin.partition === replica.id && origin.index > replica.state.applied;
     for (const watcher of this.#feedWatchers.all) {
       // A watcher that is sending the current state reads it from the replaced object.
-      if (watcher.state !== null) watcher.onSnapshotInstalled(partition);
+      if (watcher.state !== null) watcher.onSnapshotInstalled(replica);
       else if (watcher.queued.some(isUndone)) watcher.fallBackToReplay();
     }
-    if (partition.id === 0) this.#restartRevisions(partition);
+    if (replica.id === 0) this.#restartRevisions(replica);
   }
 
   /** Sends pages while the turn has time, to the longest-waiting watchers first. */
   flush(): void {
-    if (this.#epoch !== this.#turn.epoch.value) {
-      this.#epoch = this.#turn.epoch.value;
+    if (this.#epoch !== this.#nodeContext.epoch.value) {
+      this.#epoch = this.#nodeContext.epoch.value;
       // A node can learn the epoch after it has accepted cursors of an earlier one.
       for (const watcher of this.#feedWatchers.all)
         if (watcher.isResumed && watcher.state === null) watcher.beginReset();
     }
     for (const watcher of [...this.#sendQueue]) {
       this.#sendPage(watcher);
-      if (!this.#turn.mayRespond || !this.#turn.hasTime()) break;
+      if (!this.#nodeContext.mayRespond || !this.#nodeContext.hasTime()) break;
     }
     this.#forgetSharedPages();
   }
@@ -294,44 +294,43 @@ export class Watches {
     this.local.events.clear();
   }
 
-  #offerFeed(partition: Partition, batch: AppliedBatch): void {
+  #offerFeed(replica: Replica, batch: AppliedBatch): void {
     const byGroup: ChangesByGroup<PendingEvent> = new Map();
-    const origin = { partition: partition.id, index: batch.index, revisionBefore: 0 };
+    const origin = { partition: replica.id, index: batch.index, revisionBefore: 0 };
     for (const change of batch.changes) {
       const groups = this.#feedWatchers.matching(change.key);
-      if (groups.length === 0 || !belongsTo(partition, change.key)) continue;
+      if (groups.length === 0 || !belongsTo(replica, change.key)) continue;
       const bytes = eventOverheadBytes + change.key.length + (change.value?.length ?? 0);
-      addChange(byGroup, groups, { origin, event: new PendingEvent(partition, change), bytes });
+      addChange(byGroup, groups, { origin, event: new PendingEvent(replica, change), bytes });
     }
     // A whole watcher must also learn of a transaction's part that changed nothing, such as a delete of a missing key.
     for (const { txn, branch } of batch.txnParts)
       for (const write of writesOf(txn, branch))
-        if (write.partition === partition.id)
+        if (write.partition === replica.id)
           for (const watchers of this.#feedWatchers.matching(write.key)) changesOf(byGroup, watchers, origin);
     this.#offer(byGroup);
-    if (this.#host.sendingState.size > 0) this.#retainOverwritten(partition, batch);
+    if (this.#host.sendingState.size > 0) this.#retainOverwritten(replica, batch);
     if (batch.index % progressEveryEntries !== 0) return;
-    for (const watcher of this.#feedWatchers.all)
-      if (watcher.scope?.has(partition.id) === true) this.#forcePage(watcher);
+    for (const watcher of this.#feedWatchers.all) if (watcher.scope?.has(replica.id) === true) this.#forcePage(watcher);
   }
 
-  #offerRevisions(partition: Partition, { index }: AppliedBatch): void {
-    const mark = markOf(partition);
-    if (mark.discontinuities !== this.#mark.discontinuities) return this.#restartRevisions(partition);
+  #offerRevisions(replica: Replica, { index }: AppliedBatch): void {
+    const mark = markOf(replica);
+    if (mark.discontinuities !== this.#mark.discontinuities) return this.#restartRevisions(replica);
     const byGroup: ChangesByGroup<RevisionEvent> = new Map();
-    const origin = { partition: partition.id, index, revisionBefore: this.#mark.revision };
-    for (const event of latestEvents(partition.state, (key) => this.#revisionWatchers.matching(key).length > 0))
+    const origin = { partition: replica.id, index, revisionBefore: this.#mark.revision };
+    for (const event of latestEvents(replica.state, (key) => this.#revisionWatchers.matching(key).length > 0))
       addChange(byGroup, this.#revisionWatchers.matching(event.change.key), { origin, event, bytes: eventSize(event) });
     this.#offer(byGroup);
     this.#mark = mark;
   }
 
-  #restartRevisions(partition: Partition): void {
+  #restartRevisions(replica: Replica): void {
     for (const watcher of this.#revisionWatchers.all) {
       watcher.restartAfter(this.#mark.revision);
       this.#wake(watcher);
     }
-    this.#mark = markOf(partition);
+    this.#mark = markOf(replica);
   }
 
   #offer<Event>(byGroup: ChangesByGroup<Event>): void {
@@ -346,14 +345,14 @@ export class Watches {
     }
   }
 
-  #retainOverwritten(partition: Partition, { changes }: AppliedBatch): void {
+  #retainOverwritten(replica: Replica, { changes }: AppliedBatch): void {
     const { overwritten, sendingState } = this.#host;
     for (const change of changes) {
-      if (!belongsTo(partition, change.key)) continue;
+      if (!belongsTo(replica, change.key)) continue;
       for (const watchers of this.#feedWatchers.matching(change.key))
-        for (const { state } of watchers) state?.onChange(partition, change);
+        for (const { state } of watchers) state?.onChange(replica, change);
     }
-    const { logKeepBytes } = this.#turn.options.limits;
+    const { logKeepBytes } = this.#nodeContext.options.limits;
     if (overwritten.bytes <= logKeepBytes) return;
     const retained = ({ state }: FeedWatcher): number => state?.retainedBytes ?? 0;
     for (const watcher of [...sendingState].sort((a, b) => retained(b) - retained(a))) {
@@ -363,23 +362,23 @@ export class Watches {
   }
 
   #sendPage(watcher: Watcher<unknown>): void {
-    const bytes = Math.min(pageBytesMax, this.#turn.options.limits.snapshotChunkBytes);
+    const bytes = Math.min(pageBytesMax, this.#nodeContext.options.limits.snapshotChunkBytes);
     const page = watcher.nextPage({ events: pageEventsMax, bytes });
     this.#sendQueue.delete(watcher);
     if (page !== null) {
       watcher.isReportDue = false;
       watcher.isWaiting = awaitsReady(page);
-      watcher.sentMs = this.#turn.now.monoMs;
+      watcher.sentMs = this.#nodeContext.now.monoMs;
       if (watcher.queued.length > 0 && watcher.isWaiting) this.#backedUp.add(watcher);
       const isBehind = this.#hasLaggingSource(watcher);
-      this.#turn.countResponse(pageBytes(page));
-      this.#turn.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
+      this.#nodeContext.countResponse(pageBytes(page));
+      this.#nodeContext.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
     }
     if (watcher.hasWork) this.#wake(watcher);
   }
 
   #hasLaggingSource(watcher: Watcher<unknown>): boolean {
-    for (const one of this.#partitions) if (this.#contact.isBehind(one) && watcher.isSource(one)) return true;
+    for (const one of this.#replicas) if (this.#contact.isBehind(one) && watcher.isSource(one)) return true;
     return false;
   }
 
@@ -395,11 +394,11 @@ export class Watches {
 
   #end({ handle }: Watcher<unknown>, answer: Answer): void {
     this.stop(handle);
-    this.#turn.answer(handle, answer);
+    this.#nodeContext.answer(handle, answer);
   }
 
   #appliedPositions(): CursorPositions {
-    return this.#partitions.map(({ id, state }) => (this.#turn.slices.has(id) ? state.applied : null));
+    return this.#replicas.map(({ id, state }) => (this.#nodeContext.slices.has(id) ? state.applied : null));
   }
 }
 
@@ -432,7 +431,7 @@ function pageBytes({ events }: Page): number {
   return bytes;
 }
 
-function markOf({ state }: Partition): HistoryMark {
+function markOf({ state }: Replica): HistoryMark {
   const { meta, purges } = state.values.history;
   return { revision: meta.revision, discontinuities: meta.generation + meta.restoredRevision + purges.addedCount };
 }

@@ -1,6 +1,6 @@
 import type { After, Causality, WholeRequest } from '@skerry/api';
 import { isOrderMark } from '../offline/session-marks.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isGone } from '../state/regions/ended-logs.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { isWatched, type WatchTarget } from './watch-events.ts';
@@ -20,26 +20,26 @@ export class PartitionProgress {
   readonly #host: ProgressHost;
   readonly #startMs: number;
   /** Partitions that have caught up with their leader, and may still receive positions of `seen`. */
-  readonly #awaited: Set<Partition> = new Set();
+  readonly #awaited: Set<Replica> = new Set();
   #synced: number[] = [];
   #final: number[] = [];
 
   constructor(
     target: WatchTarget & { readonly whole: WholeRequest },
-    partitions: readonly Partition[],
+    replicas: readonly Replica[],
     host: ProgressHost,
   ) {
     const { sync, seen } = (this.#request = target.whole);
     this.#host = host;
-    this.#startMs = partitions[0]?.turn.now.monoMs ?? 0;
-    for (const partition of partitions) {
+    this.#startMs = replicas[0]?.nodeContext.now.monoMs ?? 0;
+    for (const replica of replicas) {
       const { isOpen } = host;
       const run = (): void => {
-        this.#synced.push(partition.id);
+        this.#synced.push(replica.id);
         host.onProgress();
       };
-      if (sync) partition.lockedKeyReads.whenReadable((key) => isWatched(key, target), { run, isOpen });
-      if (seen.length > 0) partition.linearize({ serve: () => this.#awaited.add(partition), isOpen });
+      if (sync) replica.lockedKeyReads.whenReadable((key) => isWatched(key, target), { run, isOpen });
+      if (seen.length > 0) replica.linearize({ serve: () => this.#awaited.add(replica), isOpen });
     }
   }
 
@@ -48,10 +48,10 @@ export class PartitionProgress {
   }
 
   tick(): void {
-    for (const partition of this.#awaited) {
-      if (mayStillArrive(partition, this.#request.seen, this.#startMs + heartbeatDelayMs)) continue;
-      this.#awaited.delete(partition);
-      this.#final.push(partition.id);
+    for (const replica of this.#awaited) {
+      if (mayStillArrive(replica, this.#request.seen, this.#startMs + heartbeatDelayMs)) continue;
+      this.#awaited.delete(replica);
+      this.#final.push(replica.id);
       this.#host.onProgress();
     }
   }
@@ -65,9 +65,9 @@ export class PartitionProgress {
 }
 
 /** See `StatePart.mayBeLost`. */
-export function mayBeLost(partition: Partition, seen: After['partitions']): boolean {
-  const { header, regions } = partition.state;
-  return (missingOf(partition, seen) ?? []).some(({ origin }) => {
+export function mayBeLost(replica: Replica, seen: After['partitions']): boolean {
+  const { header, regions } = replica.state;
+  return (missingOf(replica, seen) ?? []).some(({ origin }) => {
     // This replica only lags behind its leader.
     if (isOrderMark(origin)) return false;
     const region = header.origins.get(origin)?.region;
@@ -76,16 +76,16 @@ export function mayBeLost(partition: Partition, seen: After['partitions']): bool
 }
 
 /** See `StatePart.hasRetiredSeen`. It checks all of the node's partitions, because the watched ones may have had no writes. */
-export function hasRetiredAny(partitions: readonly Partition[], seen: After['partitions']): boolean {
-  return partitions.some(({ id, turn, state: { header } }) => {
+export function hasRetiredAny(replicas: readonly Replica[], seen: After['partitions']): boolean {
+  return replicas.some(({ id, nodeContext, state: { header } }) => {
     if (header.retired === undefined) return false;
-    const wanted = seen.find((one) => one.partition === id % turn.slices.roots);
+    const wanted = seen.find((one) => one.partition === id % nodeContext.slices.roots);
     return wanted?.positions.some(({ origin }) => isRetired(header, origin)) === true;
   });
 }
 
-function missingOf({ id, turn, causality }: Partition, seen: After['partitions']): Causality['positions'] | null {
-  const wanted = seen.find((one) => one.partition === id % turn.slices.roots);
+function missingOf({ id, nodeContext, causality }: Replica, seen: After['partitions']): Causality['positions'] | null {
+  const wanted = seen.find((one) => one.partition === id % nodeContext.slices.roots);
   return wanted === undefined ? [] : causality.unappliedPositions(wanted);
 }
 
@@ -93,10 +93,10 @@ function missingOf({ id, turn, causality }: Partition, seen: After['partitions']
  * False if the partition has all of `seen` that still exists. A missing entry is lost for good when every region that is not evicted
  * has reported, since `sinceMs`, that it has no more of that log than this region.
  */
-function mayStillArrive(partition: Partition, seen: After['partitions'], sinceMs: number): boolean {
-  const { turn, state, links } = partition;
-  if (!turn.isSynchronized) return true;
-  const missing = missingOf(partition, seen);
+function mayStillArrive(replica: Replica, seen: After['partitions'], sinceMs: number): boolean {
+  const { nodeContext, state, links } = replica;
+  if (!nodeContext.isSynchronized) return true;
+  const missing = missingOf(replica, seen);
   if (missing === null) return true;
   if (missing.length === 0) return false;
   return [...state.header.regions.keys()].some((region) => {

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { featuresPull } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../messages/announcement.ts';
@@ -24,19 +24,19 @@ interface SentAnnouncement {
  * nodes of this region. A change is announced at once. The regular repetition is left to the beats, where they arrive.
  */
 export class Announcements {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** The regions whose leader has announced that it is on the current merge rule. One of 0.7 also announces itself before that. */
   readonly switched: Set<RegionId> = new Set();
   readonly #sent: Map<RegionId, SentAnnouncement> = new Map();
 
-  constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#replica = replica;
     this.#send = send;
   }
 
   receive(from: RegionId, message: AnnouncementMessage): void {
-    const { regionVersions, now } = this.#partition.turn;
+    const { regionVersions, now } = this.#replica.nodeContext;
     // At cluster version 0.3, a region first sends its features in a special `pull`, where `again` stands for `hasCausalMerge`.
     if (message.kind === 'announcement') regionVersions.recordAnnouncement(from, message.fields, now.monoMs);
     else regionVersions.recordFeatures(from, now.monoMs);
@@ -44,14 +44,15 @@ export class Announcements {
   }
 
   tick(beats: Beats): void {
-    const { turn, state } = this.#partition;
+    const { nodeContext, state } = this.#replica;
     if (state.header.regions.size === 0) return;
     const fingerprint = this.#fingerprint();
     let fields: Announcement | undefined;
     for (const region of state.header.regions.keys()) {
       const sent = this.#sent.get(region);
-      const elapsedMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
-      const isChanged = sent?.fingerprint !== fingerprint || sent.isKnown !== (turn.regionVersions.of(region) !== null);
+      const elapsedMs = nodeContext.now.monoMs - (sent?.atMs ?? -Infinity);
+      const isChanged =
+        sent?.fingerprint !== fingerprint || sent.isKnown !== (nodeContext.regionVersions.of(region) !== null);
       const isDue = elapsedMs >= announceEveryMs && !beats.isAcknowledgedBy(region);
       if (isDue || (isChanged && elapsedMs >= checkEveryMs)) this.announce(region, (fields ??= this.own()));
     }
@@ -59,10 +60,10 @@ export class Announcements {
 
   /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
   announce(region: RegionId, fields: Announcement = this.own()): void {
-    const { turn, regionState } = this.#partition;
-    const other = turn.regionVersions.of(region);
+    const { nodeContext, regionState } = this.#replica;
+    const other = nodeContext.regionVersions.of(region);
     const isKnown = other !== null;
-    this.#sent.set(region, { fingerprint: this.#fingerprint(), isKnown, atMs: turn.now.monoMs });
+    this.#sent.set(region, { fingerprint: this.#fingerprint(), isKnown, atMs: nodeContext.now.monoMs });
     const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
     if (isFinal || isKnown) this.#send(region, { kind: 'announcement', fields });
@@ -70,9 +71,9 @@ export class Announcements {
   }
 
   own(): Announcement {
-    const { id, turn, regionState } = this.#partition;
+    const { id, nodeContext, regionState } = this.#replica;
     const { clusterVersion, config } = regionState.header;
-    const lineage = turn.versions.lineageOfRegion(config.voters);
+    const lineage = nodeContext.versions.lineageOfRegion(config.voters);
     const common = { clusterVersion, lineage, hasCausalMerge: true } as const;
     if (id !== 0) return common;
     return {
@@ -84,9 +85,9 @@ export class Announcements {
 
   /** Changes when the other region should not have to wait for the next regular announcement. */
   #fingerprint(): string {
-    const { turn, regionState } = this.#partition;
+    const { nodeContext, regionState } = this.#replica;
     const { clusterVersion, config } = regionState.header;
-    const lineage = turn.versions.lineageOfRegion(config.voters);
+    const lineage = nodeContext.versions.lineageOfRegion(config.voters);
     return `${clusterVersion.release} ${clusterVersion.isOrdered} ${lineage}`;
   }
 }

@@ -1,6 +1,6 @@
 import { assertPresent, compareText, type RegionId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, stampZero, valueStamp, type Digest, type Value } from '@skerry/crdt';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes } from '../state/command.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
@@ -84,7 +84,7 @@ export class Exchange {
   /** The last time that a response or a proposal was accepted. */
   progressMs: number;
   mergedCount = 0;
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #options: ExchangeOptions;
   /** Its `collected` follows the pages. */
   #digests: Digests | null = null;
@@ -109,13 +109,13 @@ export class Exchange {
   /** False if the next page could not pass {@link #acceptPage} after an interruption. */
   #isResumable = true;
 
-  constructor(partition: PartitionCore, options: ExchangeOptions) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, options: ExchangeOptions) {
+    this.#replica = replica;
     this.#options = options;
     this.peer = options.peer;
     this.comparison = options.comparison;
-    this.request = new OpenRequest(partition.turn, options.send);
-    this.progressMs = partition.turn.now.monoMs;
+    this.request = new OpenRequest(replica.nodeContext, options.send);
+    this.progressMs = replica.nodeContext.now.monoMs;
   }
 
   /** True while the exchange waits for a response, or a comparison for log entries. */
@@ -142,18 +142,18 @@ export class Exchange {
     if (message.exchange !== this.#options.number || this.request.repeatIfLost(message)) return;
     if (`${message.kind}Ask` !== this.request.kind || !this.#accept(message)) return;
     this.request.close();
-    this.progressMs = this.#partition.turn.now.monoMs;
+    this.progressMs = this.#replica.nodeContext.now.monoMs;
   }
 
   /** Returns true if no command is left. A suspended exchange proposes its commands too, so that they do not age. */
   proposeQueued(): boolean {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     if (this.#queued.length === 0) return true;
     if (this.comparison !== null && !covers(state.regions.positions(), this.#pagePositions)) return false;
     while (this.#queued.length > 0) {
       if (!this.#options.propose(this.#queued[0] as QueuedCommand)) return false;
       this.#queued.shift();
-      this.progressMs = turn.now.monoMs;
+      this.progressMs = nodeContext.now.monoMs;
     }
     return true;
   }
@@ -208,7 +208,7 @@ export class Exchange {
   }
 
   #compareDigests(digests: Digests): void {
-    const { header, values } = this.#partition.state;
+    const { header, values } = this.#replica.state;
     // Regions that have never collected a tombstone have discarded the same writes.
     if (this.comparison !== null && compareStamps(stampMax(digests.collected, header.collected), stampZero) === 0)
       return this.#complete(digests);
@@ -223,7 +223,7 @@ export class Exchange {
     const last = purges.at(-1)?.key ?? null;
     if (after !== this.#purgesAfter || (last !== null && compareText(last, after) <= 0)) return false;
     this.#purgesAfter = last;
-    const missing = purges.filter((purge) => !this.#partition.state.values.history.purges.covers(purge));
+    const missing = purges.filter((purge) => !this.#replica.state.values.history.purges.covers(purge));
     if (missing.length > 0)
       this.#queued.push({ bytes: commandBytes({ kind: 'adoptPurges', purges: missing }), values: null });
     return true;
@@ -256,7 +256,7 @@ export class Exchange {
 
   #compareKeys(page: KeysPage, buckets: ReadonlySet<number>): void {
     const { after, keys, next } = page;
-    const own = ownKeys(this.#partition, { after, until: next, buckets });
+    const own = ownKeys(this.#replica, { after, until: next, buckets });
     this.#keysPage = null;
     // If this region has far more keys in the page's range, the rest of the page is requested again.
     this.#after = own.until;
@@ -274,7 +274,7 @@ export class Exchange {
 
   #acceptValues(page: ValuesPage): boolean {
     const { values, fields } = page;
-    const { header } = this.#partition.state;
+    const { header } = this.#replica.state;
     // The page may have attributes that this partition cannot store yet. It repeats the request, and has usually been finalized by
     // then.
     if ((fields?.release ?? 0) > header.clusterVersion.release) return false;
@@ -299,7 +299,7 @@ export class Exchange {
     if (this.comparison !== null) return !this.#isRecentRegister(decodeAttributedValue(value).value);
     if (!this.#options.isRemovalsOnly) return true;
     // A much smaller value counts as a removal, such as a set that has lost most of its members.
-    const isSmaller = 2 * value.length <= this.#partition.state.values.records.storedBytes(key);
+    const isSmaller = 2 * value.length <= this.#replica.state.values.records.storedBytes(key);
     return isSmaller || isTombstone(decodeAttributedValue(value).value);
   }
 
@@ -307,8 +307,8 @@ export class Exchange {
   #queueValues(given: PageValues, page: KeysPage | ValuesPage): void {
     this.#pagePositions = positionMap(page.positions);
     const positions = laterPositions(this.#pagePositions, page.fields?.ahead ?? new Map());
-    const { records } = this.#partition.state.values;
-    const bytesMax = Math.min(commandBytesMax, uncheckedBytesMax(this.#partition.turn));
+    const { records } = this.#replica.state.values;
+    const bytesMax = Math.min(commandBytesMax, uncheckedBytesMax(this.#replica.nodeContext));
     let part: PageValues[number][] = [];
     let bytes = 0;
     for (const one of given) {
@@ -326,8 +326,8 @@ export class Exchange {
 
   /** A merge moves the value that it replaces into the history. That matters only on a disk that can fill up. */
   #historyBytesOf(key: string): number {
-    const { state, turn } = this.#partition;
-    const matters = state.header.history.isEnabled && Number.isFinite(uncheckedBytesMax(turn));
+    const { state, nodeContext } = this.#replica;
+    const matters = state.header.history.isEnabled && Number.isFinite(uncheckedBytesMax(nodeContext));
     return matters ? state.values.records.storedBytes(key) : 0;
   }
 
@@ -358,9 +358,9 @@ export class Exchange {
 
   /** A comparison examines only the keys whose value here may have lost to a collected tombstone elsewhere. */
   #isExamined(key: string): boolean {
-    if (this.#options.isRemovalsOnly) return this.#partition.state.values.records.storedBytes(key) > 0;
+    if (this.#options.isRemovalsOnly) return this.#replica.state.values.records.storedBytes(key) > 0;
     if (this.comparison === null) return true;
-    const own = this.#partition.state.read(key)?.value;
+    const own = this.#replica.state.read(key)?.value;
     return own !== undefined && !isTombstone(own) && !this.#isRecentRegister(own);
   }
 
@@ -369,12 +369,12 @@ export class Exchange {
    * merging an earlier state of it would record a conflict that never happened.
    */
   #isRecentRegister(value: Value): boolean {
-    const collected = stampMax(this.#partition.state.header.collected, this.#digests?.collected ?? stampZero);
+    const collected = stampMax(this.#replica.state.header.collected, this.#digests?.collected ?? stampZero);
     return value.parts.every(({ type }) => type === 'register') && compareStamps(valueStamp(value), collected) > 0;
   }
 
   #differs(key: string, digest: Digest): boolean {
-    const own = this.#partition.state.read(key);
+    const own = this.#replica.state.read(key);
     if (own === null) return true;
     const { high, low } = listedDigest(key, own.value);
     return high !== digest.high || low !== digest.low;

@@ -1,6 +1,6 @@
 import { crc32 } from '@skerry/base';
 import { isTombstone, valueDigest, type Digest, type Value } from '@skerry/crdt';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { encoded, keyValue } from '../state/record.ts';
 import { userRange } from '../state/stored.ts';
 import { bucketOf } from '../state/values/digests.ts';
@@ -29,7 +29,7 @@ export function listedDigest(key: string, value: Value): Digest {
 
 /** Reads a page of about `bytesMax` of the keys after `after`: the keys in these buckets, and the tombstones of all buckets. */
 export function readKeys(
-  { state }: PartitionCore,
+  { state }: ReplicaContext,
   { after, buckets, bytesMax }: { after: string; buckets: ReadonlySet<number>; bytesMax: number },
 ): Pick<KeysPage, 'keys' | 'next'> {
   const found: { key: string; digest: Digest }[] = [];
@@ -53,7 +53,7 @@ export function readKeys(
  * `until` is the last key scanned.
  */
 export function ownKeys(
-  { state }: PartitionCore,
+  { state }: ReplicaContext,
   { after, until, buckets }: { after: string; until: string | null; buckets: ReadonlySet<number> },
 ): { readonly keys: readonly string[]; readonly until: string | null } {
   const names = state.keys;

@@ -1,4 +1,4 @@
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { LinkMessage } from './link-message.ts';
 
 export type ExchangeRequest = Extract<LinkMessage, { kind: 'digestsAsk' | 'purgesAsk' | 'keysAsk' | 'valuesAsk' }>;
@@ -20,7 +20,7 @@ export function isProbe(request: ExchangeRequest): boolean {
  * is it repeated (I29).
  */
 export class OpenRequest {
-  readonly #turn: Pick<Turn, 'now' | 'options'>;
+  readonly #nodeContext: Pick<NodeContext, 'now' | 'options'>;
   readonly #send: (message: LinkMessage) => void;
   #message: ExchangeRequest | null = null;
   /** Counts the transmissions of all requests. A probe names the one that it follows. */
@@ -28,8 +28,8 @@ export class OpenRequest {
   #backoffFactor = 1;
   #probeAtMs = 0;
 
-  constructor(turn: Pick<Turn, 'now' | 'options'>, send: (message: LinkMessage) => void) {
-    this.#turn = turn;
+  constructor(nodeContext: Pick<NodeContext, 'now' | 'options'>, send: (message: LinkMessage) => void) {
+    this.#nodeContext = nodeContext;
     this.#send = send;
   }
 
@@ -49,7 +49,7 @@ export class OpenRequest {
   }
 
   probeIfDue(): void {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     if (this.#message === null || now.monoMs < this.#probeAtMs) return;
     this.#probeAtMs = now.monoMs + options.timing.linkRetryMs;
     this.#send({ kind: 'purgesAsk', exchange: this.#message.exchange, after: this.#probeKey });
@@ -68,7 +68,7 @@ export class OpenRequest {
   }
 
   #transmit(message: ExchangeRequest): void {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     this.#sendCount++;
     this.#probeAtMs = now.monoMs + this.#backoffFactor * options.timing.linkRetryMs;
     this.#send(message);

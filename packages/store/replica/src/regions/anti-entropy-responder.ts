@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 import { readKeys } from './anti-entropy-keys.ts';
 import type { ExchangeRequest } from './anti-entropy-requests.ts';
@@ -25,14 +25,14 @@ interface SentPages {
 
 /** The responding side of anti-entropy (see `Exchange`): serves another region's requests from the current state. */
 export class AntiEntropyResponder {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #sentPages: Map<RegionId, SentPages> = new Map();
   /** The last exchange of each region to which this leader has sent digests. It outlasts the connection. */
   readonly #exchanges: Map<RegionId, number> = new Map();
 
-  constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#replica = replica;
     this.#send = send;
   }
 
@@ -47,7 +47,7 @@ export class AntiEntropyResponder {
   }
 
   answer(from: RegionId, message: ExchangeRequest): void {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const { exchange } = message;
     switch (message.kind) {
       case 'digestsAsk': {
@@ -69,8 +69,8 @@ export class AntiEntropyResponder {
       }
       case 'keysAsk': {
         const { after } = message;
-        const bytesMax = turn.link.windowOf(from).answerBytes;
-        const page = readKeys(this.#partition, { after, buckets: new Set(message.buckets), bytesMax });
+        const bytesMax = nodeContext.link.windowOf(from).answerBytes;
+        const page = readKeys(this.#replica, { after, buckets: new Set(message.buckets), bytesMax });
         return this.#send(from, { kind: 'keys', exchange, after, ...page, ...this.#pageHeader(from, exchange) });
       }
       case 'valuesAsk':
@@ -79,9 +79,9 @@ export class AntiEntropyResponder {
   }
 
   #sendValues(from: RegionId, message: ValuesAsk): void {
-    const { state, turn } = this.#partition;
-    const { monoMs } = turn.now;
-    const window = turn.link.windowOf(from);
+    const { state, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
+    const window = nodeContext.link.windowOf(from);
     const pages: SentPages = this.#sentPages.get(from) ?? { flow: window.newFlow(), count: 0, lastRequest: null };
     this.#sentPages.set(from, pages);
     const isRepeated =
@@ -100,7 +100,7 @@ export class AntiEntropyResponder {
       if (bytes > window.answerBytes) break;
     }
     // Otherwise `PageTransfers` accounts for a large page.
-    if (!turn.regionVersions.readsParts(from)) pages.flow.recordSend(++pages.count, bytes, monoMs);
+    if (!nodeContext.regionVersions.readsParts(from)) pages.flow.recordSend(++pages.count, bytes, monoMs);
     this.#send(from, {
       kind: 'values',
       exchange: message.exchange,
@@ -114,7 +114,7 @@ export class AntiEntropyResponder {
     to: RegionId,
     exchange: number,
   ): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     const positions = regions.list();
     if (!isAtLeast(header.clusterVersion, 4)) return { positions };
     const ahead = regions.positionsAhead();

@@ -1,5 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import type { Command } from '../state/command.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
@@ -62,7 +62,7 @@ interface AntiEntropyParts {
 export class AntiEntropy {
   /** Called when an exchange has taken the removals that `region` had applied at `positions`. */
   onRemovalsTaken: (region: RegionId, positions: Positions) => void = () => {};
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #parts: AntiEntropyParts;
   /** Oldest first. */
   readonly #slots: Map<RegionId, Slot> = new Map();
@@ -75,8 +75,8 @@ export class AntiEntropy {
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, parts: AntiEntropyParts) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, parts: AntiEntropyParts) {
+    this.#replica = replica;
     this.#parts = parts;
     parts.logReceiver.onPropose = (origin, first, entries) => this.#onEntriesProposed(origin, first, entries);
   }
@@ -95,14 +95,14 @@ export class AntiEntropy {
   }
 
   #describe({ exchange: { peer, mergedCount, outcome }, startedMs }: Slot): CatchUp {
-    const { id, turn } = this.#partition;
-    const elapsedMs = turn.now.monoMs - startedMs;
+    const { id, nodeContext } = this.#replica;
+    const elapsedMs = nodeContext.now.monoMs - startedMs;
     return { partition: id, region: peer, startedMs, elapsedMs, mergedCount, isCompleted: outcome === 'completed' };
   }
 
   /** Starts an exchange, unless another can run or the merges of the last one may not have been applied yet. */
   begin(region: RegionId): void {
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     const isEnough = (slot: Slot): boolean =>
       slot.exchange.comparison === null && (slot.exchange.peer === region || !this.#isSuspended(slot));
     if (now.monoMs - this.#finishedMs < options.timing.linkRetryMs || [...this.#slots.values()].some(isEnough)) return;
@@ -136,7 +136,7 @@ export class AntiEntropy {
   regionGone(region: RegionId): void {
     const slot = this.#slots.get(region);
     if (slot === undefined) return;
-    slot.disconnectedMs = this.#partition.turn.now.monoMs;
+    slot.disconnectedMs = this.#replica.nodeContext.now.monoMs;
     slot.exchange.interrupt();
     // An exchange without digests has no progress to keep.
     if (slot.exchange.positions === null) this.#slots.delete(region);
@@ -153,7 +153,7 @@ export class AntiEntropy {
 
   /** Call it with the commands of each applied entry. */
   onApplied(commands: readonly Command[]): void {
-    if (this.#unapplied.length === 0 || this.#partition.state.header.term !== this.#partition.currentTerm) return;
+    if (this.#unapplied.length === 0 || this.#replica.state.header.term !== this.#replica.currentTerm) return;
     for (const { kind } of commands) if (kind === 'joinValues') this.#unapplied.shift();
   }
 
@@ -176,8 +176,8 @@ export class AntiEntropy {
   }
 
   #start(peer: RegionId, comparison: Comparison | null): void {
-    const { monoMs } = this.#partition.turn.now;
-    const exchange: Exchange = new Exchange(this.#partition, {
+    const { monoMs } = this.#replica.nodeContext.now;
+    const exchange: Exchange = new Exchange(this.#replica, {
       number: this.#nextNumber(),
       peer,
       comparison,
@@ -195,8 +195,8 @@ export class AntiEntropy {
    * is rebuilt (which changes its log) or restored (which happens at another time).
    */
   #nextNumber(): number {
-    const { state, currentTerm, turn } = this.#partition;
-    const offset = state.header.origin + Math.max(0, Math.floor(turn.clocks.wallMs()));
+    const { state, currentTerm, nodeContext } = this.#replica;
+    const offset = state.header.origin + Math.max(0, Math.floor(nodeContext.clocks.wallMs()));
     return offset + currentTerm * 1_000_000 + (++this.#count % 1_000_000);
   }
 
@@ -206,7 +206,7 @@ export class AntiEntropy {
     const { peer } = exchange;
     const { heartbeats, transfers } = this.#parts;
     const progressMs = Math.max(exchange.progressMs, transfers.progressMs(peer));
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     const { monoMs } = now;
     if (progressMs >= slot.checkedMs) slot.waitedMs = 0;
     else if (slot.reachableSinceMs !== null && exchange.isWaiting) slot.waitedMs += monoMs - slot.checkedMs;
@@ -221,7 +221,7 @@ export class AntiEntropy {
 
   #isObsolete(slot: Slot): boolean {
     const { peer, comparison } = slot.exchange;
-    const { regions, header } = this.#partition.state;
+    const { regions, header } = this.#replica.state;
     const life = this.#parts.heartbeats.of(peer)?.heartbeat.origin;
     slot.life ??= life;
     // A rebuilt or restored region lacks some of the writes that the positions of its earlier life claim.
@@ -232,13 +232,13 @@ export class AntiEntropy {
   }
 
   #isSuspended({ exchange, reachableSinceMs, waitedMs }: Slot): boolean {
-    const { linkRetryMs } = this.#partition.turn.options.timing;
+    const { linkRetryMs } = this.#replica.nodeContext.options.timing;
     const waitMsMax = exchange.positions === null ? digestsRetriesMax * linkRetryMs : interruptedAfterMs;
     return reachableSinceMs === null || waitedMs > waitMsMax;
   }
 
   #choose(): Exchange | null {
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     let comparison: Exchange | null = null;
     let delayMs = 0;
     for (const slot of this.#slots.values()) {
@@ -254,15 +254,15 @@ export class AntiEntropy {
 
   /** True if the state has every write that an earlier leader, a log or another exchange has proposed and `exchange` must see. */
   #isSettledFor(exchange: Exchange): boolean {
-    const { state, currentTerm } = this.#partition;
+    const { state, currentTerm } = this.#replica;
     if (state.header.term !== currentTerm || !this.#parts.logReceiver.isHoldBackComplete) return false;
     return this.#unapplied.every((other) => other.exchange === exchange);
   }
 
   #propose(exchange: Exchange, { bytes, values, historyBytes = 0 }: QueuedCommand): boolean {
     const unappliedBytes = this.#unapplied.reduce((sum, merge) => sum + merge.bytes, 0);
-    if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#partition.turn)) return false;
-    if (!this.#partition.proposals.add(bytes, null, { decodeBytes: bytes.length })) return false;
+    if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#replica.nodeContext)) return false;
+    if (!this.#replica.proposals.add(bytes, null, { decodeBytes: bytes.length })) return false;
     if (values === null) return true;
     this.#unapplied.push({ exchange, bytes: bytes.length + historyBytes });
     for (const { exchange: other } of this.#slots.values())
@@ -282,7 +282,7 @@ export class AntiEntropy {
 
   /** Drops the other exchanges, except those that have begun to fetch more than this region has now. */
   #onAdopted({ peer, positions, mergedCount }: Exchange): void {
-    const { state, turn, linkCounters } = this.#partition;
+    const { state, nodeContext, linkCounters } = this.#replica;
     const slot = this.#slots.get(peer);
     if (slot !== undefined) this.#completed.set(peer, this.#describe(slot));
     const reached = laterPositions(state.regions.positions(), positions ?? new Map());
@@ -290,7 +290,7 @@ export class AntiEntropy {
       if (!isAdopting(exchange) || covers(reached, exchange.positions ?? new Map())) this.#slots.delete(region);
     linkCounters.exchanges++;
     linkCounters.exchangedValues += mergedCount;
-    this.#finishedMs = turn.now.monoMs;
+    this.#finishedMs = nodeContext.now.monoMs;
     this.#parts.onAdopted();
   }
 }

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { noRoles, unrecordedSetting } from '../state/regions/region-roles.ts';
@@ -30,15 +30,15 @@ interface Recipient {
 }
 
 /** The partition's whole report, in the form that releases before 0.5 exchange. */
-export function heartbeatOf({ id, state, turn }: PartitionCore): Heartbeat {
+export function heartbeatOf({ id, state, nodeContext }: ReplicaContext): Heartbeat {
   const records = id === 0 ? [...state.header.regions.values()] : [];
   return {
     kind: 'heartbeat',
     origin: state.header.origin,
     positions: state.regions.list(),
     digest: state.values.digests.root,
-    wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),
-    nodes: id === 0 ? turn.nodes : [],
+    wallMs: Math.max(0, Math.floor(nodeContext.clocks.wallMs())),
+    nodes: id === 0 ? nodeContext.nodes : [],
     regions: records.map(({ region, urls, evicted, changedAt }) => ({ region, urls, evicted, changedAt })),
   };
 }
@@ -53,7 +53,7 @@ export class Beats {
   /** The committed voter record and the admitted lives, which the leader of partition 0 sets. */
   voterRecord: VoterRecord | undefined;
   lives: readonly AdmittedLife[] | undefined;
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #parts: BeatsParts;
   readonly #recipients: Map<RegionId, Recipient> = new Map();
   /** Regions that should not wait for the next idle beat, because one side lacks the other's report. */
@@ -64,8 +64,8 @@ export class Beats {
   #idleInterval = -1;
   #newsInterval = -1;
 
-  constructor(partition: PartitionCore, parts: BeatsParts) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, parts: BeatsParts) {
+    this.#replica = replica;
     this.#parts = parts;
   }
 
@@ -82,10 +82,10 @@ export class Beats {
    * cluster version: it needs the announcements of all regions, which may reach them only through relays.
    */
   isUsedFor(region: RegionId): boolean {
-    const { state, turn, regionState } = this.#partition;
-    if ((turn.regionVersions.of(region)?.lineage ?? 0) < 5) return false;
+    const { state, nodeContext, regionState } = this.#replica;
+    if ((nodeContext.regionVersions.of(region)?.lineage ?? 0) < 5) return false;
     if (isAtLeast(state.header.clusterVersion, 5)) return true;
-    return (turn.versions.lineageOfRegion(regionState.header.config.voters) ?? 0) >= 5;
+    return (nodeContext.versions.lineageOfRegion(regionState.header.config.voters) ?? 0) >= 5;
   }
 
   /** True if the region is known to receive the beats, and so needs no separate announcements and voter records. */
@@ -94,7 +94,7 @@ export class Beats {
   }
 
   #isAcknowledging(region: RegionId): boolean {
-    const { now, options, liveness } = this.#partition.turn;
+    const { now, options, liveness } = this.#replica.nodeContext;
     const acknowledgedMs = this.#recipients.get(region)?.acknowledgedMs ?? Number.NEGATIVE_INFINITY;
     return now.monoMs - acknowledgedMs <= liveness.silenceMs(region, linkSilenceMs(options.timing));
   }
@@ -105,15 +105,15 @@ export class Beats {
   }
 
   receive(from: RegionId, beat: Beat): BeatCopy | 'outdated' | 'incomplete' {
-    const { isLeader, turn } = this.#partition;
-    const copy = this.copies.apply(from, beat, turn.now.monoMs);
+    const { isLeader, nodeContext } = this.#replica;
+    const copy = this.copies.apply(from, beat, nodeContext.now.monoMs);
     if (!isLeader || copy === 'outdated') return copy;
     // An incomplete beat's acknowledgement counts too. Otherwise two regions could wait for each other forever.
     const recipient = this.#recipientOf(from);
     const version = this.isOwnAck(beat) ? (beat.ack?.version ?? 0) : 0;
     if (copy === 'incomplete' || version < recipient.acknowledgedVersion) this.#owed.add(from);
     recipient.acknowledgedVersion = version;
-    recipient.acknowledgedMs = version > 0 ? turn.now.monoMs : Number.NEGATIVE_INFINITY;
+    recipient.acknowledgedMs = version > 0 ? nodeContext.now.monoMs : Number.NEGATIVE_INFINITY;
     return copy;
   }
 
@@ -128,13 +128,13 @@ export class Beats {
   }
 
   get isIdleBeatDue(): boolean {
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     return Math.floor(now.monoMs / idleBeatMs(options.timing)) !== this.#idleInterval;
   }
 
   /** With `isAwaited`, a call waits for replication, so every change counts as news. */
   tick(isAwaited: boolean): void {
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     const idleInterval = Math.floor(now.monoMs / idleBeatMs(options.timing));
     const newsInterval = Math.floor(now.monoMs / options.timing.linkHeartbeatMs);
     const { isIdleBeatDue } = this;
@@ -142,7 +142,7 @@ export class Beats {
     this.#idleInterval = idleInterval;
     this.#newsInterval = newsInterval;
     // Evicted regions get beats too, so that they learn of the eviction and can reply `back`.
-    const regions = [...this.#partition.state.header.regions.keys()].filter((region) => this.isUsedFor(region));
+    const regions = [...this.#replica.state.header.regions.keys()].filter((region) => this.isUsedFor(region));
     if (isIdleBeatDue) return this.#send(regions, idleInterval % promptBeatEvery !== 0);
     const series = regions.length === 0 ? null : this.#updatedSeries();
     if (series === null) return;
@@ -159,7 +159,7 @@ export class Beats {
   }
 
   #sendTo(region: RegionId, series: BeatSeries, mayWait: boolean): void {
-    const { link, routes, clocks, now, regionVersions, liveness } = this.#partition.turn;
+    const { link, routes, clocks, now, regionVersions, liveness } = this.#replica.nodeContext;
     if (!regionVersions.isLinked(region)) return;
     const recipient = this.#recipientOf(region);
     // A silent region may have a new leader that has no copy, and needs this region's addresses before it can say so.
@@ -180,31 +180,39 @@ export class Beats {
       streamCount: this.#parts.streamCount(region),
       ...series.changesAfter(base),
     } as const;
-    const partition = linkNumberOf(this.#partition);
+    const partition = linkNumberOf(this.#replica);
     const isRelayed = routes.relaysTo(region).length > 0;
     if (isRelayed) link.send(region, encodeLinkFrame(partition, { ...beat, isRelayed }), mayWait && isIdle);
     // Partition 0 keeps trying the direct link, so that both ends notice when it works again.
-    if (!isRelayed || this.#partition.id === 0) link.sendDirectly(region, encodeLinkFrame(partition, beat));
+    if (!isRelayed || this.#replica.id === 0) link.sendDirectly(region, encodeLinkFrame(partition, beat));
   }
 
   /** Brings the series up to date with the partition's state. Returns null while the partition has no log. */
   #updatedSeries(): BeatSeries | null {
-    const { id, state, turn } = this.#partition;
+    const { id, state, nodeContext } = this.#replica;
     if (state.header.origin === 0) return null;
-    const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#partition);
+    const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#replica);
     const { roles: known = noRoles } = state.header;
-    const roles = unrecordedSetting(known, turn.options) === null ? known : undefined;
+    const roles = unrecordedSetting(known, nodeContext.options) === null ? known : undefined;
     const { voterRecord: voters, lives } = this;
     const ofRegion =
       id === 0
-        ? { nodes, regions, voters, lives, roles, slowLinks: turn.liveness.report(), ...turn.routes.report() }
+        ? {
+            nodes,
+            regions,
+            voters,
+            lives,
+            roles,
+            slowLinks: nodeContext.liveness.report(),
+            ...nodeContext.routes.report(),
+          }
         : {};
     const { payloads } = state.values.records.sums;
     const items = { origin, digest: { ...digest }, payloads, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));
     if (this.#series === null || !this.#series.canContinue(positions, items)) {
-      this.#series = new BeatSeries(randomWriter(turn.options.random));
+      this.#series = new BeatSeries(randomWriter(nodeContext.options.random));
       this.#recipients.clear();
     }
     this.#series.update(positions, items);

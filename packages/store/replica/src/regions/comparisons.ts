@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { withoutRetired } from '../state/regions/retired-logs.ts';
 import type { Comparison } from './anti-entropy-exchange.ts';
@@ -11,14 +11,14 @@ import type { AntiEntropy } from './anti-entropy.ts';
  * under load never have. The leader then compares the keys.
  */
 export class Comparisons {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #antiEntropy: AntiEntropy;
   readonly #planned: Map<RegionId, Comparison & { readonly sinceMs: number }> = new Map();
   /** For each region, the value of `header.ahead.index` when its digest was last equal. */
   readonly #equalAt: Map<RegionId, number> = new Map();
 
-  constructor(partition: PartitionCore, antiEntropy: AntiEntropy) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, antiEntropy: AntiEntropy) {
+    this.#replica = replica;
     this.#antiEntropy = antiEntropy;
   }
 
@@ -29,8 +29,8 @@ export class Comparisons {
 
   /** Handles a heartbeat with the same positions and the same digest as this region. */
   onEqualDigest(region: RegionId): void {
-    const index = this.#partition.state.header.uncompared?.get(region);
-    if (index !== undefined) this.#partition.proposals.proposeOwn({ kind: 'compared', region, index });
+    const index = this.#replica.state.header.uncompared?.get(region);
+    if (index !== undefined) this.#replica.proposals.proposeOwn({ kind: 'compared', region, index });
     this.#planned.delete(region);
     this.#recordShared(region);
   }
@@ -40,7 +40,7 @@ export class Comparisons {
    * have those values too, sessions need not wait for the positions.
    */
   #recordShared(region: RegionId): void {
-    const { state, proposals } = this.#partition;
+    const { state, proposals } = this.#replica;
     const index = state.header.ahead?.index;
     if (index === undefined) return;
     this.#equalAt.set(region, index);
@@ -53,14 +53,18 @@ export class Comparisons {
    * this region's values.
    */
   onPositions(region: RegionId, positions: Positions): void {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const index = state.header.uncompared?.get(region);
     const planned = this.#planned.get(region);
     if (index === undefined) return void this.#planned.delete(region);
     if (planned === undefined)
-      return void this.#planned.set(region, { index, positions: state.regions.positions(), sinceMs: turn.now.monoMs });
+      return void this.#planned.set(region, {
+        index,
+        positions: state.regions.positions(),
+        sinceMs: nodeContext.now.monoMs,
+      });
     // Equal digests are much cheaper, so they get a chance first.
-    if (turn.now.monoMs - planned.sinceMs < turn.options.timing.linkRetryMs) return;
+    if (nodeContext.now.monoMs - planned.sinceMs < nodeContext.options.timing.linkRetryMs) return;
     if (
       covers(positions, withoutRetired(state.header, planned.positions)) &&
       this.#antiEntropy.beginComparison(region, planned)

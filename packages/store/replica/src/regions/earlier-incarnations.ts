@@ -1,5 +1,5 @@
 import type { ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isJoining } from '../group/membership.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
@@ -11,9 +11,11 @@ const finalizeWaitMsMax = 3_000;
  * True while a skip of revisions should wait for cluster version 0.4. Only a partition of that version skips past an earlier
  * incarnation that had itself skipped revisions.
  */
-export function awaitsFinalization({ state, turn }: PartitionCore, sinceMs: number): boolean {
-  const isExpected = turn.versions.mayReach(4);
-  return isExpected && !isAtLeast(state.header.clusterVersion, 4) && turn.now.monoMs - sinceMs < finalizeWaitMsMax;
+export function awaitsFinalization({ state, nodeContext }: ReplicaContext, sinceMs: number): boolean {
+  const isExpected = nodeContext.versions.mayReach(4);
+  return (
+    isExpected && !isAtLeast(state.header.clusterVersion, 4) && nodeContext.now.monoMs - sinceMs < finalizeWaitMsMax
+  );
 }
 
 /**
@@ -22,7 +24,7 @@ export function awaitsFinalization({ state, turn }: PartitionCore, sinceMs: numb
  * these watches end as compacted (I16).
  */
 export class EarlierIncarnations {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /**
    * Logs of this region that other regions reported before this replica knew them. Followers track them too, because
    * the leader can change.
@@ -31,30 +33,30 @@ export class EarlierIncarnations {
   #neededSinceMs: number | null = null;
   #proposedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   /** Records the positions in another region's heartbeat. */
   onPositions(positions: readonly OriginPosition[]): void {
-    const { state, turn, config } = this.#partition;
+    const { state, nodeContext, config } = this.#replica;
     if (isJoining(config)) return;
     for (const { region, origin } of positions)
-      if (region === turn.options.region && !state.header.origins.has(origin)) this.#reported.add(origin);
+      if (region === nodeContext.options.region && !state.header.origins.has(origin)) this.#reported.add(origin);
   }
 
   /** Only the leader calls this. */
   proposeSkipIfNeeded(): void {
-    const { state, turn, proposals } = this.#partition;
+    const { state, nodeContext, proposals } = this.#replica;
     const { history, origin } = state.header;
     // Generation 0 means that history was never enabled, so no client knows a revision.
     if (this.#reported.size === 0 || history.generation === 0) return;
     this.#reported.delete(origin);
     if (history.restoredRevision > 0) this.#reported.clear();
     if (this.#reported.size === 0) return;
-    this.#neededSinceMs ??= turn.now.monoMs;
-    if (awaitsFinalization(this.#partition, this.#neededSinceMs)) return;
-    if (turn.now.monoMs - this.#proposedMs < turn.options.timing.linkRetryMs) return;
-    if (proposals.proposeTogether([{ kind: 'historyRestored', origin }])) this.#proposedMs = turn.now.monoMs;
+    this.#neededSinceMs ??= nodeContext.now.monoMs;
+    if (awaitsFinalization(this.#replica, this.#neededSinceMs)) return;
+    if (nodeContext.now.monoMs - this.#proposedMs < nodeContext.options.timing.linkRetryMs) return;
+    if (proposals.proposeTogether([{ kind: 'historyRestored', origin }])) this.#proposedMs = nodeContext.now.monoMs;
   }
 }

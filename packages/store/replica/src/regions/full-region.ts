@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isPartitionFull } from '../group/space.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import type { AntiEntropy } from './anti-entropy.ts';
@@ -29,7 +29,7 @@ interface FullRegionParts {
  */
 export class FullRegion {
   intake: Intake = 'pulling';
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #parts: FullRegionParts;
   /** Each region's positions at the last completed search for its removals. */
   readonly #searched: Map<RegionId, Positions> = new Map();
@@ -39,17 +39,17 @@ export class FullRegion {
   #nextSearchMs = 0;
   #searchCount = 0;
 
-  constructor(partition: PartitionCore, parts: FullRegionParts) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, parts: FullRegionParts) {
+    this.#replica = replica;
     this.#parts = parts;
     parts.antiEntropy.onRemovalsTaken = (region, positions) => this.#searched.set(region, positions);
   }
 
   /** Followers keep track of the state too, because they may be elected. */
   tick(): void {
-    const { isLeader, turn } = this.#partition;
+    const { isLeader, nodeContext } = this.#replica;
     // Nothing can be stored, so nothing is decided. The entries in flight are limited anyway.
-    if (turn.storageStalled) return;
+    if (nodeContext.storageStalled) return;
     this.#setIntake(this.#nextIntake());
     if (this.intake === 'pulling' || !isLeader) return;
     if (this.intake === 'full') return this.#searchIfDue();
@@ -58,14 +58,14 @@ export class FullRegion {
   }
 
   stopIfFull(): void {
-    if (!this.#partition.turn.storageStalled && isPartitionFull(this.#partition)) this.#setIntake('full');
+    if (!this.#replica.nodeContext.storageStalled && isPartitionFull(this.#replica)) this.#setIntake('full');
   }
 
   #nextIntake(): Intake {
-    if (isPartitionFull(this.#partition)) return 'full';
+    if (isPartitionFull(this.#replica)) return 'full';
     // The first removals may have freed only little, so a running search continues.
     if (this.intake === 'full' && this.#parts.antiEntropy.isRunning) return 'full';
-    if (this.intake === 'full') this.#target = this.#partition.state.header.ahead?.positions ?? new Map();
+    if (this.intake === 'full') this.#target = this.#replica.state.header.ahead?.positions ?? new Map();
     // Without a region to catch up from, the logs are the only way forward.
     return this.intake !== 'pulling' && this.#regionsToCatchUpFrom().length > 0 ? 'catchingUp' : 'pulling';
   }
@@ -76,21 +76,21 @@ export class FullRegion {
     this.intake = intake;
     this.#searched.clear();
     this.#searchStartMs = null;
-    this.#nextSearchMs = this.#partition.turn.now.monoMs + pauseMsMin;
+    this.#nextSearchMs = this.#replica.nodeContext.now.monoMs + pauseMsMin;
     antiEntropy.setRemovalsOnly(intake === 'full');
     logReceiver.setPaused(intake !== 'pulling');
   }
 
   /** The reachable regions that are ahead in a log whose target is not reached. Their heartbeats may be older than the target. */
   #regionsToCatchUpFrom(): RegionId[] {
-    const { regions } = this.#partition.state;
+    const { regions } = this.#replica.state;
     const logs = [...regions.unreached(this.#target).keys()];
     return this.#regionsWhere((_, positions) => logs.some((log) => (positions.get(log) ?? 0) > regions.taken(log)));
   }
 
   #searchIfDue(): void {
-    const { state, turn } = this.#partition;
-    const { monoMs } = turn.now;
+    const { state, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
     if (this.#parts.antiEntropy.isRunning) return;
     if (this.#searchStartMs !== null) this.#nextSearchMs = monoMs + Math.max(pauseMsMin, monoMs - this.#searchStartMs);
     this.#searchStartMs = null;
@@ -109,7 +109,7 @@ export class FullRegion {
 
   #regionsWhere(isWanted: (region: RegionId, positions: Positions) => boolean): RegionId[] {
     const { heartbeats } = this.#parts;
-    return this.#partition.state.regions.activeRegions().flatMap(({ region }) => {
+    return this.#replica.state.regions.activeRegions().flatMap(({ region }) => {
       const positions = heartbeats.of(region)?.positions;
       return positions !== undefined && heartbeats.isUp(region) && isWanted(region, positions) ? [region] : [];
     });

@@ -1,5 +1,5 @@
 import type { PartitionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { sliceNumberOf } from '../state/slice.ts';
 
 /**
@@ -7,6 +7,6 @@ import { sliceNumberOf } from '../state/slice.ts';
  * so the same sequence number means a different entry in each. Only partitions with the same hash range may therefore
  * exchange messages.
  */
-export function linkNumberOf({ slice, turn }: PartitionCore): PartitionId {
-  return sliceNumberOf(slice, turn.slices.roots);
+export function linkNumberOf({ slice, nodeContext }: ReplicaContext): PartitionId {
+  return sliceNumberOf(slice, nodeContext.slices.roots);
 }

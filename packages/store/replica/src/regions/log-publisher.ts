@@ -1,5 +1,5 @@
 import type { ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { encodeEntryList } from '../state/regions/region-entry.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
@@ -12,7 +12,7 @@ const waitMsPerBatch = 2;
 
 /** Publishes the region's own log, on the leader, to a link that stores logs, such as NATS. */
 export class LogPublisher {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #onPublish: () => void;
   #publishedLog: ReplicaId | null = null;
   /** The last entry of that log that the link was given, and the last one that it has acknowledged. */
@@ -26,8 +26,8 @@ export class LogPublisher {
   readonly #batcher: Batcher = new Batcher(batchPolicies.toLinkLog);
   #isWaiting = false;
 
-  constructor(partition: PartitionCore, onPublish: () => void) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, onPublish: () => void) {
+    this.#replica = replica;
     this.#onPublish = onPublish;
   }
 
@@ -43,12 +43,12 @@ export class LogPublisher {
   onAcknowledged(last: number): void {
     this.#lastAcknowledged = Math.max(this.#lastAcknowledged, last);
     this.#unacknowledged = this.#unacknowledged.filter((end) => end > last);
-    this.#progressMs = this.#partition.turn.now.monoMs;
+    this.#progressMs = this.#replica.nodeContext.now.monoMs;
   }
 
   /** Offers entries again if the link has not acknowledged them in time. The link ignores the entries that it is still sending. */
   tick(): void {
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     if (this.#lastOffered <= this.#lastAcknowledged || now.monoMs - this.#progressMs <= 5 * options.timing.linkRetryMs)
       return;
     this.#repeatThrough = this.#lastOffered;
@@ -59,7 +59,7 @@ export class LogPublisher {
 
   /** `isAwaited` skips the batching delay, because a call waits for replication. */
   flush(isAwaited: boolean): void {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const { header } = state;
     const own = header.origins.get(header.origin);
     if (own === undefined) return;
@@ -70,10 +70,10 @@ export class LogPublisher {
       this.#unacknowledged = [];
     }
     if (this.#lastOffered + 1 < own.first) this.#lastOffered = this.#lastAcknowledged = own.first - 1;
-    if (this.#lastOffered === this.#lastAcknowledged) this.#progressMs = turn.now.monoMs;
+    if (this.#lastOffered === this.#lastAcknowledged) this.#progressMs = nodeContext.now.monoMs;
     const count = own.applied - this.#lastOffered;
     const waitMs = batchPolicies.toRegion.waitMsMax + waitMsPerBatch * this.#unacknowledged.length;
-    this.#isWaiting = count > 0 && !isAwaited && this.#batcher.shouldWait(turn.now.monoMs, { count, waitMs });
+    this.#isWaiting = count > 0 && !isAwaited && this.#batcher.shouldWait(nodeContext.now.monoMs, { count, waitMs });
     if (this.#isWaiting) return;
     while (this.#lastOffered < own.applied && this.#lastOffered - this.#lastAcknowledged < publishAheadMax) {
       const first = this.#lastOffered + 1;
@@ -83,11 +83,11 @@ export class LogPublisher {
       if (entries.length === 0) return;
       this.#lastOffered += entries.length;
       this.#unacknowledged.push(this.#lastOffered);
-      this.#batcher.recordSend(turn.now.monoMs);
+      this.#batcher.recordSend(nodeContext.now.monoMs);
       this.#onPublish();
-      turn.link.publish({
-        partition: linkNumberOf(this.#partition),
-        region: turn.options.region,
+      nodeContext.link.publish({
+        partition: linkNumberOf(this.#replica),
+        region: nodeContext.options.region,
         origin: header.origin,
         first,
         last: this.#lastOffered,
@@ -97,7 +97,7 @@ export class LogPublisher {
   }
 
   #lowestAcknowledged(): number {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     const own = header.origins.get(header.origin);
     if (own === undefined) return 0;
     return Math.min(

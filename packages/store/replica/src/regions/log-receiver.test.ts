@@ -17,7 +17,7 @@ test.each([false, true])(
     const calls = Array.from({ length: count }, (_, i) => world.call('r1', set(`k${i}`, 'v')));
     for (const call of calls) expect(world.settle(call)).toMatchObject({ valid: true });
     const applied = (name: string): number => {
-      const { partitions } = world.world('r2').replica(name).status.seen();
+      const { partitions } = world.world('r2').core(name).status.seen();
       return Math.max(0, ...(partitions[0]?.positions ?? []).map(({ sequence }) => sequence));
     };
     world.heal();

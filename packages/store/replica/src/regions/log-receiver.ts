@@ -1,5 +1,5 @@
 import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes } from '../state/command.ts';
 import { DecodeBudget, regionEntryKeysToDecode } from '../state/decode-budget.ts';
@@ -59,7 +59,7 @@ const acknowledgeEveryMs = 50;
 export class LogReceiver {
   /** Called with the entries of each proposed command. */
   onPropose: (origin: ReplicaId, first: number, entries: readonly Uint8Array[]) => void = () => {};
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #heartbeats: RegionHeartbeats;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #sources: Map<ReplicaId, Source> = new Map();
@@ -71,11 +71,11 @@ export class LogReceiver {
   readonly #batcher: Batcher = new Batcher(batchPolicies.fromRegion);
 
   constructor(
-    partition: PartitionCore,
+    replica: ReplicaContext,
     heartbeats: RegionHeartbeats,
     send: (to: RegionId, message: LinkMessage) => void,
   ) {
-    this.#partition = partition;
+    this.#replica = replica;
     this.#heartbeats = heartbeats;
     this.#send = send;
   }
@@ -94,7 +94,7 @@ export class LogReceiver {
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
     if (isPaused) this.clear();
-    else if (this.#partition.isLeader) this.openSources();
+    else if (this.#replica.isLeader) this.openSources();
   }
 
   /** Stops reading a removed region's logs from the link. They are opened again if another region has more of them. */
@@ -104,7 +104,7 @@ export class LogReceiver {
 
   /** Closes the sources of retired logs, and of logs that no region reports any more. */
   closeUnusedSources(): void {
-    if (this.#sources.size <= this.#partition.state.regions.activeRegions().length) return;
+    if (this.#sources.size <= this.#replica.state.regions.activeRegions().length) return;
     const reported = new Set(this.#heartbeats.origins().map(({ origin }) => origin));
     for (const source of this.#sources.values())
       if (source.waiting.length === 0 && (!reported.has(source.origin) || this.#isComplete(source.origin)))
@@ -112,21 +112,21 @@ export class LogReceiver {
   }
 
   #isComplete(origin: ReplicaId): boolean {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     return isRetired(header, origin) && this.#heartbeats.head(origin) <= regions.received(origin);
   }
 
   #close({ origin, region }: Source): void {
-    const { link, options } = this.#partition.turn;
+    const { link, options } = this.#replica.nodeContext;
     if (options.linkHasLog)
-      link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: null });
+      link.subscribe({ partition: linkNumberOf(this.#replica), origin: { origin, region }, from: null });
     this.#sources.delete(origin);
   }
 
   /** Starts receiving the logs that other regions have reported. Call it with the logs of each heartbeat. */
   openSources(logs: readonly LogOrigin[] = this.#heartbeats.origins()): void {
     if (this.#isPaused) return;
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     for (const { origin, region } of logs) {
       if (origin === header.origin || this.#isComplete(origin)) continue;
       if (!regions.acceptsLogsOf(region)) this.#sources.delete(origin);
@@ -139,12 +139,13 @@ export class LogReceiver {
   onStreamCount(from: RegionId, count: number): void {
     const sources: Source[] = [];
     for (const source of this.#sources.values()) if (source.from === from) sources.push(source);
-    if (count >= sources.length) for (const source of sources) source.confirmedMs = this.#partition.turn.now.monoMs;
+    if (count >= sources.length)
+      for (const source of sources) source.confirmedMs = this.#replica.nodeContext.now.monoMs;
   }
 
   /** The logs whose next entry is arriving in parts. */
   arrivingLogs(): ReplicaId[] {
-    const { now, liveness } = this.#partition.turn;
+    const { now, liveness } = this.#replica.nodeContext;
     const logs: ReplicaId[] = [];
     for (const { origin, region, partMs } of this.#sources.values())
       if (partMs > -Infinity && now.monoMs - partMs <= slowLinkFactor * liveness.retryMs(region)) logs.push(origin);
@@ -156,7 +157,7 @@ export class LogReceiver {
     for (const origin of logs) {
       const source = this.#sources.get(origin);
       if (source?.from === relay && source.preferred === relay)
-        source.progressMs = source.partMs = this.#partition.turn.now.monoMs;
+        source.progressMs = source.partMs = this.#replica.nodeContext.now.monoMs;
     }
   }
 
@@ -173,7 +174,7 @@ export class LogReceiver {
     if (source === undefined) return;
     const duplicateCount = source.received - first + 1;
     if (duplicateCount < 0) {
-      this.#partition.linkCounters.gaps++;
+      this.#replica.linkCounters.gaps++;
       // Entries were lost in transit. The link's log may still deliver its missing entries; if not, they are pulled
       // after a timeout.
       if (from !== null && from === source.from) this.#repairGap(source);
@@ -189,7 +190,7 @@ export class LogReceiver {
     }
     source.received += readable.length;
     source.partial = null;
-    source.progressMs = this.#partition.turn.now.monoMs;
+    source.progressMs = this.#replica.nodeContext.now.monoMs;
     source.needsAck = from !== null;
   }
 
@@ -200,14 +201,14 @@ export class LogReceiver {
     if (source === undefined || sequence <= source.received) return;
     if (sequence > source.received + 1 || part.bytes.length === 0) {
       if (sequence === source.received + 1 && part.offset <= offsetOf(source)) return;
-      this.#partition.linkCounters.gaps++;
+      this.#replica.linkCounters.gaps++;
       if (from === source.from) this.#repairGap(source);
       return;
     }
     if (source.partial?.checksum !== checksum || source.partial.parts.total !== total)
       source.partial = { checksum, parts: new Reassembly(total) };
     const entry = source.partial.parts.add(part);
-    source.progressMs = source.partMs = this.#partition.turn.now.monoMs;
+    source.progressMs = source.partMs = this.#replica.nodeContext.now.monoMs;
     source.needsAck = true;
     if (entry === null) return;
     source.partial = null;
@@ -236,7 +237,7 @@ export class LogReceiver {
 
   #countMalformed(error: unknown): void {
     if (!(error instanceof DecodeError)) throw error;
-    this.#partition.linkCounters.malformed++;
+    this.#replica.linkCounters.malformed++;
   }
 
   onLogBatch(batch: LogBatch): void {
@@ -259,13 +260,13 @@ export class LogReceiver {
   #followLinkLog(source: Source, { first }: LogBatch): void {
     if (source.linkLog === 'bypassed') return;
     source.linkLog = first > source.received + 1 ? 'gap' : 'intact';
-    const { liveness } = this.#partition.turn;
+    const { liveness } = this.#replica.nodeContext;
     const isSlow = liveness.isCongested(source.region) || liveness.allowanceMs(source.region) > 0;
     if (source.linkLog === 'intact' && source.preferred === null && isSlow) source.from = null;
   }
 
   #hasEnded({ origin, region }: Source): boolean {
-    const { state, regionState } = this.#partition;
+    const { state, regionState } = this.#replica;
     const current = this.#heartbeats.of(region)?.heartbeat.origin ?? origin;
     if (current !== origin || state.header.origins.get(origin)?.ended === true) return true;
     const life = regionState.header.regions.get(region)?.report?.origin;
@@ -280,13 +281,13 @@ export class LogReceiver {
    */
   onTrimmed(from: RegionId, origin: ReplicaId, first: number): boolean {
     const source = this.#sources.get(origin);
-    if (source === undefined || first <= this.#partition.state.regions.received(origin) + 1) return false;
+    if (source === undefined || first <= this.#replica.state.regions.received(origin) + 1) return false;
     const other = this.#heartbeats.regionsWith(origin, source.received + 1).find((region) => region !== from);
-    source.progressMs = this.#partition.turn.now.monoMs;
+    source.progressMs = this.#replica.nodeContext.now.monoMs;
     return (
       other === undefined ||
-      this.#partition.turn.now.monoMs - this.#heartbeats.lastReceivedMs(from) <
-        this.#partition.turn.options.timing.linkRetryMs
+      this.#replica.nodeContext.now.monoMs - this.#heartbeats.lastReceivedMs(from) <
+        this.#replica.nodeContext.options.timing.linkRetryMs
     );
   }
 
@@ -297,7 +298,7 @@ export class LogReceiver {
 
   /** True if no held-back entry is proposed but not yet applied. */
   get isHoldBackComplete(): boolean {
-    const { regions } = this.#partition.state;
+    const { regions } = this.#replica.state;
     return [...this.#sources.values()].every(({ origin, proposed }) => {
       const applied = regions.received(origin);
       return applied >= proposed || applied >= (this.#heldBack?.get(origin) ?? 0);
@@ -315,16 +316,16 @@ export class LogReceiver {
   }
 
   tick(): void {
-    const { turn } = this.#partition;
-    const { linkRetryMs } = turn.options.timing;
+    const { nodeContext } = this.#replica;
+    const { linkRetryMs } = nodeContext.options.timing;
     for (const source of this.#sources.values()) {
-      const { monoMs } = turn.now;
-      const applied = this.#partition.state.regions.received(source.origin);
+      const { monoMs } = nodeContext.now;
+      const applied = this.#replica.state.regions.received(source.origin);
       if (source.proposed <= applied) source.appliedMs = monoMs;
       // The proposal was lost, or another leader has truncated this leader's Raft log.
       else if (monoMs - source.appliedMs > 2 * linkRetryMs) this.#open(source.origin, source.region);
       this.#followRoute(source);
-      if (turn.options.linkHasLog) this.#bypassGap(source);
+      if (nodeContext.options.linkHasLog) this.#bypassGap(source);
       if (this.#heartbeats.head(source.origin) <= source.received) {
         source.progressMs = monoMs;
         // Nothing is missing. Keep a pull open, so that new entries arrive without delay.
@@ -336,8 +337,8 @@ export class LogReceiver {
       if (this.#awaitsLinkLog(source)) continue;
       // Backpressure has paused the sender, or the entries wait behind other data. Neither counts as silence.
       const sender = source.from ?? source.region;
-      if (isFull(source) || turn.liveness.isCongested(sender)) source.progressMs = monoMs;
-      const allowanceMs = turn.liveness.allowanceMs(sender);
+      if (isFull(source) || nodeContext.liveness.isCongested(sender)) source.progressMs = monoMs;
+      const allowanceMs = nodeContext.liveness.allowanceMs(sender);
       const isSlow = source.from !== null && this.#heartbeats.isUp(source.from);
       const isSilent = monoMs - source.progressMs > (isSlow ? slowLinkFactor * linkRetryMs + allowanceMs : linkRetryMs);
       if (source.from === null || isSilent) this.#chooseRegion(source);
@@ -347,7 +348,7 @@ export class LogReceiver {
 
   /** True while the link's log still has time to deliver the missing entries, before they are pulled. */
   #awaitsLinkLog(source: Source): boolean {
-    const { now, options, liveness } = this.#partition.turn;
+    const { now, options, liveness } = this.#replica.nodeContext;
     if (!options.linkHasLog || source.preferred !== null) return false;
     if (source.from !== null && (this.#heartbeats.isUp(source.from) || this.#regionsWithNext(source).length > 0))
       return false;
@@ -375,8 +376,8 @@ export class LogReceiver {
     } else if (source.linkLog === 'gap' && canPull && source.from !== null) {
       source.linkLog = 'bypassed';
       source.isSubscribed = false;
-      this.#partition.turn.link.subscribe({
-        partition: linkNumberOf(this.#partition),
+      this.#replica.nodeContext.link.subscribe({
+        partition: linkNumberOf(this.#replica),
         origin: { origin, region },
         from: null,
       });
@@ -385,7 +386,7 @@ export class LogReceiver {
 
   /** Updates the preferred source, and leaves the current one if there is a new preferred source. */
   #followRoute(source: Source): void {
-    const { routes, options } = this.#partition.turn;
+    const { routes, options } = this.#replica.nodeContext;
     const { region, origin } = source;
     const isWritten = this.#heartbeats.isUp(region) && this.#heartbeats.of(region)?.heartbeat.origin === origin;
     const preferred = isWritten ? (routes.relaysTo(region)[0] ?? (options.linkHasLog ? null : region)) : null;
@@ -398,7 +399,7 @@ export class LogReceiver {
    * new, and from a third region as soon as their source has missed two heartbeats.
    */
   bypassLateSources(): void {
-    const { now, options, liveness } = this.#partition.turn;
+    const { now, options, liveness } = this.#replica.nodeContext;
     const isResponsive = (region: RegionId): boolean =>
       liveness.isCongested(region) ||
       now.monoMs - this.#heartbeats.lastReceivedMs(region) <
@@ -420,12 +421,12 @@ export class LogReceiver {
    */
   flush(isAwaited: boolean): void {
     if (this.#sources.size === 0) return;
-    const { monoMs } = this.#partition.turn.now;
+    const { monoMs } = this.#replica.nodeContext.now;
     const sources = [...this.#sources.values()];
     const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);
     if (!isAwaited && this.#batcher.shouldWait(monoMs, { count })) return;
     const busyCount = sources.filter(({ waiting, inFlight }) => waiting.length + inFlight.length > 0).length;
-    const bytesMax = Math.min(proposedBytesMax, uncheckedBytesMax(this.#partition.turn) / Math.max(1, busyCount));
+    const bytesMax = Math.min(proposedBytesMax, uncheckedBytesMax(this.#replica.nodeContext) / Math.max(1, busyCount));
     for (const source of sources) {
       if (source.waiting.length > 0) this.#batcher.recordSend(monoMs);
       this.#propose(source, bytesMax);
@@ -436,9 +437,9 @@ export class LogReceiver {
   }
 
   #open(origin: ReplicaId, region: RegionId): void {
-    const { turn, state } = this.#partition;
+    const { nodeContext, state } = this.#replica;
     const applied = state.regions.received(origin);
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     this.#sources.set(origin, {
       origin,
       region,
@@ -471,14 +472,18 @@ export class LogReceiver {
    * the regions that received them before its end, and no region may take the later entries that the link still has.
    */
   #subscribe(origin: ReplicaId): void {
-    const { turn, state } = this.#partition;
+    const { nodeContext, state } = this.#replica;
     const source = this.#sources.get(origin);
-    if (!turn.options.linkHasLog || source === undefined || source.isSubscribed || source.linkLog === 'bypassed')
+    if (!nodeContext.options.linkHasLog || source === undefined || source.isSubscribed || source.linkLog === 'bypassed')
       return;
     const { region, received } = source;
     if (this.#heartbeats.of(region)?.heartbeat.origin !== origin || state.regions.isEvicted(region)) return;
     source.isSubscribed = true;
-    turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: received + 1 });
+    nodeContext.link.subscribe({
+      partition: linkNumberOf(this.#replica),
+      origin: { origin, region },
+      from: received + 1,
+    });
   }
 
   /** Chooses a region to pull from. The log's own region or its relay comes first, unless it is silent or has made no progress. */
@@ -495,13 +500,13 @@ export class LogReceiver {
 
   /** The regions that have the next entry, those with a direct link first. */
   #regionsWithNext({ origin, received }: Source): RegionId[] {
-    const { routes } = this.#partition.turn;
+    const { routes } = this.#replica.nodeContext;
     const regions = this.#heartbeats.regionsWith(origin, received + 1);
     return regions.sort((a, b) => routes.relaysTo(a).length - routes.relaysTo(b).length);
   }
 
   #pullFrom(source: Source, region: RegionId | null): void {
-    const { now, regionVersions } = this.#partition.turn;
+    const { now, regionVersions } = this.#replica.nodeContext;
     // The same region continues its stream, and its probe shows whether anything was lost.
     const continues = region !== null && region === source.lastFrom && regionVersions.readsParts(region);
     source.from = region;
@@ -513,7 +518,7 @@ export class LogReceiver {
   }
 
   #repairGap(source: Source): void {
-    const { now, liveness } = this.#partition.turn;
+    const { now, liveness } = this.#replica.nodeContext;
     const { gap } = source;
     const after = placeOf(source.received, offsetOf(source));
     if (gap?.after === after && now.monoMs - gap.atMs < liveness.retryMs(source.from ?? source.region)) return;
@@ -523,26 +528,26 @@ export class LogReceiver {
 
   #pull(source: Source, again: boolean): void {
     if (source.from === null) return;
-    source.pulledMs = this.#partition.turn.now.monoMs;
+    source.pulledMs = this.#replica.nodeContext.now.monoMs;
     this.#sendPull(source.from, source, again);
   }
 
   /** Asks a region for entries that its heartbeats do not report. It sends at most one window of them, because it gets no acknowledgments. */
   pullUnreported(region: RegionId, origin: ReplicaId): void {
-    const { state, turn } = this.#partition;
-    if (turn.liveness.isCongested(region)) return;
+    const { state, nodeContext } = this.#replica;
+    if (nodeContext.liveness.isCongested(region)) return;
     const unopened = { origin, received: state.regions.received(origin), partial: null };
     this.#sendPull(region, this.#sources.get(origin) ?? unopened, true);
   }
 
   #sendPull(to: RegionId, source: Pick<Source, 'origin' | 'received' | 'partial'>, again: boolean): void {
-    const offset = this.#partition.turn.regionVersions.readsParts(to) ? offsetOf(source) : 0;
+    const offset = this.#replica.nodeContext.regionVersions.readsParts(to) ? offsetOf(source) : 0;
     const pull = { kind: 'pull', origin: source.origin, from: source.received + 1, again } as const;
     this.#send(to, offset === 0 ? pull : { ...pull, offset });
   }
 
   #propose(source: Source, bytesMax: number): void {
-    const { state, proposals, turn } = this.#partition;
+    const { state, proposals, nodeContext } = this.#replica;
     const applied = state.regions.received(source.origin);
     if (applied > source.proposed) {
       // Anti-entropy or another leader has already applied these entries.
@@ -551,7 +556,7 @@ export class LogReceiver {
     }
     while (source.inFlight.length > 0 && (source.inFlight[0] as { last: number }).last <= applied) {
       source.inFlightBytes -= (source.inFlight.shift() as { bytes: number }).bytes;
-      source.appliedMs = turn.now.monoMs;
+      source.appliedMs = nodeContext.now.monoMs;
     }
     if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;
     let at = 0;
@@ -591,7 +596,7 @@ export class LogReceiver {
 
   #isReady(queued: QueuedEntry | undefined): boolean {
     if (queued?.hasFields !== true) return queued !== undefined;
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     if (!isAtLeast(header.clusterVersion, 4)) return false;
     return [...(queued.requires ?? [])].every(([origin, sequence]) => regions.applied(origin) >= sequence);
   }
@@ -602,7 +607,7 @@ export class LogReceiver {
    * writes.
    */
   #trimIfReplicated({ origin, proposed }: Source): void {
-    const { state, proposals } = this.#partition;
+    const { state, proposals } = this.#replica;
     const upToDate = this.#heartbeats.regionsWith(origin, proposed);
     if ([...state.header.regions.keys()].every((region) => upToDate.includes(region)))
       proposals.proposeOwn({ kind: 'retain', reports: [], cuts: [{ origin, until: proposed + 1 }] });

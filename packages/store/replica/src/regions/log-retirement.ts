@@ -1,5 +1,5 @@
 import type { ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
@@ -22,14 +22,14 @@ interface LogRetirementParts {
 
 /** Runs on the leader, and retires the ended logs in which all regions hold the same position (`state/regions/retired-logs.ts`). */
 export class LogRetirement {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #parts: LogRetirementParts;
   /** The logs that could be retired at the last check, and since when they could at that position. */
   #candidates: ReadonlyMap<ReplicaId, { readonly applied: number; readonly sinceMs: number }> = new Map();
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, parts: LogRetirementParts) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, parts: LogRetirementParts) {
+    this.#replica = replica;
     this.#parts = parts;
   }
 
@@ -42,21 +42,21 @@ export class LogRetirement {
    * region may lack entries, or need these positions to retire the logs itself.
    */
   report(): RetiredReport | undefined {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const { header } = state;
     if (header.retired === undefined) return undefined;
     const checksum = retiredChecksum(header);
     const isDisputed = [...header.regions.keys()].some((region) => {
       const copy = this.#parts.copies.of(region);
-      if (copy === null || turn.now.monoMs - copy.atMs > turn.liveness.silenceMs(region)) return false;
+      if (copy === null || nodeContext.now.monoMs - copy.atMs > nodeContext.liveness.silenceMs(region)) return false;
       return (copy.items.retired?.checksum ?? 0) !== checksum;
     });
     return { checksum, logs: isDisputed ? [...header.retired.logs] : [] };
   }
 
   tick(): void {
-    const { state, turn, proposals } = this.#partition;
-    const { monoMs } = turn.now;
+    const { state, nodeContext, proposals } = this.#replica;
+    const { monoMs } = nodeContext.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     if (!isAtLeast(state.header.clusterVersion, 5)) return;
@@ -73,7 +73,7 @@ export class LogRetirement {
 
   /** The logs that are not retired yet, and that this region or another one knows to have ended. */
   #endedLogs(): OriginPosition[] {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     const known = { header, region: regions.own };
     const ended: Map<ReplicaId, OriginPosition> = new Map();
     const add = (log: OriginPosition): void => {
@@ -98,7 +98,7 @@ export class LogRetirement {
 
   /** True if every active region has recently reported exactly this position, and writes another log. */
   #isHeldByAll(log: OriginPosition): boolean {
-    const { regions } = this.#partition.state;
+    const { regions } = this.#replica.state;
     const { heartbeats } = this.#parts;
     if (!regions.mayRetire(log)) return false;
     return regions.activeRegions().every(({ region, report }) => {

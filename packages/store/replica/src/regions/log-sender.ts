@@ -1,5 +1,5 @@
 import { crc32, emptyBytes, type RegionId, type ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../traffic/congestion-window.ts';
@@ -36,23 +36,23 @@ interface LogStream {
  * entries through the same queues. If they were lost, the receiver sees a gap, and pulls them again.
  */
 export class LogSender {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #byRegion: Map<RegionId, Map<ReplicaId, LogStream>> = new Map();
 
-  constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#replica = replica;
     this.#send = send;
   }
 
   onPull(from: RegionId, { origin, from: next, offset = 0, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
-    const state = this.#partition.state.header.origins.get(origin);
+    const state = this.#replica.state.header.origins.get(origin);
     // A relay may be asked for a log before its first entry has arrived.
     if (state !== undefined && next < state.first)
       return this.#send(from, { kind: 'trimmed', origin, first: state.first });
     const streams = this.#byRegion.get(from) ?? new Map<ReplicaId, LogStream>();
     this.#byRegion.set(from, streams);
-    const { now, link } = this.#partition.turn;
+    const { now, link } = this.#replica.nodeContext;
     const stream = streams.get(origin);
     stream?.flow?.recordAck(placeOf(next, offset), now.monoMs);
     const ahead = stream === undefined ? 0 : stream.next - next || stream.offset - offset;
@@ -68,7 +68,7 @@ export class LogSender {
 
   /** The number of logs that are streamed to the region, and need no further pull. */
   streamCount(region: RegionId): number {
-    const { monoMs } = this.#partition.turn.now;
+    const { monoMs } = this.#replica.nodeContext.now;
     let count = 0;
     for (const { flow } of this.#byRegion.get(region)?.values() ?? []) if (flow?.isLost(monoMs) === false) count++;
     return count;
@@ -76,7 +76,7 @@ export class LogSender {
 
   /** True while entries wait for their batch, or for room in a window that all partitions share. */
   get isWaiting(): boolean {
-    const { origins } = this.#partition.state.header;
+    const { origins } = this.#replica.state.header;
     for (const streams of this.#byRegion.values())
       for (const [origin, { next, flow }] of streams)
         if (flow !== null && next <= (origins.get(origin)?.applied ?? 0)) return true;
@@ -88,7 +88,7 @@ export class LogSender {
    * waits for replication.
    */
   flush(isAwaited: boolean): void {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     for (const [region, streams] of this.#byRegion) {
       if (state.header.regions.get(region)?.outSince !== null) {
         this.suspend(region);
@@ -114,14 +114,14 @@ export class LogSender {
   }
 
   #advance(stream: LogStream, isAwaited: boolean): 'open' | 'over' {
-    const { state, turn } = this.#partition;
-    const { monoMs } = turn.now;
+    const { state, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
     const { to, origin, flow } = stream;
     const log = state.header.origins.get(origin);
     if (isRetired(state.header, origin) && stream.next > (log?.applied ?? 0)) return 'over';
     if (flow === null) return 'open';
     if (flow.bytes === 0) stream.pulledMs = monoMs;
-    else if (monoMs - stream.pulledMs > streamIdleMsMax + turn.liveness.allowanceMs(to)) {
+    else if (monoMs - stream.pulledMs > streamIdleMsMax + nodeContext.liveness.allowanceMs(to)) {
       suspend(stream);
       return 'open';
     }
@@ -142,14 +142,14 @@ export class LogSender {
 
   /** Sends one message of the log that `writer` writes. Returns its bytes of entries, or 0 if the next entry cannot be read. */
   #sendNext(stream: LogStream, writer: RegionId): number {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const { to: region, origin, next } = stream;
-    const window = turn.link.windowOf(region);
+    const window = nodeContext.link.windowOf(region);
     if (stream.large === null) {
       const entries = state.values.log.read(origin, next, window.pieceBytes);
       const [entry] = entries;
       if (entry === undefined) return 0;
-      const isSplit = entry.length > window.pieceBytes && turn.regionVersions.readsParts(region);
+      const isSplit = entry.length > window.pieceBytes && nodeContext.regionVersions.readsParts(region);
       if (stream.offset >= entry.length) stream.offset = 0;
       if (!isSplit && stream.offset === 0) {
         this.#send(region, { kind: 'entries', origin, region: writer, first: next, entries });
@@ -168,7 +168,7 @@ export class LogSender {
   }
 
   #probe({ to, origin, next, offset }: LogStream): void {
-    const region = this.#partition.state.header.origins.get(origin)?.region ?? to;
+    const region = this.#replica.state.header.origins.get(origin)?.region ?? to;
     if (offset === 0) this.#send(to, { kind: 'entries', origin, region, first: next, entries: [] });
     else
       this.#send(to, { kind: 'entryPart', origin, sequence: next, checksum: 0, total: 0, offset, bytes: emptyBytes });

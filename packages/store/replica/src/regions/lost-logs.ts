@@ -1,5 +1,5 @@
 import { ByteReader, type RegionId, type ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { codeOf, decodeCommand } from '../state/command.ts';
 import { crossRegionCommands as regionCommands } from '../state/commands/regions.ts';
 import { remoteTxnFeature, safeEvictionFeature } from '../state/features.ts';
@@ -23,7 +23,7 @@ const endingCodes: ReadonlySet<number> = new Set(
  * True if the leader must propose `safeEviction` before this command. A partition switches only when
  * the earlier rule could show half a transaction or drop the share of a bounded counter.
  */
-export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): boolean {
+export function needsSafeEviction({ state }: ReplicaContext, bytes: Uint8Array): boolean {
   const { header, regions } = state;
   if (!endingCodes.has(codeOf(bytes)) || header.features.has(safeEvictionFeature)) return false;
   const command = decodeCommand(new ByteReader(bytes));
@@ -52,7 +52,7 @@ function usesEvictionSensitiveFeature(used: ReadonlySet<string>): boolean {
 
 /** The leader's handling of logs whose regions were evicted, removed or rebuilt, and which may end in the middle of a transaction. */
 export class LostLogs {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #heartbeats: RegionHeartbeats;
   readonly #logReceiver: LogReceiver;
   /**
@@ -62,8 +62,8 @@ export class LostLogs {
   readonly #stuck: Map<ReplicaId, { readonly position: string; readonly sinceMs: number }> = new Map();
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, heartbeats: RegionHeartbeats, logReceiver: LogReceiver) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, heartbeats: RegionHeartbeats, logReceiver: LogReceiver) {
+    this.#replica = replica;
     this.#heartbeats = heartbeats;
     this.#logReceiver = logReceiver;
   }
@@ -73,9 +73,9 @@ export class LostLogs {
   }
 
   tick(): void {
-    const { state, turn, proposals } = this.#partition;
-    if (turn.now.monoMs - this.#checkedMs < checkEveryMs) return;
-    this.#checkedMs = turn.now.monoMs;
+    const { state, nodeContext, proposals } = this.#replica;
+    if (nodeContext.now.monoMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = nodeContext.now.monoMs;
     const { header, regions } = state;
     // A region can also have been evicted before the upgrade.
     const shouldSwitch =
@@ -83,7 +83,7 @@ export class LostLogs {
       regions.evictedRegions().length > 0 &&
       usesEvictionSensitiveFeature(header.features);
     if (shouldSwitch) proposals.proposeOwn({ kind: 'safeEviction' });
-    if (turn.slices.count === 1) return;
+    if (nodeContext.slices.count === 1) return;
     const known = { header, region: regions.own };
     for (const [origin, { region }] of header.origins) {
       if (isRetired(header, origin)) continue;
@@ -94,21 +94,21 @@ export class LostLogs {
 
   /** Heartbeats do not report entries that a region holds back, and those may be the parts that this region lacks. */
   #pullHeldBackEntries(origin: ReplicaId, owner: RegionId): void {
-    const { regions } = this.#partition.state;
+    const { regions } = this.#replica.state;
     for (const { region } of regions.activeRegions())
       if (region !== owner && this.#heartbeats.isFresh(region)) this.#logReceiver.pullUnreported(region, origin);
   }
 
   #discardIfStuck(origin: ReplicaId): void {
-    const { state, turn, proposals } = this.#partition;
+    const { state, nodeContext, proposals } = this.#replica;
     const { header, regions } = state;
     const [applied, received] = [regions.applied(origin), regions.received(origin)];
     if (applied === received || !regions.activeRegions().every(({ region }) => this.#heartbeats.isFresh(region)))
       return void this.#stuck.delete(origin);
     const position = `${applied}/${received}`;
     const stuck = this.#stuck.get(origin);
-    if (stuck?.position !== position) this.#stuck.set(origin, { position, sinceMs: turn.now.monoMs });
-    else if (turn.now.monoMs - stuck.sinceMs >= discardAfterMs && header.features.has(safeEvictionFeature))
+    if (stuck?.position !== position) this.#stuck.set(origin, { position, sinceMs: nodeContext.now.monoMs });
+    else if (nodeContext.now.monoMs - stuck.sinceMs >= discardAfterMs && header.features.has(safeEvictionFeature))
       proposals.proposeOwn({ kind: 'discardHeld', origin });
   }
 }

@@ -25,6 +25,6 @@ it.each([
   expect(valueOf(world.ask('r2', get('k')))).toBe('2');
   const counts = world
     .world('r2')
-    .names.map((node) => world.world('r2').replica(node).status.metrics()['region_frames_malformed_total']);
+    .names.map((node) => world.world('r2').core(node).status.metrics()['region_frames_malformed_total']);
   expect(Math.max(...counts.map(Number))).toBeGreaterThan(0);
 });

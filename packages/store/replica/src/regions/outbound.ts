@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { RegionProgress } from '../messages/progress-message.ts';
 import type { Beat } from './beat-message.ts';
@@ -23,35 +23,39 @@ const askClockEveryMs = 1_000;
  */
 export class Outbound {
   readonly commitTimes: CommitTimes = new CommitTimes();
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #parts: OutboundParts;
   readonly #clocks: ClockOffsets = new ClockOffsets();
   readonly #clockRequestedMs: Map<RegionId, number> = new Map();
 
-  constructor(partition: PartitionCore, parts: OutboundParts) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, parts: OutboundParts) {
+    this.#replica = replica;
     this.#parts = parts;
   }
 
   tick(): void {
-    const { id, isLeader, state, turn } = this.#partition;
+    const { id, isLeader, state, nodeContext } = this.#replica;
     if (this.commitTimes.isFull)
       this.commitTimes.downsample(
         Array.from(state.header.regions.values(), (record) => this.confirmedPosition(record) + 1),
       );
     if (id !== 0 || !isLeader) return;
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     for (const region of state.header.regions.keys()) {
       const shouldSample = monoMs - (this.#clockRequestedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
       if (!shouldSample) continue;
       this.#clockRequestedMs.set(region, monoMs);
       if (this.#parts.beats.isUsedFor(region)) continue;
-      this.#parts.send(region, { kind: 'clockAsk', requester: turn.options.replica, sentMs: Math.floor(monoMs) });
+      this.#parts.send(region, {
+        kind: 'clockAsk',
+        requester: nodeContext.options.replica,
+        sentMs: Math.floor(monoMs),
+      });
     }
   }
 
   receive(from: RegionId, message: Extract<LinkMessage, { kind: 'clockAsk' | 'clock' }>): void {
-    const { clocks, now, options } = this.#partition.turn;
+    const { clocks, now, options } = this.#replica.nodeContext;
     if (message.kind === 'clockAsk')
       this.#parts.send(from, { ...message, kind: 'clock', wallMs: Math.max(0, Math.floor(clocks.wallMs())) });
     else if (message.requester === options.replica) this.#clocks.recordSample(from, message, now.monoMs);
@@ -59,9 +63,9 @@ export class Outbound {
 
   /** A beat that acknowledges one of this leader's completes a round trip. */
   onBeat(from: RegionId, beat: Beat): void {
-    this.#partition.turn.clocks.onRegionTime(beat.wallMs);
-    if (beat.ack === null || this.#partition.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
-    const { now, routes, liveness } = this.#partition.turn;
+    this.#replica.nodeContext.clocks.onRegionTime(beat.wallMs);
+    if (beat.ack === null || this.#replica.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
+    const { now, routes, liveness } = this.#replica.nodeContext;
     this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, now.monoMs);
     // Relays hold idle beats, so only a direct round trip measures the network.
     if (!beat.isRelayed && routes.relaysTo(from).length === 0) liveness.recordRoundTrip(from, beat.ack.sentMs);
@@ -69,7 +73,7 @@ export class Outbound {
 
   /** The last entry of this region's log that the other region has confirmed. */
   confirmedPosition({ region, report }: RegionRecord): number {
-    const { origin } = this.#partition.state.header;
+    const { origin } = this.#replica.state.header;
     const reported = report?.positions.get(origin) ?? 0;
     const latest = this.#parts.heartbeats.of(region);
     if (latest === null) return reported;
@@ -78,10 +82,10 @@ export class Outbound {
   }
 
   progress(record: RegionRecord): RegionProgress {
-    const { state, turn, canPropose } = this.#partition;
+    const { state, nodeContext, canPropose } = this.#replica;
     const { region } = record;
-    const nowMs = turn.clocks.wallMs();
-    const remoteWallMs = this.#clocks.estimateWallMs(region, turn.now.monoMs);
+    const nowMs = nodeContext.clocks.wallMs();
+    const remoteWallMs = this.#clocks.estimateWallMs(region, nodeContext.now.monoMs);
     const clockOffsetMs = remoteWallMs === null ? null : Math.round(remoteWallMs - nowMs) || 0;
     // A node without a leader misses new writes, and eviction discards a region's positions.
     if (!canPropose || record.outSince !== null) return { region, writes: null, oldestMs: null, clockOffsetMs };

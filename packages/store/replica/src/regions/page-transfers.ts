@@ -1,5 +1,5 @@
 import { emptyBytes, equalBytes, type RegionId, type ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Flow } from '../traffic/congestion-window.ts';
 import { randomWriter } from '../node-records/restored.ts';
 import type { LinkMessage } from './link-message.ts';
@@ -38,15 +38,15 @@ interface Incoming {
  * only after a probe has shown that it was lost. A region requests one page at a time, so there is one transfer per region and direction.
  */
 export class PageTransfers {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** The frame of each region's latest request. */
   readonly #requests: Map<RegionId, Uint8Array> = new Map();
   readonly #outgoing: Map<RegionId, Outgoing> = new Map();
   readonly #incoming: Map<RegionId, Incoming> = new Map();
 
-  constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#replica = replica;
     this.#send = send;
   }
 
@@ -76,7 +76,7 @@ export class PageTransfers {
 
   /** Starts the transfer of a page. Returns false if the caller must send the frame whole. */
   start(to: RegionId, frame: Uint8Array): boolean {
-    const { link, now, options, regionVersions } = this.#partition.turn;
+    const { link, now, options, regionVersions } = this.#replica.nodeContext;
     if (frame.length <= wholeBytesMax || !regionVersions.readsParts(to)) return false;
     this.#end(to);
     this.#outgoing.set(to, {
@@ -99,7 +99,7 @@ export class PageTransfers {
       incoming = { transfer, parts: new Reassembly(part.total), receivedMs: 0, progressMs: Number.NEGATIVE_INFINITY };
       this.#incoming.set(from, incoming);
     }
-    incoming.receivedMs = this.#partition.turn.now.monoMs;
+    incoming.receivedMs = this.#replica.nodeContext.now.monoMs;
     const isProbe = part.bytes.length === 0;
     if (!isProbe) incoming.progressMs = incoming.receivedMs;
     const frame = isProbe ? null : incoming.parts.add(part);
@@ -114,7 +114,7 @@ export class PageTransfers {
   }
 
   onAck(from: RegionId, { transfer, length, gapIn }: Extract<LinkMessage, { kind: 'pageAck' }>): void {
-    const { link, now } = this.#partition.turn;
+    const { link, now } = this.#replica.nodeContext;
     const outgoing = this.#outgoing.get(from);
     if (outgoing?.transfer !== transfer) return;
     outgoing.acknowledgedMs = now.monoMs;
@@ -130,7 +130,7 @@ export class PageTransfers {
 
   /** Sends parts as far as the congestion windows allow. */
   flush(): void {
-    const { link, now } = this.#partition.turn;
+    const { link, now } = this.#replica.nodeContext;
     for (const [region, outgoing] of this.#outgoing) {
       const { flow, frame } = outgoing;
       while (outgoing.sent < frame.length && flow?.hasRoom === true) {
@@ -143,8 +143,8 @@ export class PageTransfers {
   }
 
   tick(): void {
-    const { state, turn } = this.#partition;
-    const { monoMs } = turn.now;
+    const { state, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
     for (const [region, { receivedMs }] of this.#incoming)
       if (monoMs - receivedMs > keepMs) this.#incoming.delete(region);
     for (const [region, outgoing] of this.#outgoing) {
@@ -154,8 +154,8 @@ export class PageTransfers {
         continue;
       }
       if (outgoing.flow?.isInFlight(monoMs) === true) continue;
-      if (silentMs > suspendAfterMs + turn.liveness.allowanceMs(region)) suspend(outgoing);
-      if (monoMs - outgoing.probedMs > turn.liveness.retryMs(region)) this.#probe(region, outgoing);
+      if (silentMs > suspendAfterMs + nodeContext.liveness.allowanceMs(region)) suspend(outgoing);
+      if (monoMs - outgoing.probedMs > nodeContext.liveness.retryMs(region)) this.#probe(region, outgoing);
     }
   }
 
@@ -177,7 +177,7 @@ export class PageTransfers {
   }
 
   #probe(region: RegionId, outgoing: Outgoing): void {
-    outgoing.probedMs = this.#partition.turn.now.monoMs;
+    outgoing.probedMs = this.#replica.nodeContext.now.monoMs;
     this.#sendPart(region, outgoing, emptyBytes);
   }
 

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { ReceivedHeartbeat } from './region-heartbeats.ts';
 
 /** As for digests, a single mismatch does not count. */
@@ -10,16 +10,16 @@ const mismatchesMin = 2;
  * digests with different payload hashes show exactly that. It is only an alert, because no region can tell which is right.
  */
 export class PayloadComparison {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /** How many comparisons in a row have failed for each region. */
   readonly #mismatchCounts: Map<RegionId, number> = new Map();
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   get differingRegions(): RegionId[] {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     return [...this.#mismatchCounts]
       .filter(([region, count]) => count >= mismatchesMin && header.regions.has(region) && !regions.isEvicted(region))
       .map(([region]) => region);
@@ -27,7 +27,7 @@ export class PayloadComparison {
 
   /** `payloads` is undefined if the region has not finished its first scrub. */
   compare(from: RegionId, { heartbeat: { digest }, positions }: ReceivedHeartbeat, payloads: number | undefined): void {
-    const { state, turn, outOfService } = this.#partition;
+    const { state, nodeContext, outOfService } = this.#replica;
     const own = state.values.records.sums.payloads;
     // A replica that is out of service does not speak for its region.
     if (own === payloads || outOfService !== null) return void this.#mismatchCounts.delete(from);
@@ -36,6 +36,6 @@ export class PayloadComparison {
     if (!state.regions.isAt(positions)) return;
     const count = (this.#mismatchCounts.get(from) ?? 0) + 1;
     this.#mismatchCounts.set(from, count);
-    if (count === mismatchesMin) turn.counters.mismatches++;
+    if (count === mismatchesMin) nodeContext.counters.mismatches++;
   }
 }

@@ -2,7 +2,7 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import { takenPositions } from '../state/regions/region-log.ts';
 import { covers } from '../state/regions/region-record.ts';
 import type { RegionLiveness } from '../traffic/region-liveness.ts';
-import type { Now } from '../replica-api.ts';
+import type { Now } from '../core-api.ts';
 import type { Heartbeat } from './link-message.ts';
 
 /** A region's latest heartbeat, which arrived at `atMs`. */
@@ -23,14 +23,14 @@ export class RegionHeartbeats {
   readonly #lagMarks: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
   /** The highest reported position in each log. Null after a position has fallen, until it is needed again. */
   #heads: Map<ReplicaId, number> | null = null;
-  readonly #turn: { readonly now: Now; readonly liveness: RegionLiveness };
+  readonly #nodeContext: { readonly now: Now; readonly liveness: RegionLiveness };
 
-  constructor(turn: { readonly now: Now; readonly liveness: RegionLiveness }) {
-    this.#turn = turn;
+  constructor(nodeContext: { readonly now: Now; readonly liveness: RegionLiveness }) {
+    this.#nodeContext = nodeContext;
   }
 
   record(from: RegionId, heartbeat: Heartbeat): ReceivedHeartbeat {
-    const { now } = this.#turn;
+    const { now } = this.#nodeContext;
     const known = this.#byRegion.get(from);
     if (known?.heartbeat === heartbeat) return Object.assign(known, { atMs: now.monoMs });
     const positions = new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const));
@@ -68,14 +68,14 @@ export class RegionHeartbeats {
 
   /** True if the region's heartbeat is recent enough to describe its present state. */
   isFresh(region: RegionId): boolean {
-    const { now, liveness } = this.#turn;
+    const { now, liveness } = this.#nodeContext;
     return now.monoMs - this.lastReceivedMs(region) <= liveness.silenceMs(region);
   }
 
   /** True if the region's heartbeat is fresh, or the next one waits behind data that keeps arriving. */
   isUp(region: RegionId): boolean {
     const latest = this.#byRegion.get(region);
-    return latest !== undefined && this.#turn.liveness.isAlive(region, latest.atMs);
+    return latest !== undefined && this.#nodeContext.liveness.isAlive(region, latest.atMs);
   }
 
   /** Every origin (region log) that any region has reported. */
@@ -112,6 +112,6 @@ export class RegionHeartbeats {
     if (marks === undefined) return 0;
     while (marks.length > 0 && (marks[0] as { head: number }).head <= applied) marks.shift();
     const oldest = marks[0];
-    return oldest === undefined ? 0 : this.#turn.now.monoMs - oldest.sinceMs;
+    return oldest === undefined ? 0 : this.#nodeContext.now.monoMs - oldest.sinceMs;
   }
 }

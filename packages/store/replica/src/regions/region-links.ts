@@ -1,6 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, stampZero, type Stamp } from '@skerry/crdt';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
@@ -61,7 +61,7 @@ export class RegionLinks {
   readonly outbound: Outbound;
   readonly payloads: PayloadComparison;
   readonly fullRegion: FullRegion;
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
   readonly #logSender: LogSender;
@@ -89,57 +89,57 @@ export class RegionLinks {
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
   #reconciledMs = 0;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
-    this.heartbeats = new RegionHeartbeats(partition.turn);
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
+    this.heartbeats = new RegionHeartbeats(replica.nodeContext);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
-    this.#transfers = new PageTransfers(partition, send);
-    this.logReceiver = new LogReceiver(partition, this.heartbeats, send);
-    this.antiEntropy = new AntiEntropy(partition, {
+    this.#transfers = new PageTransfers(replica, send);
+    this.logReceiver = new LogReceiver(replica, this.heartbeats, send);
+    this.antiEntropy = new AntiEntropy(replica, {
       send,
       heartbeats: this.heartbeats,
       transfers: this.#transfers,
       logReceiver: this.logReceiver,
       onAdopted: () => this.#mismatchCounts.clear(),
     });
-    this.payloads = new PayloadComparison(partition);
-    this.#comparisons = new Comparisons(partition, this.antiEntropy);
-    this.#responder = new AntiEntropyResponder(partition, send);
-    this.#logSender = new LogSender(partition, send);
-    this.announcements = new Announcements(partition, send);
-    this.beats = new Beats(partition, {
+    this.payloads = new PayloadComparison(replica);
+    this.#comparisons = new Comparisons(replica, this.antiEntropy);
+    this.#responder = new AntiEntropyResponder(replica, send);
+    this.#logSender = new LogSender(replica, send);
+    this.announcements = new Announcements(replica, send);
+    this.beats = new Beats(replica, {
       items: () => ({
         announcement: this.announcements.own(),
         retired: this.#retirement.report(),
         arriving: this.logReceiver.arrivingLogs(),
-        removals: partition.id === 0 ? partition.state.header.removals : undefined,
-        removedLives: partition.state.header.removedLives,
+        removals: replica.id === 0 ? replica.state.header.removals : undefined,
+        removedLives: replica.state.header.removedLives,
       }),
       streamCount: (to) => this.#logSender.streamCount(to),
     });
-    this.reports = new ReportCollector(partition);
+    this.reports = new ReportCollector(replica);
     const { heartbeats, logReceiver, beats } = this;
-    this.fullRegion = new FullRegion(partition, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
-    this.#retirement = new LogRetirement(partition, { heartbeats, logReceiver, copies: beats.copies });
-    this.#removed = new RemovedRegions(partition, (region) => {
+    this.fullRegion = new FullRegion(replica, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
+    this.#retirement = new LogRetirement(replica, { heartbeats, logReceiver, copies: beats.copies });
+    this.#removed = new RemovedRegions(replica, (region) => {
       this.#settledDirectories.delete(region);
       heartbeats.forget(region);
       beats.forget(region);
       logReceiver.closeSourcesOf(region);
     });
-    this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, beats: this.beats, send });
-    this.#lostLogs = new LostLogs(partition, heartbeats, logReceiver);
-    this.#returning = new ReturningRegions(partition, this.announcements.switched, send);
-    this.#publisher = new LogPublisher(partition, () => this.#returning.markLogSent());
-    this.#earlierIncarnations = new EarlierIncarnations(partition);
+    this.outbound = new Outbound(replica, { heartbeats: this.heartbeats, beats: this.beats, send });
+    this.#lostLogs = new LostLogs(replica, heartbeats, logReceiver);
+    this.#returning = new ReturningRegions(replica, this.announcements.switched, send);
+    this.#publisher = new LogPublisher(replica, () => this.#returning.markLogSent());
+    this.#earlierIncarnations = new EarlierIncarnations(replica);
   }
 
   onElected(): void {
     this.#proposeSwitchIfNeeded();
     // A write made before its partition knows the other regions reaches them only by anti-entropy, without its author.
     // A guarded write would be accepted as in a cluster of one region.
-    const { turn, state } = this.#partition;
-    if (turn.historyDefault.wantsHistory || state.header.history.isEnabled) this.#addConfigured();
+    const { nodeContext, state } = this.#replica;
+    if (nodeContext.historyDefault.wantsHistory || state.header.history.isEnabled) this.#addConfigured();
     this.#publisher.onElected();
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
     if (!this.#awaitsSwitch) this.logReceiver.openSources();
@@ -150,12 +150,12 @@ export class RegionLinks {
    * regions, which repeat what it misses. A new partition does not wait: it learns of other regions only after the switch.
    */
   get #awaitsSwitch(): boolean {
-    const { isLeader, state } = this.#partition;
+    const { isLeader, state } = this.#replica;
     return isLeader && usesLegacyMerge(state.header) && state.header.regions.size > 0;
   }
 
   #proposeSwitchIfNeeded(): void {
-    const { proposals, state } = this.#partition;
+    const { proposals, state } = this.#replica;
     if (usesLegacyMerge(state.header)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
   }
 
@@ -166,7 +166,7 @@ export class RegionLinks {
     this.#responder.clear();
     this.#logSender.clear();
     this.#transfers.clear();
-    if (this.#partition.id === 0) this.#partition.turn.liveness.clearMeasurements();
+    if (this.#replica.id === 0) this.#replica.nodeContext.liveness.clearMeasurements();
     this.beats.clear();
     this.reports.clear();
     this.#retirement.clear();
@@ -178,19 +178,19 @@ export class RegionLinks {
 
   /** A snapshot or anti-entropy has changed the positions. */
   positionsChanged(): void {
-    if (!this.#partition.isLeader || this.#awaitsSwitch) return;
+    if (!this.#replica.isLeader || this.#awaitsSwitch) return;
     this.logReceiver.restart();
     this.logReceiver.openSources();
   }
 
   /** A node of this region has connected, and may have missed beats. */
   peerUp(): void {
-    for (const region of this.#partition.state.header.regions.keys()) this.#incompleteAtFollowers.add(region);
+    for (const region of this.#replica.state.header.regions.keys()) this.#incompleteAtFollowers.add(region);
   }
 
   regionUp(region: RegionId): void {
     this.logReceiver.regionChanged(region);
-    if (!this.#partition.isLeader || this.#partition.state.header.regions.get(region)?.outSince !== null) return;
+    if (!this.#replica.isLeader || this.#replica.state.header.regions.get(region)?.outSince !== null) return;
     if (this.#awaitsSwitch) return;
     this.announcements.announce(region);
     if (this.beats.isUsedFor(region)) this.beats.sendNow(region);
@@ -202,7 +202,7 @@ export class RegionLinks {
     this.logReceiver.regionChanged(region);
     this.#logSender.suspend(region);
     this.#transfers.regionDown(region);
-    this.#partition.turn.link.onRegionDown(region);
+    this.#replica.nodeContext.link.onRegionDown(region);
     this.antiEntropy.regionGone(region);
     this.#responder.regionGone(region);
   }
@@ -216,16 +216,16 @@ export class RegionLinks {
     const message = tryDecodeLinkFrame(frame);
     // An idle beat creates no work, unless it starts anti-entropy or leads to a proposal. Both wake the partition.
     if (message?.kind !== 'beat' || message.base < message.version) this.#wake();
-    if (message === null) return void this.#partition.linkCounters.malformed++;
-    const { state, isLeader, turn } = this.#partition;
-    if (partitionOfFrame(frame) !== linkNumberOf(this.#partition) || isRemoved(state.header, from)) return;
+    if (message === null) return void this.#replica.linkCounters.malformed++;
+    const { state, isLeader, nodeContext } = this.#replica;
+    if (partitionOfFrame(frame) !== linkNumberOf(this.#replica) || isRemoved(state.header, from)) return;
     if (isAnnouncement(message)) {
       this.announcements.receive(from, message as AnnouncementMessage);
       if (isLeader) this.#relayToFollowers(from, frame);
       return;
     }
     if (message.kind === 'beat') return this.#onBeat(from, message, frame);
-    if (message.kind === 'announcement' || !turn.regionVersions.isLinked(from)) return;
+    if (message.kind === 'announcement' || !nodeContext.regionVersions.isLinked(from)) return;
     if (message.kind === 'heartbeat') {
       if (isLeader) this.#relayToFollowers(from, frame);
       return this.#onHeartbeat(from, message);
@@ -264,7 +264,7 @@ export class RegionLinks {
       case 'clock':
         return this.outbound.receive(from, message);
       case 'digestsAsk':
-        if (this.#partition.proposals.isLogRestored) return;
+        if (this.#replica.proposals.isLogRestored) return;
         if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
         return;
       case 'purgesAsk':
@@ -295,25 +295,24 @@ export class RegionLinks {
 
   onLogBatch(batch: LogBatch): void {
     this.#wake();
-    if (this.#awaitsSwitch || !this.#partition.turn.regionVersions.isLinked(batch.region)) return;
-    if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition))
-      this.logReceiver.onLogBatch(batch);
+    if (this.#awaitsSwitch || !this.#replica.nodeContext.regionVersions.isLinked(batch.region)) return;
+    if (this.#replica.isLeader && batch.partition === linkNumberOf(this.#replica)) this.logReceiver.onLogBatch(batch);
   }
 
   onPublished(origin: ReplicaId, last: number): void {
-    if (origin !== this.#partition.state.header.origin) return;
+    if (origin !== this.#replica.state.header.origin) return;
     this.#wake();
     this.#publisher.onAcknowledged(last);
   }
 
   tick(): void {
-    const { isLeader, turn } = this.#partition;
+    const { isLeader, nodeContext } = this.#replica;
     if (this.#awaitsSwitch) return this.#reconcileIfDue();
     this.outbound.tick();
     this.#removed.tick();
     this.fullRegion.tick();
     if (!isLeader) return;
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     this.logReceiver.tick();
     if (this.#isAwaited) this.logReceiver.bypassLateSources();
     this.antiEntropy.tick();
@@ -324,10 +323,10 @@ export class RegionLinks {
     else this.#lostLogs.clear();
     this.#retirement.tick();
     this.beats.tick(this.#isAwaited);
-    if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
+    if (monoMs - this.#heartbeatMs >= nodeContext.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
       // Evicted regions get heartbeats too, so that they learn of the eviction and can reply `back`.
-      this.#sendHeartbeats(this.#partition.state.header.regions.keys());
+      this.#sendHeartbeats(this.#replica.state.header.regions.keys());
     }
     this.#reconcileIfDue();
     this.reports.tick({ isPulling: this.fullRegion.intake === 'pulling' });
@@ -336,13 +335,13 @@ export class RegionLinks {
 
   /** A call waits for this partition's replication, so latency temporarily matters more than the size of batches. */
   hurry(): void {
-    this.#hurryUntilMs = this.#partition.turn.now.monoMs + hurryMs;
+    this.#hurryUntilMs = this.#replica.nodeContext.now.monoMs + hurryMs;
     this.#wake();
   }
 
   /** True while a later turn may have something to propose or send, even if nothing arrives. */
   get hasWork(): boolean {
-    if (!this.#partition.isLeader) return false;
+    if (!this.#replica.isLeader) return false;
     const isSending = this.#logSender.isWaiting || this.#publisher.isWaiting || this.#transfers.isWaiting;
     return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || isSending;
   }
@@ -352,19 +351,19 @@ export class RegionLinks {
    * heartbeats would drift.
    */
   get ticksToUpkeep(): number {
-    const { state, turn } = this.#partition;
-    const { timing } = turn.options;
+    const { state, nodeContext } = this.#replica;
+    const { timing } = nodeContext.options;
     if (state.header.regions.size === 0) return Number.POSITIVE_INFINITY;
-    if (!isAtLeast(state.header.clusterVersion, 5)) return turn.schedule.ticksToHeartbeat;
+    if (!isAtLeast(state.header.clusterVersion, 5)) return nodeContext.schedule.ticksToHeartbeat;
     return Math.floor(Math.min(timing.linkHeartbeatMs, idleBeatMs(timing)) / timing.tickMs);
   }
 
   /** True from a region's missed beat until it counts as down. The search for a detour needs prompt beats meanwhile. */
   get isBeatOverdue(): boolean {
-    const { state, turn } = this.#partition;
-    const beatMs = idleBeatMs(turn.options.timing);
+    const { state, nodeContext } = this.#replica;
+    const beatMs = idleBeatMs(nodeContext.options.timing);
     for (const region of state.header.regions.keys()) {
-      const silentMs = turn.now.monoMs - this.heartbeats.lastReceivedMs(region);
+      const silentMs = nodeContext.now.monoMs - this.heartbeats.lastReceivedMs(region);
       if (silentMs > 2 * beatMs && this.heartbeats.isFresh(region)) return true;
     }
     return false;
@@ -372,25 +371,25 @@ export class RegionLinks {
 
   /** The ticks until the next idle beat is due. */
   get ticksToBeat(): number {
-    const { state, turn } = this.#partition;
-    const { timing } = turn.options;
+    const { state, nodeContext } = this.#replica;
+    const { timing } = nodeContext.options;
     if (state.header.regions.size === 0) return Number.POSITIVE_INFINITY;
-    return this.beats.isIdleBeatDue ? 1 : ticksToMultiple(idleBeatMs(timing), turn.now.monoMs, timing.tickMs);
+    return this.beats.isIdleBeatDue ? 1 : ticksToMultiple(idleBeatMs(timing), nodeContext.now.monoMs, timing.tickMs);
   }
 
   /** Schedules the partition on the leader only, because followers just record what other regions report. */
   #wake(): void {
-    const { id, isLeader, turn } = this.#partition;
-    if (isLeader) turn.schedule.wake(id);
+    const { id, isLeader, nodeContext } = this.#replica;
+    if (isLeader) nodeContext.schedule.wake(id);
   }
 
   get #isAwaited(): boolean {
-    return this.#partition.turn.now.monoMs < this.#hurryUntilMs;
+    return this.#replica.nodeContext.now.monoMs < this.#hurryUntilMs;
   }
 
   /** Proposes the entries received from other regions. */
   proposeReceived(): void {
-    const { isLeader, proposals } = this.#partition;
+    const { isLeader, proposals } = this.#replica;
     if (!isLeader || this.#awaitsSwitch) return;
     // The next tick may be several commands away.
     this.fullRegion.stopIfFull();
@@ -401,13 +400,13 @@ export class RegionLinks {
 
   /** Sends newly applied entries to the other regions. */
   sendApplied(): void {
-    if (!this.#partition.isLeader || this.#awaitsSwitch) return;
+    if (!this.#replica.isLeader || this.#awaitsSwitch) return;
     this.#returning.tick();
     this.#transfers.flush();
     // The last entries of a restored log may never have been committed.
-    if (this.#partition.proposals.isLogRestored) return;
+    if (this.#replica.proposals.isLogRestored) return;
     this.#logSender.flush(this.#isAwaited);
-    if (this.#partition.turn.options.linkHasLog) this.#publisher.flush(this.#isAwaited);
+    if (this.#replica.nodeContext.options.linkHasLog) this.#publisher.flush(this.#isAwaited);
   }
 
   /**
@@ -415,7 +414,7 @@ export class RegionLinks {
    * received from it.
    */
   isCaughtUp(): boolean {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     return [...header.regions.keys()].some((region) => {
       const positions = this.heartbeats.of(region)?.firstPositions;
       return positions !== undefined && [...positions].every(([origin, last]) => regions.applied(origin) >= last);
@@ -423,7 +422,7 @@ export class RegionLinks {
   }
 
   status(record: RegionRecord): RegionStatus['partitions'][number] {
-    const { state, id } = this.#partition;
+    const { state, id } = this.#replica;
     const own = state.header.origin;
     const latest = this.heartbeats.of(record.region);
     const origin = latest?.heartbeat.origin ?? record.report?.origin ?? null;
@@ -438,31 +437,31 @@ export class RegionLinks {
   }
 
   #send(to: RegionId, message: LinkMessage): void {
-    if (!this.#partition.turn.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
+    if (!this.#replica.nodeContext.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
     const { kind } = message;
     if (kind === 'entries' || kind === 'entryPart' || kind === 'digests') this.#returning.markLogSent();
     const frame = this.#encode(message);
-    if (!isPageFrame(frame) || !this.#transfers.start(to, frame)) this.#partition.turn.link.send(to, frame);
+    if (!isPageFrame(frame) || !this.#transfers.start(to, frame)) this.#replica.nodeContext.link.send(to, frame);
   }
 
   #encode(message: LinkMessage): Uint8Array {
-    return encodeLinkFrame(linkNumberOf(this.#partition), message);
+    return encodeLinkFrame(linkNumberOf(this.#replica), message);
   }
 
   /** Sends the whole heartbeat to those of `regions` that get no beats. */
   #sendHeartbeats(regions: Iterable<RegionId>): void {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     if (state.header.origin === 0) return;
     let frame: Uint8Array | undefined;
     for (const region of regions) {
-      if (this.beats.isUsedFor(region) || !turn.regionVersions.isLinked(region)) continue;
-      frame ??= this.#encode(heartbeatOf(this.#partition));
-      turn.link.send(region, frame);
+      if (this.beats.isUsedFor(region) || !nodeContext.regionVersions.isLinked(region)) continue;
+      frame ??= this.#encode(heartbeatOf(this.#replica));
+      nodeContext.link.send(region, frame);
     }
   }
 
   #onBeat(from: RegionId, beat: Beat, frame: Uint8Array): void {
-    const { id, isLeader, leader, state, turn } = this.#partition;
+    const { id, isLeader, leader, state, nodeContext } = this.#replica;
     const copy = this.beats.receive(from, beat);
     const hasNews = copy !== 'outdated' && copy !== 'incomplete';
     if (isLeader) {
@@ -470,19 +469,19 @@ export class RegionLinks {
       this.#relayToFollowers(from, mustComplete ? this.#encode({ ...completeBeat(copy), kind: 'beat' }) : frame);
     } else if (copy === 'incomplete' && leader !== null) {
       const ask = this.#encode({ kind: 'beatAsk' });
-      turn.send(leader, { kind: 'relay', partition: id, region: from, frame: ask, note: false });
+      nodeContext.send(leader, { kind: 'relay', partition: id, region: from, frame: ask, note: false });
     }
     const fields = hasNews ? copy.items.announcement : undefined;
     if (fields !== undefined) this.announcements.receive(from, { kind: 'announcement', fields });
-    if (!turn.regionVersions.isLinked(from)) return;
+    if (!nodeContext.regionVersions.isLinked(from)) return;
     const isRoutable = id === 0 && state.header.regions.has(from);
-    if (isRoutable && !beat.isRelayed) turn.routes.recordDirectBeat(from);
+    if (isRoutable && !beat.isRelayed) nodeContext.routes.recordDirectBeat(from);
     if (!hasNews) return;
     const { neighbors, oneWay, congested = [], slowLinks } = copy.items;
     if (isRoutable && neighbors !== undefined) {
-      turn.routes.recordNeighbors(from, neighbors, oneWay);
-      turn.routes.recordCongested(from, congested);
-      turn.liveness.recordSlowLinks(from, slowLinks);
+      nodeContext.routes.recordNeighbors(from, neighbors, oneWay);
+      nodeContext.routes.recordCongested(from, congested);
+      nodeContext.liveness.recordSlowLinks(from, slowLinks);
     }
     if (isRoutable && isLeader && !state.regions.isEvicted(from)) this.#removed.adopt(copy.items);
     this.outbound.onBeat(from, beat);
@@ -495,7 +494,7 @@ export class RegionLinks {
 
   /** Beats without news share one `message`, whose time is then outdated. */
   #onHeartbeat(from: RegionId, message: Heartbeat, wallMs: number = message.wallMs): void {
-    const { state, isLeader, id } = this.#partition;
+    const { state, isLeader, id } = this.#replica;
     const received = state.regions.isEvicted(from) ? null : this.heartbeats.record(from, message);
     if (received === null) this.heartbeats.forget(from);
     this.#earlierIncarnations.onPositions(message.positions);
@@ -520,13 +519,14 @@ export class RegionLinks {
 
   /** Relays the frame to the followers, because they also report the status of other regions and may become the leader. */
   #relayToFollowers(region: RegionId, frame: Uint8Array): void {
-    const { turn, id } = this.#partition;
-    for (const peer of turn.connected) turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
+    const { nodeContext, id } = this.#replica;
+    for (const peer of nodeContext.connected)
+      nodeContext.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
   }
 
   /** Records the other region's nodes, and any regions for which its heartbeat has newer information. */
   #updateRegions(record: RegionRecord, heartbeat: Heartbeat): void {
-    const { state, proposals, turn } = this.#partition;
+    const { state, proposals, nodeContext } = this.#replica;
     const { region, urls, evicted, changedAt } = record;
     const settled = this.#settledDirectories.get(region);
     const { nodes, regions } = heartbeat;
@@ -537,7 +537,7 @@ export class RegionLinks {
     for (const reported of regions) {
       const known = state.header.regions.get(reported.region);
       if (
-        reported.region === turn.options.region ||
+        reported.region === nodeContext.options.region ||
         (known !== undefined && compareStamps(reported.changedAt, known.changedAt) <= 0)
       )
         continue;
@@ -556,7 +556,7 @@ export class RegionLinks {
    * entries that are being applied change both the positions and the digest.
    */
   #compareDigests(from: RegionId, { heartbeat: { digest }, positions, taken }: ReceivedHeartbeat): void {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const hasEqualPositions = state.regions.isAt(positions);
     const { root } = state.values.digests;
     // An entry that has overtaken a held-back entry is in the state, but not reflected in the position.
@@ -572,16 +572,16 @@ export class RegionLinks {
     const mismatchCount = (this.#mismatchCounts.get(from) ?? 0) + 1;
     this.#mismatchCounts.set(from, mismatchCount);
     if (mismatchCount < 2) return;
-    this.#partition.linkCounters.mismatches++;
+    this.#replica.linkCounters.mismatches++;
     this.#mismatchCounts.delete(from);
     this.antiEntropy.begin(from);
   }
 
   /** Updates this partition's list of regions from partition 0, and partition 0's list from the configuration. */
   #reconcileIfDue(): void {
-    const { state, id, proposals, regionState, turn } = this.#partition;
-    if (turn.now.monoMs - this.#reconciledMs < reconcileEveryMs) return;
-    this.#reconciledMs = turn.now.monoMs;
+    const { state, id, proposals, regionState, nodeContext } = this.#replica;
+    if (nodeContext.now.monoMs - this.#reconciledMs < reconcileEveryMs) return;
+    this.#reconciledMs = nodeContext.now.monoMs;
     const { regions } = state.header;
     this.#proposeSwitchIfNeeded();
     if (id === 0) return this.#addConfigured();
@@ -594,7 +594,7 @@ export class RegionLinks {
   }
 
   #addConfigured(): void {
-    const { state, proposals, regionState } = this.#partition;
+    const { state, proposals, regionState } = this.#replica;
     for (const { region, urls } of regionState.configuredRegions())
       if (!state.header.regions.has(region))
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: configuredAt });

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { isNewerRemoval, isRemoved } from '../state/regions/removals.ts';
@@ -11,19 +11,19 @@ import type { BeatItems } from './beat-message.ts';
  * Every replica also drops what it remembers of a removed region, which could be mistaken for a later region of that name.
  */
 export class RemovedRegions {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #forget: (region: RegionId) => void;
   /** The removals as of the last tick. */
   #handled: Removals | undefined;
 
-  constructor(partition: PartitionCore, forget: (region: RegionId) => void) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, forget: (region: RegionId) => void) {
+    this.#replica = replica;
     this.#forget = forget;
   }
 
   /** Proposes the records that this partition lacks. Only the leader calls this. */
   adopt({ removals, removedLives }: Pick<BeatItems, 'removals' | 'removedLives'>): void {
-    const { state, proposals } = this.#partition;
+    const { state, proposals } = this.#replica;
     if (removals === undefined || !isAtLeast(state.header.clusterVersion, 5)) return;
     for (const [region, lives] of isAtLeast(state.header.clusterVersion, 6) ? (removedLives ?? []) : [])
       if (region !== state.regions.own && hasNewRemovedLives(state.header, region, lives))
@@ -34,7 +34,7 @@ export class RemovedRegions {
   }
 
   tick(): void {
-    const { header } = this.#partition.state;
+    const { header } = this.#replica.state;
     if (header.removals === this.#handled) return;
     this.#handled = header.removals;
     for (const region of header.removals?.keys() ?? []) if (isRemoved(header, region)) this.#forget(region);

@@ -1,5 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Reports, StablePositions } from '../state/regions/region-changes.ts';
 import { withPositionIn, type Positions, type RegionReport } from '../state/regions/region-record.ts';
@@ -24,7 +24,7 @@ type TimedReport = RegionReport & { readonly time: ReportedTime };
  * confirmed of this region's log, and the positions that all regions have reached. Before that, it commits every report.
  */
 export class ReportCollector {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /**
    * Reports that wait until this region has applied all that the reporting region had written. At most two are kept per
    * region, oldest first.
@@ -34,8 +34,8 @@ export class ReportCollector {
   readonly #counted: Map<RegionId, TimedReport> = new Map();
   #committedMs = 0;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   clear(): void {
@@ -44,7 +44,7 @@ export class ReportCollector {
   }
 
   add(region: RegionId, positions: RegionReport, wallMs: number): void {
-    const report = { ...positions, time: { wallMs, clusterMs: this.#partition.proposals.clusterMs() } };
+    const report = { ...positions, time: { wallMs, clusterMs: this.#replica.proposals.clusterMs() } };
     const oldest = this.#waiting.get(region)?.[0];
     // Keep the oldest report, because under steady load this region never catches up with the newest.
     this.#waiting.set(region, oldest === undefined ? [report] : [oldest, report]);
@@ -53,14 +53,14 @@ export class ReportCollector {
   /** The time of the region's latest report under its committed log. All that it had written by then is applied here. */
   timeOf(region: RegionId): ReportedTime | null {
     const counted = this.#counted.get(region);
-    const committed = this.#partition.state.header.regions.get(region)?.report;
+    const committed = this.#replica.state.header.regions.get(region)?.report;
     return counted !== undefined && counted.origin === committed?.origin ? counted.time : null;
   }
 
   tick({ isPulling }: { readonly isPulling: boolean }): void {
-    const { state, proposals, turn } = this.#partition;
-    if (turn.now.monoMs - this.#committedMs < commitEveryMs) return;
-    this.#committedMs = turn.now.monoMs;
+    const { state, proposals, nodeContext } = this.#replica;
+    if (nodeContext.now.monoMs - this.#committedMs < commitEveryMs) return;
+    this.#committedMs = nodeContext.now.monoMs;
     const { header, regions } = state;
     const isCompact = isAtLeast(header.clusterVersion, 5);
     const reports = this.#takeReady().flatMap(({ region, report }) => {
@@ -81,7 +81,7 @@ export class ReportCollector {
    * precede the report's head, so they must be here before the tombstone is collected (I11).
    */
   #takeReady(): Reports['reports'] {
-    const { regions } = this.#partition.state;
+    const { regions } = this.#replica.state;
     const taken: Reports['reports'][number][] = [];
     for (const [region, waiting] of this.#waiting) {
       const report = waiting.findLast(({ origin, head }) => regions.applied(origin) >= head);
@@ -98,8 +98,8 @@ export class ReportCollector {
 
   /** The oldest entries of each log above `regionLogBytesMax`. */
   #oversizedLogs(): Reports['cuts'] {
-    const { state, turn } = this.#partition;
-    const { regionLogBytesMax } = turn.options.limits;
+    const { state, nodeContext } = this.#replica;
+    const { regionLogBytesMax } = nodeContext.options.limits;
     return Array.from(state.header.origins).flatMap(([origin, { bytes, first, applied }]) =>
       bytes > regionLogBytesMax
         ? [{ origin, until: first + Math.ceil((applied + 1 - first) * (1 - (0.8 * regionLogBytesMax) / bytes)) }]
@@ -112,7 +112,7 @@ export class ReportCollector {
    * stop waiting. That rule protects only tombstones, so the logs are trimmed without it.
    */
   #deliveredEntries(): Reports['cuts'] {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const latest = state.regions
       .activeRegions()
       .map(({ region, report }) => this.#waiting.get(region)?.at(-1) ?? this.#counted.get(region) ?? report);
@@ -125,7 +125,7 @@ export class ReportCollector {
 
   /** The logs in which all regions have passed the committed stable position, or null if there are none. */
   #stableAdvance(): StablePositions | null {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     const reported: Positions[] = [];
     for (const { region, report: committed } of regions.activeRegions()) {
       if (committed === null) return null;

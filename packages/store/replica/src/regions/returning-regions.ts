@@ -1,6 +1,6 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Heartbeat, LinkMessage } from './link-message.ts';
@@ -19,7 +19,7 @@ const leaseWaitMsMax = 60_000;
  * uses anti-entropy.
  */
 export class ReturningRegions {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /** Only these regions can act on `back` and `ended`; see `Announcements.switched`. */
   readonly #switched: ReadonlySet<RegionId>;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
@@ -41,11 +41,11 @@ export class ReturningRegions {
   #leasesExpiredMs: number | null = null;
 
   constructor(
-    partition: PartitionCore,
+    replica: ReplicaContext,
     switched: ReadonlySet<RegionId>,
     send: (to: RegionId, message: LinkMessage) => void,
   ) {
-    this.#partition = partition;
+    this.#replica = replica;
     this.#switched = switched;
     this.#send = send;
   }
@@ -60,7 +60,7 @@ export class ReturningRegions {
 
   /** Records that other regions may receive this region's log up to its current end. */
   markLogSent(): void {
-    const { state, currentTerm } = this.#partition;
+    const { state, currentTerm } = this.#replica;
     if (state.header.term === currentTerm) this.#sentUpTo = state.regions.applied(state.header.origin);
   }
 
@@ -70,14 +70,14 @@ export class ReturningRegions {
    */
   tick(): void {
     if (this.#sentUpTo === null) this.markLogSent();
-    const { state, proposals } = this.#partition;
+    const { state, proposals } = this.#replica;
     if (this.#sentUpTo !== null && proposals.isLogRestored) this.endLog(state.header.origin);
   }
 
   /** Replies `back` if the heartbeat of another region's partition 0 lists this region as evicted. */
   replyIfEvicted(from: RegionId, { regions }: Heartbeat): void {
-    const { turn } = this.#partition;
-    const own = regions.find(({ region }) => region === turn.options.region);
+    const { nodeContext } = this.#replica;
+    const own = regions.find(({ region }) => region === nodeContext.options.region);
     if (own?.evicted === true && this.#switched.has(from)) this.#send(from, { kind: 'back', evictedAt: own.changedAt });
   }
 
@@ -86,9 +86,9 @@ export class ReturningRegions {
    * message from a region that is permanently lost.
    */
   readmit({ region, urls, evicted, changedAt }: RegionRecord, evictedAt: Stamp): void {
-    const { proposals, turn } = this.#partition;
+    const { proposals, nodeContext } = this.#replica;
     if (!evicted || !equalStamps(evictedAt, changedAt)) return;
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     const before = this.#readmitRequests.get(region);
     if (before === undefined || !equalStamps(before.evictedAt, evictedAt))
       return void this.#readmitRequests.set(region, { evictedAt, sinceMs: monoMs });
@@ -105,17 +105,17 @@ export class ReturningRegions {
    * new log is trusted once the region has reported no other for `linkRetryMs`.
    */
   checkCurrentLog({ region, report }: RegionRecord, { origin }: Heartbeat): boolean {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const isEnded = state.header.origins.get(origin)?.ended === true;
     if (isEnded || report?.origin === origin) {
       this.#newLogs.delete(region);
       if (isEnded && this.#switched.has(region)) this.#send(region, { kind: 'ended', origin });
       return !isEnded;
     }
-    const { monoMs } = turn.now;
+    const { monoMs } = nodeContext.now;
     const reported = this.#newLogs.get(region);
     if (reported?.origin !== origin) this.#newLogs.set(region, { origin, sinceMs: monoMs });
-    else if (monoMs - reported.sinceMs >= turn.options.timing.linkRetryMs) return true;
+    else if (monoMs - reported.sinceMs >= nodeContext.options.timing.linkRetryMs) return true;
     return false;
   }
 
@@ -124,7 +124,7 @@ export class ReturningRegions {
    * restored from a backup, so the log is ended: other regions would mistake its new entries for duplicates.
    */
   detectRestore(origin: ReplicaId, applied: number): boolean {
-    const { header, regions } = this.#partition.state;
+    const { header, regions } = this.#replica.state;
     if (origin !== header.origin || applied <= (this.#sentUpTo ?? regions.applied(origin))) return false;
     if (this.#sentUpTo !== null) this.endLog(origin);
     return true;
@@ -132,19 +132,23 @@ export class ReturningRegions {
 
   /** Ends this region's log and starts a new one, because other regions accept no new entries of `origin`. */
   endLog(origin: ReplicaId): void {
-    const { state, proposals, turn } = this.#partition;
+    const { state, proposals, nodeContext } = this.#replica;
     if (origin !== state.header.origin || origin === this.#endingLog) return;
     const kind = this.#nextLogKind();
     if (kind === null) return;
-    this.#partition.linkCounters.logRestarts++;
-    const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
-    const keptDots = turn.restored.lastSafeDot(this.#partition.id, origin);
+    this.#replica.linkCounters.logRestarts++;
+    const at = {
+      ...stampZero,
+      wallMs: Math.max(0, Math.floor(nodeContext.clocks.wallMs())),
+      replica: nodeContext.options.replica,
+    };
+    const keptDots = nodeContext.restored.lastSafeDot(this.#replica.id, origin);
     // If history was ever enabled, skip the revisions that the lost history may have used.
     const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
     if (!proposals.proposeTogether([...skip, { kind, ended: origin, at, keptDots }])) return;
     this.#endingLog = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
-    if (!proposals.isLogRestored) turn.epoch.begin();
+    if (!proposals.isLogRestored) nodeContext.epoch.begin();
   }
 
   /**
@@ -152,10 +156,10 @@ export class ReturningRegions {
    * with the log: then this returns null until their TTL has passed.
    */
   #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {
-    const { state, proposals, turn } = this.#partition;
-    if (!proposals.isLogRestored || !turn.restored.isSurvivor) return 'nextLog';
+    const { state, proposals, nodeContext } = this.#replica;
+    if (!proposals.isLogRestored || !nodeContext.restored.isSurvivor) return 'nextLog';
     if (isAtLeast(state.header.clusterVersion, 4)) return 'nextLogKeepingLeases';
-    this.#leasesExpiredMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
-    return turn.now.monoMs < this.#leasesExpiredMs ? null : 'nextLog';
+    this.#leasesExpiredMs ??= nodeContext.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
+    return nodeContext.now.monoMs < this.#leasesExpiredMs ? null : 'nextLog';
   }
 }

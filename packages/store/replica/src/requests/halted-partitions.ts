@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
 import type { Places } from '../placement/places.ts';
 import { consistentKeysOf, isQuorumlessWrite } from '../placement/scope.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf } from './route.ts';
@@ -13,9 +13,9 @@ import { partitionsOf } from './route.ts';
  * Refuses a new call that needs the leader of a partition whose majority is halted, because no election will help. A retry
  * may be in the log already, so it waits and ends as undecided. Renewals wait too, so that they arrive with the recovery.
  */
-export function refusalOfHalted(open: OpenRequest, turn: Turn, places: Places): Refusal | null {
-  if (turn.outOfService.isEmpty || open.request.id?.retry === true) return null;
-  const halted = partitionsToLead(open, turn).find((id) => places.isMajorityHalted(id));
+export function refusalOfHalted(open: OpenRequest, nodeContext: NodeContext, places: Places): Refusal | null {
+  if (nodeContext.outOfService.isEmpty || open.request.id?.retry === true) return null;
+  const halted = partitionsToLead(open, nodeContext).find((id) => places.isMajorityHalted(id));
   if (halted === undefined) return null;
   return {
     code: 'NO_LEADER',
@@ -24,10 +24,10 @@ export function refusalOfHalted(open: OpenRequest, turn: Turn, places: Places): 
 }
 
 /** True if this node is about to serve the request from a halted state. */
-export function readsHaltedState(open: OpenRequest, turn: Turn, places: Places): boolean {
-  if (turn.outOfService.isEmpty || !isLocalRead(open.request.operation)) return false;
-  return partitionsOf(open, turn).some(
-    (id) => turn.outOfService.kindOf(turn.options.node, id) !== null || places.isMajorityHalted(id),
+export function readsHaltedState(open: OpenRequest, nodeContext: NodeContext, places: Places): boolean {
+  if (nodeContext.outOfService.isEmpty || !isLocalRead(open.request.operation)) return false;
+  return partitionsOf(open, nodeContext).some(
+    (id) => nodeContext.outOfService.kindOf(nodeContext.options.node, id) !== null || places.isMajorityHalted(id),
   );
 }
 
@@ -37,10 +37,10 @@ function isLocalRead(operation: ClientRequest['operation']): boolean {
 }
 
 /** A transaction needs all of its partitions. Otherwise it would lock keys in the others until the recovery. */
-function partitionsToLead(open: OpenRequest, turn: Turn): readonly PartitionId[] {
+function partitionsToLead(open: OpenRequest, nodeContext: NodeContext): readonly PartitionId[] {
   const { operation } = open.request;
   const keys = consistentKeysOf(operation);
   const needsLeader = ['leaseGrant', 'leaseRevoke', 'compact', 'program'].includes(operation.kind);
-  if (typeof keys === 'string' || (needsLeader && !isLocalRead(operation))) return partitionsOf(open, turn);
-  return keys.map((key) => turn.slices.partitionOf(key));
+  if (typeof keys === 'string' || (needsLeader && !isLocalRead(operation))) return partitionsOf(open, nodeContext);
+  return keys.map((key) => nodeContext.slices.partitionOf(key));
 }

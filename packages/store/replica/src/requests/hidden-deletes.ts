@@ -1,5 +1,5 @@
 import type { KeyInterval, ProgramStep } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { hiddenRegistersIn } from '../state/expired-values.ts';
 
 const keysPerCommand = 256;
@@ -15,20 +15,19 @@ export function certainDeletesOf(steps: readonly ProgramStep[]): KeyInterval[] {
  * range delete, whose caller cannot see them, and so could not choose smaller ranges.
  */
 export function afterHiddenDeletes(
-  partition: Partition,
+  replica: Replica,
   intervals: readonly KeyInterval[],
   wait: { readonly run: () => void; readonly isOpen: () => boolean },
 ): void {
-  const { state, writes } = partition;
+  const { state, writes } = replica;
   const [interval, ...others] = intervals;
   if (!wait.isOpen()) return;
   if (interval === undefined) return wait.run();
   const keys: string[] = [];
   for (const key of hiddenRegistersIn(state, interval)) if (keys.push(key) === keysPerCommand) break;
-  if (keys.length < keysPerCommand) return afterHiddenDeletes(partition, others, wait);
+  if (keys.length < keysPerCommand) return afterHiddenDeletes(replica, others, wait);
   // The program itself deletes whatever a command leaves behind.
-  const tell = (): void =>
-    afterHiddenDeletes(partition, [{ ...interval, key: keys.at(-1) as string }, ...others], wait);
+  const tell = (): void => afterHiddenDeletes(replica, [{ ...interval, key: keys.at(-1) as string }, ...others], wait);
   writes.submit({
     command: { kind: 'deleteHidden', id: writes.ownIds.next(), keys },
     keys: [],

@@ -1,8 +1,8 @@
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Places } from '../placement/places.ts';
 import { partitionsSeenBy } from '../placement/scope.ts';
 
@@ -11,14 +11,14 @@ import { partitionsSeenBy } from '../placement/scope.ts';
  * until this node has applied those writes, so that a later local read here sees them.
  */
 export class LocalVisibility {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #places: Places;
   #waiting: { readonly partition: PartitionId; readonly isOpen: () => boolean; readonly done: () => void }[] = [];
 
-  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#places = places;
   }
 
@@ -44,7 +44,7 @@ export class LocalVisibility {
         if (remaining.delete(partition) && remaining.size === 0) responder.answer(answer);
       };
       this.#waiting.push({ partition, isOpen: () => responder.isOpen() && remaining.has(partition), done });
-      this.#partitions[partition]?.linearize({ isOpen: responder.isOpen, serve: done });
+      this.#replicas[partition]?.linearize({ isOpen: responder.isOpen, serve: done });
     }
   }
 
@@ -54,7 +54,7 @@ export class LocalVisibility {
    */
   #partitionsOf(request: ClientRequest, { results }: Extract<Answer, { kind: 'txn' }>): readonly PartitionId[] {
     return request.operation.kind === 'txn'
-      ? partitionsSeenBy(request, [], this.#turn)
-      : results.map(({ key }) => this.#turn.slices.partitionOf(key));
+      ? partitionsSeenBy(request, [], this.#nodeContext)
+      : results.map(({ key }) => this.#nodeContext.slices.partitionOf(key));
   }
 }

@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, RegionCount } from '@skerry/api';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { RequestHandle } from '../replica-api.ts';
+import type { RequestHandle } from '../core-api.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 
 export interface RequestTable {

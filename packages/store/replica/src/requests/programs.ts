@@ -6,13 +6,13 @@ import {
   type KeyInterval,
 } from '@skerry/api';
 import { assertPresent, Fifo } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { consistentKeysOf } from '../placement/scope.ts';
 import { whenLinearized } from '../reads/lists.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitionsRejection, historyDisabledRejection } from '../state/commands/program.ts';
 import { needsScan } from '../state/program/shape.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
@@ -22,9 +22,9 @@ import type { OpenRequest } from './open-request.ts';
 import { afterHiddenDeletes, certainDeletesOf } from './hidden-deletes.ts';
 
 /** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
-function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
+function refusalOfRegion(nodeContext: NodeContext, { id }: ClientRequest): Refusal | null {
   const isRetry = id?.retry === true;
-  return turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry) ? severalPartitionsRejection : null;
+  return nodeContext.slices.roots > 1 || (nodeContext.slices.isSplit && !isRetry) ? severalPartitionsRejection : null;
 }
 
 function intervalsOf({ steps }: ProgramOperation): KeyInterval[] {
@@ -37,14 +37,14 @@ function intervalsOf({ steps }: ProgramOperation): KeyInterval[] {
  * so a program is forwarded only while that replica is out of service.
  */
 export class Programs {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   /** Reads that may take long. They share the time of a turn with other work, and the limit on open requests bounds their number. */
   readonly #scans: Fifo<() => void> = new Fifo();
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
   }
 
   get isBehind(): boolean {
@@ -52,7 +52,7 @@ export class Programs {
   }
 
   serve(open: OpenRequest, operation: ProgramOperation, request: ClientRequest): Refusal | null {
-    const refusal = refusalOfRegion(this.#turn, request);
+    const refusal = refusalOfRegion(this.#nodeContext, request);
     if (refusal !== null) return refusal;
     if (programWrites(operation.steps)) return this.#write(open, operation, request);
     this.#read(open, operation, request.timeoutMs);
@@ -63,38 +63,38 @@ export class Programs {
     for (let scan = this.#scans.peek(); scan !== undefined; scan = this.#scans.peek()) {
       this.#scans.shift();
       scan();
-      if (!this.#turn.hasTime()) return;
+      if (!this.#nodeContext.hasTime()) return;
     }
   }
 
-  get #partition(): Partition {
-    return assertPresent(this.#partitions[0], 'every node has partition 0');
+  get #replica(): Replica {
+    return assertPresent(this.#replicas[0], 'every node has partition 0');
   }
 
   #write(open: OpenRequest, operation: ProgramOperation, request: ClientRequest): Refusal | null {
     const { id, timeoutMs } = request;
     const { steps } = operation;
-    const partition = this.#partition;
+    const replica = this.#replica;
     if (id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
     // A region that never had history would reject the command, so it is not proposed. In all other cases the log
     // decides, because this node may lag.
-    const { history, wantsHistory } = partition.regionState;
+    const { history, wantsHistory } = replica.regionState;
     if (history.generation === 0 && !wantsHistory && !id.retry) return historyDisabledRejection;
     const space = { needsSpace: needsSpace(operation) };
-    const noSpace = id.retry ? null : spaceRefusalOf(partition, space);
+    const noSpace = id.retry ? null : spaceRefusalOf(replica, space);
     if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
     const keys = consistentKeysOf(operation);
     const submit = (leftMs: number | null): void =>
-      partition.writes.submit({
+      replica.writes.submit({
         command: { kind: 'program', id: commandIdOf(withNote(id, request)), steps },
-        keys: typeof keys === 'string' ? partition.pending.keysWithPrefix(keys) : keys,
+        keys: typeof keys === 'string' ? replica.pending.keysWithPrefix(keys) : keys,
         retry: id.retry,
         timeoutMs: leftMs,
         waiter: open,
         needsSpace: space.needsSpace,
       });
-    if (typeof keys === 'string' && !id.retry && partition.state.header.expiry !== undefined)
+    if (typeof keys === 'string' && !id.retry && replica.state.header.expiry !== undefined)
       this.#afterExpiries(open, operation, { timeoutMs, submit });
     else submit(timeoutMs);
     return null;
@@ -106,19 +106,19 @@ export class Programs {
     operation: ProgramOperation,
     { timeoutMs, submit }: { readonly timeoutMs: number | null; readonly submit: (leftMs: number | null) => void },
   ): void {
-    const turn = this.#turn;
-    const untilMs = turn.now.monoMs + (timeoutMs ?? 0);
+    const nodeContext = this.#nodeContext;
+    const untilMs = nodeContext.now.monoMs + (timeoutMs ?? 0);
     let isSubmitted = false;
     const isOpen = (): boolean => open.open && !isSubmitted;
     const run = (): void => {
       isSubmitted = true;
-      submit(timeoutMs === null ? null : Math.max(0, untilMs - turn.now.monoMs));
+      submit(timeoutMs === null ? null : Math.max(0, untilMs - nodeContext.now.monoMs));
     };
     const deleteHidden = (): void =>
-      afterHiddenDeletes(this.#partition, certainDeletesOf(operation.steps), { run, isOpen });
-    this.#partition.expiryBarrier.whenPublished(intervalsOf(operation), { run: deleteHidden, isOpen });
+      afterHiddenDeletes(this.#replica, certainDeletesOf(operation.steps), { run, isOpen });
+    this.#replica.expiryBarrier.whenPublished(intervalsOf(operation), { run: deleteHidden, isOpen });
     if (timeoutMs === null) return;
-    turn.atDeadline(untilMs, isOpen, () => {
+    nodeContext.atDeadline(untilMs, isOpen, () => {
       if (isOpen()) open.answer(writeAnswer('program', '', { kind: 'timedOut' }));
     });
   }
@@ -127,18 +127,18 @@ export class Programs {
     const { steps } = operation;
     const { answer, isOpen } = open.responder();
     const read = (): void => {
-      if (isOpen()) answer(writeAnswer('program', '', readProgram(this.#partition.state, steps)));
+      if (isOpen()) answer(writeAnswer('program', '', readProgram(this.#replica.state, steps)));
     };
     const run = needsScan(steps) ? (): void => this.#scans.push(read) : read;
     if (operation.consistent)
-      whenLinearized([this.#partition], consistentKeysOf(operation), {
+      whenLinearized([this.#replica], consistentKeysOf(operation), {
         run,
         isOpen,
         revisionsIn: intervalsOf(operation),
       });
     else run();
     if (timeoutMs !== null && isOpen())
-      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
+      this.#nodeContext.atDeadline(this.#nodeContext.now.monoMs + timeoutMs, isOpen, () =>
         answer(writeAnswer('program', '', { kind: 'timedOut' })),
       );
   }

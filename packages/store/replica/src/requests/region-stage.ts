@@ -4,9 +4,9 @@ import { consistentKeysOf } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import type { Effects } from '../replica-api.ts';
+import type { Effects } from '../core-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { type Refusal } from '../validation/validate.ts';
 import { isHiddenAnswer, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
@@ -56,12 +56,12 @@ export function regionCallOf(given: ClientRequest): { request: SubRequest; call:
  * A request that waits here is *parked*.
  */
 export class RegionStage {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: RegionStageParts;
   readonly #parked: Effects['parked'][number][] = [];
 
-  constructor(turn: Turn, parts: RegionStageParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: RegionStageParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -106,7 +106,7 @@ export class RegionStage {
     const answer: Answer = isBarrier ? { kind: 'replicated', replicatedTo: [], timeout: false } : given;
     const kind = replicationOf(call.operation, answer);
     if (kind === null) return answer;
-    if (call.regions === 1) return withRegions(answer, [this.#turn.options.region], false);
+    if (call.regions === 1) return withRegions(answer, [this.#nodeContext.options.region], false);
     if (open.request.fenceOnly === true) return this.#timeoutAnswer(answer, []);
     const parked = this.#parts.park(open);
     this.#parked.push({ handle: open.handle, isServed: true });
@@ -134,13 +134,13 @@ export class RegionStage {
     this.#parked.push({ handle: open.handle, isServed: false });
     if (request.timeoutMs === null) return null;
     const fence = (): void => proceed({ ...request, id, fenceOnly: true });
-    this.#turn.atDeadline(parked.sinceMs + request.timeoutMs, () => parked.open, fence);
+    this.#nodeContext.atDeadline(parked.sinceMs + request.timeoutMs, () => parked.open, fence);
     return null;
   }
 
   /** False in a cluster that stays at version 0.3 until an operator finalizes it. Such a cluster removes as 0.3 does, without a second step. */
   get #isAboutToFinalize(): boolean {
-    const { versions, regionVersions } = this.#turn;
+    const { versions, regionVersions } = this.#nodeContext;
     const isOrdered = (region: RegionId): boolean => regionVersions.of(region)?.clusterVersion.isOrdered === true;
     return versions.mayReach(4) || this.#parts.view.otherRegions.some(isOrdered);
   }
@@ -171,13 +171,16 @@ export class RegionStage {
   #beginSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
     if (!parked.open) return;
     const { after: _, ...request } = parked.request;
-    if (isAtLeast(this.#turn.versions.cluster, 4)) this.#parts.proceed(parked, { ...request, isSecondStep: true });
+    if (isAtLeast(this.#nodeContext.versions.cluster, 4))
+      this.#parts.proceed(parked, { ...request, isSecondStep: true });
     else if (this.#isAboutToFinalize) this.#repeatSecondStep(parked, call, answer);
     else this.#awaitReplication(parked, call, { kind: 'everything', answer });
   }
 
   #repeatSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
-    this.#turn.at(this.#turn.now.monoMs + repeatStepMs, () => this.#beginSecondStep(parked, call, answer));
+    this.#nodeContext.at(this.#nodeContext.now.monoMs + repeatStepMs, () =>
+      this.#beginSecondStep(parked, call, answer),
+    );
   }
 
   /** The first step cannot be undone, so a second step that fails is repeated until the deadline. */
@@ -204,7 +207,7 @@ export class RegionStage {
   }
 
   #timeoutAnswer(answer: Answer, confirmed: readonly RegionId[]): Answer {
-    return withRegions(answer, [...new Set([this.#turn.options.region, ...confirmed])].sort(), true);
+    return withRegions(answer, [...new Set([this.#nodeContext.options.region, ...confirmed])].sort(), true);
   }
 
   #wait(open: OpenRequest, call: RegionCall, { kind, onDone }: Pick<RegionWait, 'kind' | 'onDone'>): RegionWait {
@@ -223,7 +226,7 @@ export class RegionStage {
   #atDeadline(open: OpenRequest, timeoutAnswer: () => Answer): void {
     const { timeoutMs } = open.request;
     if (timeoutMs === null) return;
-    this.#turn.atDeadline(
+    this.#nodeContext.atDeadline(
       open.sinceMs + timeoutMs,
       () => open.open,
       () => {
@@ -245,7 +248,7 @@ export class RegionStage {
         operation.kind !== 'expire')
     )
       return timedOutRead;
-    const { options, slices } = this.#turn;
+    const { options, slices } = this.#nodeContext;
     const partition = slices.partitionOf(consistentKeysOf(operation)[0] ?? '') % slices.roots;
     const ticket = ticketText({ region: options.region, partition, ...id });
     return writeAnswer(operation.kind, ticket, { kind: id.retry ? 'undecided' : 'timedOut' });

@@ -1,9 +1,9 @@
 import { partitionId, type PartitionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Places } from '../placement/places.ts';
 import { isRegionWide, scopeOf } from '../placement/scope.ts';
 import { needsSinglePartition } from '../reads/revisions.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import type { OpenRequest } from './open-request.ts';
 
@@ -19,28 +19,28 @@ export type Route = 'serve' | 'forward' | 'family';
  * Decides where a request is served. `turn.slices` maps partitions to hash ranges, and `places` maps them to nodes. A
  * sub-request (its `partitions` is not null) is never forwarded again: its sender chose this node.
  */
-export function routeOf(open: OpenRequest, { turn, regionState }: PartitionCore, places: Places): Route {
-  if (open.partitions !== null || (places.remoteCount === 0 && !turn.slices.isSplit)) return 'serve';
+export function routeOf(open: OpenRequest, { nodeContext, regionState }: ReplicaContext, places: Places): Route {
+  if (open.partitions !== null || (places.remoteCount === 0 && !nodeContext.slices.isSplit)) return 'serve';
   // Operations on region-wide revisions need a region with one partition, and are refused locally in any other.
   const isFirstRemote = places.isRemote(partitionId(0));
   if (needsSinglePartition(open.request.operation))
-    return isFirstRemote && turn.slices.count === 1 ? 'forward' : 'serve';
+    return isFirstRemote && nodeContext.slices.count === 1 ? 'forward' : 'serve';
   if (isFirstRemote && isRegionWide(open.request.operation)) return 'forward';
   // A purge erases a key's history. It is refused locally if history was never enabled (generation 0).
   if (open.request.operation.kind === 'purge' && regionState.history.generation === 0) return 'serve';
   // Leases without a key (etcd leases and Consul sessions) are refused locally if the region has several partitions.
-  if (refusalOfKeyless(open.request.operation, turn) !== null) return 'serve';
-  const scope = scopeOf(open.request.operation, turn);
+  if (refusalOfKeyless(open.request.operation, nodeContext) !== null) return 'serve';
+  const scope = scopeOf(open.request.operation, nodeContext);
   // While only some partitions have split, the partition IDs have gaps. The request then takes the `forward` route even
   // if all partitions are local, because the forwarder addresses only the partitions that exist.
   if (scope === 'all')
-    return places.remoteCount > 0 || turn.slices.all().length < turn.slices.count ? 'forward' : 'serve';
+    return places.remoteCount > 0 || nodeContext.slices.all().length < nodeContext.slices.count ? 'forward' : 'serve';
   if (scope.length > 1) return 'family';
   return scope.some((id) => places.isRemote(id)) ? 'forward' : 'serve';
 }
 
 /** The partitions that serve the request. */
-export function partitionsOf({ partitions, request }: OpenRequest, turn: Turn): readonly PartitionId[] {
-  const scope = partitions ?? scopeOf(request.operation, turn);
-  return scope === 'all' ? turn.slices.all() : scope;
+export function partitionsOf({ partitions, request }: OpenRequest, nodeContext: NodeContext): readonly PartitionId[] {
+  const scope = partitions ?? scopeOf(request.operation, nodeContext);
+  return scope === 'all' ? nodeContext.slices.all() : scope;
 }

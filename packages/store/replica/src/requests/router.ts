@@ -1,6 +1,6 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
 import { isRenewal, type Answer, type ChangesOperation, type ClientRequest } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { DescendantRequests, isDescendantRequest } from '../placement/descendant-requests.ts';
 import { ForwardedChanges } from '../placement/forwarded-changes.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
@@ -12,8 +12,8 @@ import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
-import type { Effects, RequestHandle } from '../replica-api.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { Effects, RequestHandle } from '../core-api.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { refusalOf, type Refusal } from '../validation/validate.ts';
 import { markBehind, readAnswer } from '../writes/answers.ts';
 import { localLeaseKeys, type LocalLeaseKeys } from '../writes/local-lease-keys.ts';
@@ -45,7 +45,7 @@ export interface RequestRouterParts
 /** Holds the node's table of open requests, and takes each request through the region, wake, route, wait and serve stages. */
 export class RequestRouter {
   readonly subRequests: SubRequests;
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: RequestRouterParts;
   readonly #table: RequestTable;
   /** Requests of clients and sub-requests of nodes. A watch is listed only until it has started. */
@@ -67,16 +67,16 @@ export class RequestRouter {
   readonly #laggingWatches: LaggingWatches;
   readonly #forwardedChanges: ForwardedChanges;
 
-  constructor(turn: Turn, parts: RequestRouterParts) {
-    const { partitions, places, keyReads, seen, onSeen } = parts;
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: RequestRouterParts) {
+    const { replicas, places, keyReads, seen, onSeen } = parts;
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
     this.#table = {
-      nowMs: () => turn.now.monoMs,
+      nowMs: () => nodeContext.now.monoMs,
       finish: (open, answer) => this.#finish(open, answer),
       writeAnswer: (open, end) => this.#serveStage.writeAnswer(open, end),
     };
-    this.subRequests = new SubRequests(turn, parts.peerRequests, {
+    this.subRequests = new SubRequests(nodeContext, parts.peerRequests, {
       serve: (handle, assignment) => this.#startSubRequest(handle, assignment),
       ready: (handle) => this.ready(handle),
       requestProgress: (handle) => this.requestProgress(handle),
@@ -84,33 +84,33 @@ export class RequestRouter {
       seen,
       onSeen,
     });
-    this.#forwardedChanges = new ForwardedChanges(turn, places, this.subRequests);
-    const forwarder = new RequestForwarder(turn, { partitions, places, subRequests: this.subRequests, seen });
+    this.#forwardedChanges = new ForwardedChanges(nodeContext, places, this.subRequests);
+    const forwarder = new RequestForwarder(nodeContext, { replicas, places, subRequests: this.subRequests, seen });
     const proceed = this.#proceed.bind(this);
     this.#forwarder = forwarder;
-    this.#regionStage = new RegionStage(turn, {
+    this.#regionStage = new RegionStage(nodeContext, {
       view: parts.voters.view,
       rounds: parts.voters.rounds,
       park: (open) => this.#park(open),
       proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
-    this.#versionWait = new VersionWait(turn, (open) => this.#start(this.#successorOf(open), false));
-    this.#wakeStage = new WakeStage(turn, partitions, (open) =>
+    this.#versionWait = new VersionWait(nodeContext, (open) => this.#start(this.#successorOf(open), false));
+    this.#wakeStage = new WakeStage(nodeContext, replicas, (open) =>
       this.#waitStage.enter(open, routeOf(open, this.#firstPartition, places)),
     );
-    this.#waitStage = new WaitStage(turn, {
-      partitions,
+    this.#waitStage = new WaitStage(nodeContext, {
+      replicas,
       places,
       forwarder,
       keyReads,
       issuedDots: parts.issuedDots,
       proceed,
     });
-    this.#serveStage = new ServeStage(turn, parts, (responder) => this.#historyStatus(responder));
-    this.#descendants = new DescendantRequests(turn, forwarder, () =>
-      (partitions[0] as Partition).regionState.time.nowMs(),
+    this.#serveStage = new ServeStage(nodeContext, parts, (responder) => this.#historyStatus(responder));
+    this.#descendants = new DescendantRequests(nodeContext, forwarder, () =>
+      (replicas[0] as Replica).regionState.time.nowMs(),
     );
-    this.#localVisibility = new LocalVisibility(turn, partitions, places);
+    this.#localVisibility = new LocalVisibility(nodeContext, replicas, places);
     this.#laggingWatches = new LaggingWatches({
       wait: (open, isOpen, done) => this.#waitForWatch(open, isOpen, done),
       restart: ({ handle, request: { operation } }) => {
@@ -144,10 +144,10 @@ export class RequestRouter {
   request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
     const refusal = refusalOfDeadlines(original.operation);
     if (refusal !== null) return this.#serveStage.refuse(new OpenRequest(this.#table, handle, original, null), refusal);
-    const id = original.id && idAtVersion(original.id, this.#turn.versions.cluster);
+    const id = original.id && idAtVersion(original.id, this.#nodeContext.versions.cluster);
     const request = withAbsoluteDeadlines(
       id === undefined || id === original.id ? original : { ...original, id },
-      this.#turn.clocks,
+      this.#nodeContext.clocks,
     );
     const split = regionCallOf(request);
     const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
@@ -161,10 +161,10 @@ export class RequestRouter {
     if (isHinted !== true && partitions.some((id) => this.#parts.places.isRemote(id))) return false;
     // The receiving node has admitted the whole request, so the limits do not apply again to these parts of it.
     const isPart =
-      scopeOf(request.operation, this.#turn) === 'all' ||
+      scopeOf(request.operation, this.#nodeContext) === 'all' ||
       request.operation.kind === 'watch' ||
       request.waitOnly === true;
-    const isAdmitted = isPart || (this.#turn.slices.isSplit && isDescendantRequest(request));
+    const isAdmitted = isPart || (this.#nodeContext.slices.isSplit && isDescendantRequest(request));
     this.#start(new OpenRequest(this.#table, handle, request, partitions), isAdmitted);
     return true;
   }
@@ -172,10 +172,10 @@ export class RequestRouter {
   #start(open: OpenRequest, isAdmitted: boolean): void {
     const call = open.regionCall;
     const refusal =
-      refusalOf(open.request.operation, this.#turn.options.limits) ??
-      refusalOfVersion(open.request.operation, this.#turn.versions) ??
+      refusalOf(open.request.operation, this.#nodeContext.options.limits) ??
+      refusalOfVersion(open.request.operation, this.#nodeContext.versions) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
-      refusalOfHalted(open, this.#turn, this.#parts.places) ??
+      refusalOfHalted(open, this.#nodeContext, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);
     if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
@@ -183,7 +183,7 @@ export class RequestRouter {
 
   /** Requests that wait for other regions count separately, so that an unreachable region does not block local calls. */
   #overloadRefusal({ regionCall }: OpenRequest): Refusal | null {
-    const { requestsOpenMax } = this.#turn.options.limits;
+    const { requestsOpenMax } = this.#nodeContext.options.limits;
     if (this.#open.size - this.#parkedCount >= requestsOpenMax)
       return { code: 'OVERLOADED', detail: 'node busy; retry or raise limits.requestsOpenMax' };
     if (regionCall === null || this.#open.size < requestsOpenMax) return null;
@@ -202,7 +202,7 @@ export class RequestRouter {
   /** Closes the request, and returns a new record with its remaining time. Late callbacks of the earlier stages then have no effect. */
   #successorOf(open: OpenRequest, original: SubRequest = open.request): OpenRequest {
     this.#close(open);
-    const request = withRemainingTime(original, this.#turn.now.monoMs - open.sinceMs);
+    const request = withRemainingTime(original, this.#nodeContext.now.monoMs - open.sinceMs);
     const next = new OpenRequest(this.#table, open.handle, request, null);
     next.regionCall = open.regionCall;
     return next;
@@ -217,8 +217,8 @@ export class RequestRouter {
     return parked;
   }
 
-  get #firstPartition(): Partition {
-    return this.#parts.partitions[0] as Partition;
+  get #firstPartition(): Replica {
+    return this.#parts.replicas[0] as Replica;
   }
 
   #proceed(open: OpenRequest, request: SubRequest, route: Route): void {
@@ -233,10 +233,10 @@ export class RequestRouter {
     if (operation.kind === 'changes')
       return whenHistoryBegun(this.#firstPartition, open.responder().isOpen, () => this.#startChanges(open, operation));
     if (route === 'serve') {
-      open.behind ||= readsHaltedState(open, this.#turn, this.#parts.places);
+      open.behind ||= readsHaltedState(open, this.#nodeContext, this.#parts.places);
       return this.#serveStage.serve(open, request);
     }
-    const partitions = isRegionWide(operation) ? firstPartition : partitionsOf(open, this.#turn);
+    const partitions = isRegionWide(operation) ? firstPartition : partitionsOf(open, this.#nodeContext);
     const responder = this.#localVisibility.delayResponse(request, open.responder());
     if (route === 'family') this.#descendants.ask(request, partitions, responder);
     else this.#forwarder.ask(request, partitions, responder);
@@ -249,7 +249,7 @@ export class RequestRouter {
   ): void {
     const { handle, partitions: scope } = open;
     const { watches } = this.#parts;
-    const { options, slices } = this.#turn;
+    const { options, slices } = this.#nodeContext;
     const { cursor } = operation;
     const isLimited = scope === null && open.request.followsRules !== true;
     if (isLimited && (route === 'serve' ? watches.count : this.#joinedWatches.size) >= options.limits.watchersMax)
@@ -263,8 +263,8 @@ export class RequestRouter {
     if (open.behind) this.#laggingWatches.add(open);
     if (route === 'serve') watches.start(handle, operation, scope && new Set(scope));
     else {
-      const parts = { turn: this.#turn, forwarder: this.#forwarder, subRequests: this.subRequests };
-      const partitions = partitionsOf(open, this.#turn);
+      const parts = { nodeContext: this.#nodeContext, forwarder: this.#forwarder, subRequests: this.subRequests };
+      const partitions = partitionsOf(open, this.#nodeContext);
       this.#joinedWatches.set(
         handle,
         new JoinedWatch(parts, { handle, operation, partitions, onOver: () => this.#joinedWatches.delete(handle) }),
@@ -276,7 +276,7 @@ export class RequestRouter {
     const { watches } = this.#parts;
     const refusal = refusalOfRevisions(this.#firstPartition);
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);
-    if (watches.count >= this.#turn.options.limits.watchersMax)
+    if (watches.count >= this.#nodeContext.options.limits.watchersMax)
       return this.#serveStage.refuse(open, { code: 'OVERLOADED', detail: tooManyWatches });
     if (open.behind)
       return this.#serveStage.refuse(open, {
@@ -288,13 +288,19 @@ export class RequestRouter {
   }
 
   #waitForWatch(open: OpenRequest, isOpen: () => boolean, done: () => void): void {
-    const request = this.#forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#turn));
+    const request = this.#forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#nodeContext));
     const { partitions = [] } = afterOf(request, 0) ?? {};
     const condition = { request, after: { partitions, waitMs: null }, limitMs: null, isOpen };
-    this.#waitStage.waitUntilApplied({ ...condition, partitions: partitionsOf(open, this.#turn) }, (isReached) => {
-      if (isReached) done();
-      else this.#turn.at(this.#turn.now.monoMs + waitRetryMs, () => this.#waitForWatch(open, isOpen, done));
-    });
+    this.#waitStage.waitUntilApplied(
+      { ...condition, partitions: partitionsOf(open, this.#nodeContext) },
+      (isReached) => {
+        if (isReached) done();
+        else
+          this.#nodeContext.at(this.#nodeContext.now.monoMs + waitRetryMs, () =>
+            this.#waitForWatch(open, isOpen, done),
+          );
+      },
+    );
   }
 
   #finish(open: OpenRequest, answer: Answer): void {
@@ -302,7 +308,7 @@ export class RequestRouter {
     const { regionCall: call, stage } = open;
     const marked = open.behind ? markBehind(answer) : answer;
     const final = call === null || stage === 'regions' ? marked : this.#regionStage.onServed(open, call, marked);
-    if (final !== null) this.#turn.answer(open.handle, final);
+    if (final !== null) this.#nodeContext.answer(open.handle, final);
   }
 
   #close(open: OpenRequest): void {
@@ -319,12 +325,12 @@ export class RequestRouter {
   /** Null unless the request is a renewal that one partition of this node serves alone. */
   localLeaseKeys(request: ClientRequest): LocalLeaseKeys | null {
     const { operation } = request;
-    if (!isRenewal(operation) || refusalOf(operation, this.#turn.options.limits) !== null) return null;
-    const scope = scopeOf(operation, this.#turn);
+    if (!isRenewal(operation) || refusalOf(operation, this.#nodeContext.options.limits) !== null) return null;
+    const scope = scopeOf(operation, this.#nodeContext);
     const id = scope !== 'all' && scope.length === 1 ? scope[0] : undefined;
     if (id === undefined || this.#parts.places.isRemote(id)) return null;
-    const partition = this.#parts.partitions[id] as Partition;
-    return partition.outOfService === null ? localLeaseKeys(partition, request) : null;
+    const replica = this.#parts.replicas[id] as Replica;
+    return replica.outOfService === null ? localLeaseKeys(replica, request) : null;
   }
 
   /** A consistent read of a key on another node, for a transaction. It is repeated while that node is overloaded. */
@@ -332,14 +338,14 @@ export class RequestRouter {
     const request = { operation: { kind: 'get', key, consistent: true }, timeoutMs: null } as const;
     const answer = (given: Answer): void => {
       if (given.kind !== 'error' || given.code !== 'OVERLOADED') return responder.answer(given);
-      this.#turn.at(this.#turn.now.monoMs + waitRetryMs, () => this.readRemoteKey(key, responder));
+      this.#nodeContext.at(this.#nodeContext.now.monoMs + waitRetryMs, () => this.readRemoteKey(key, responder));
     };
-    this.#forwarder.send(request, [this.#turn.slices.partitionOf(key)], { isOpen: responder.isOpen, answer });
+    this.#forwarder.send(request, [this.#nodeContext.slices.partitionOf(key)], { isOpen: responder.isOpen, answer });
   }
 
   #historyStatus(responder: Responder): void {
     const request = { operation: { kind: 'historyStatus' }, timeoutMs: null } as const;
-    this.#forwarder.send(request, this.#turn.slices.all(), responder);
+    this.#forwarder.send(request, this.#nodeContext.slices.all(), responder);
   }
 
   /** The client has room for the next page of its watch. */
@@ -380,7 +386,7 @@ export class RequestRouter {
   }
 
   /** Sends the responses to sub-requests, and returns those for this node's clients. */
-  takeAnswers(): ReturnType<Turn['takeAnswers']> {
+  takeAnswers(): ReturnType<NodeContext['takeAnswers']> {
     const answers = this.subRequests.routeAnswers();
     this.#laggingWatches.markBehind(answers);
     return answers;
@@ -389,7 +395,7 @@ export class RequestRouter {
   /** A partition is about to split or leave: watchers first receive all that it has applied. */
   updateWatches(): void {
     this.#parts.watches.syncPositions();
-    for (const { handle, answer } of this.takeAnswers()) this.#turn.answer(handle, answer);
+    for (const { handle, answer } of this.takeAnswers()) this.#nodeContext.answer(handle, answer);
   }
 
   /** The partition has left this node, so the requests that wait for it here are routed again. */
@@ -398,18 +404,20 @@ export class RequestRouter {
     this.subRequests.partitionGone(partition);
     this.#localVisibility.partitionGone(partition);
     const isAffected = (open: OpenRequest): boolean =>
-      open.stage === 'wait' || (open.stage === 'serve' && partitionsOf(open, this.#turn).includes(partition));
+      open.stage === 'wait' || (open.stage === 'serve' && partitionsOf(open, this.#nodeContext).includes(partition));
     this.#reroute(this.#takeOpen(isAffected), this.#parts.watches.detachWatches(partition));
   }
 
   /** `child` has split off `parent`. Every open request is routed again, to the partitions that now have its keys. */
   onSplit(child: PartitionId, parent: PartitionId): void {
     this.#forwarder.inherit(child, parent);
-    const calls = this.#takeOpen((open) => open.stage !== 'regions' && partitionsOf(open, this.#turn).length > 0);
+    const calls = this.#takeOpen(
+      (open) => open.stage !== 'regions' && partitionsOf(open, this.#nodeContext).length > 0,
+    );
     const joined = Array.from(this.#joinedWatches, ([handle, watch]) => ({ handle, operation: watch.detach() }));
     this.#joinedWatches.clear();
     this.subRequests.partitionGone(null);
-    for (const { writes } of this.#parts.partitions) writes.dropUnwanted();
+    for (const { writes } of this.#parts.replicas) writes.dropUnwanted();
     this.#reroute(calls, [...joined, ...this.#parts.watches.detachWatches(null)]);
   }
 
@@ -427,7 +435,7 @@ export class RequestRouter {
     watches: readonly { readonly handle: RequestHandle; readonly operation: ClientRequest['operation'] | null }[],
   ): void {
     for (const open of calls) {
-      const request = withRemainingTime(open.request, this.#turn.now.monoMs - open.sinceMs);
+      const request = withRemainingTime(open.request, this.#nodeContext.now.monoMs - open.sinceMs);
       const retried = { ...request, ...(request.id && { id: { ...request.id, retry: true } }) };
       const again = new OpenRequest(this.#table, open.handle, retried, null);
       again.regionCall = open.regionCall;

@@ -1,6 +1,6 @@
 import type { ClientRequest, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { ClientCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
@@ -30,7 +30,7 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
  * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in
  * release 0.3.
  */
-export function isRemoteOnly({ state }: Partition, operation: RemovalOperation): boolean {
+export function isRemoteOnly({ state }: Replica, operation: RemovalOperation): boolean {
   return operation.kind === 'delete' && operation.remoteOnly === true && isAtLeast(state.header.clusterVersion, 4);
 }
 
@@ -38,22 +38,22 @@ export function isRemoteOnly({ state }: Partition, operation: RemovalOperation):
  * Repeats a removal for the writes that have arrived from other regions since its first step (I19). The command names these writes, so
  * it removes no later write even if it commits after the deadline. The caller repeats a step that is not applied.
  */
-export function submitSecondStep(partition: Partition, step: RemoteRemovalStep): void {
-  const { turn, writes } = partition;
+export function submitSecondStep(replica: Replica, step: RemoteRemovalStep): void {
+  const { nodeContext, writes } = replica;
   const { timeoutMs, waiter } = step;
-  const untilMs = turn.now.monoMs + (timeoutMs ?? Infinity);
+  const untilMs = nodeContext.now.monoMs + (timeoutMs ?? Infinity);
   let isSubmitted = false;
   const serve = (): void => {
-    if (!isAtLeast(partition.state.header.clusterVersion, 4)) return tell(waiter, { kind: 'notApplied' });
-    const command = commandOf(partition, step);
+    if (!isAtLeast(replica.state.header.clusterVersion, 4)) return tell(waiter, { kind: 'notApplied' });
+    const command = commandOf(replica, step);
     if (command === null) return tell(waiter, { kind: 'applied', stamp: null });
     isSubmitted = true;
-    const leftMs = timeoutMs === null ? null : Math.max(0, untilMs - turn.now.monoMs);
+    const leftMs = timeoutMs === null ? null : Math.max(0, untilMs - nodeContext.now.monoMs);
     writes.submit({ command, keys: [], retry: false, timeoutMs: leftMs, waiter });
   };
-  partition.linearize({ isOpen: () => waiter.open, serve });
+  replica.linearize({ isOpen: () => waiter.open, serve });
   if (timeoutMs === null) return;
-  turn.atDeadline(
+  nodeContext.atDeadline(
     untilMs,
     () => waiter.open,
     () => {
@@ -63,7 +63,7 @@ export function submitSecondStep(partition: Partition, step: RemoteRemovalStep):
 }
 
 /** Null if there is nothing to remove or to record. */
-function commandOf({ state, writes }: Partition, { operation, id: first }: RemoteRemovalStep): ClientCommand | null {
+function commandOf({ state, writes }: Replica, { operation, id: first }: RemoteRemovalStep): ClientCommand | null {
   const { key } = operation;
   // The step has a record of its own, so that a retry of a completed call does not remove what was written since.
   const idempotency = first.idempotency && { ...first.idempotency, name: `${first.idempotency.name}+` };

@@ -6,7 +6,7 @@ import type { SplitPolicy } from '../admin/split-policy.ts';
 import { switchHistory } from '../admin/history-switch.ts';
 import type { RegionDirectory } from '../admin/region-directory.ts';
 import type { QuorumlessWrites } from '../offline/quorumless.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { withOrder } from '../placement/descendant-requests.ts';
 import { isQuorumlessWrite } from '../placement/scope.ts';
 import { conflictsPage } from '../reads/conflicts.ts';
@@ -24,7 +24,7 @@ import { resultKeyOf } from '../state/result.ts';
 import type { KeyRecord } from '../state/values/key-record.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
@@ -50,7 +50,7 @@ import { refusalOfLockedKeys } from '../validation/deadlines.ts';
 type RenewalOperation = Extract<ClientRequest['operation'], { kind: 'leaseKeepAlive' | 'renewLeases' }>;
 
 export interface ServeParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly transactions: Transactions;
   readonly quorumless: QuorumlessWrites;
   readonly watches: Watches;
@@ -68,21 +68,21 @@ export interface ServeParts {
 export class ServeStage {
   readonly leaseReads: LeaseReads;
   readonly programs: Programs;
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: ServeParts;
   readonly #read = (key: string): KeyRecord | null =>
-    this.#partition(this.#turn.slices.partitionOf(key)).state.read(key);
+    this.#replica(this.#nodeContext.slices.partitionOf(key)).state.read(key);
   readonly #readValue = (key: string): Value | null => this.#read(key)?.value ?? null;
   readonly #historyStatus: (responder: Responder) => void;
   #requestCount = 0;
   #errorCount = 0;
 
-  constructor(turn: Turn, parts: ServeParts, historyStatus: (responder: Responder) => void) {
+  constructor(nodeContext: NodeContext, parts: ServeParts, historyStatus: (responder: Responder) => void) {
     this.#historyStatus = historyStatus;
-    this.#turn = turn;
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
-    this.leaseReads = new LeaseReads(turn);
-    this.programs = new Programs(turn, parts.partitions);
+    this.leaseReads = new LeaseReads(nodeContext);
+    this.programs = new Programs(nodeContext, parts.replicas);
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -105,7 +105,7 @@ export class ServeStage {
   /** The response to a consistent write, or to the resolution of its ticket. */
   writeAnswer(open: OpenRequest, outcome: WriteOutcome): Answer {
     const { operation } = open.request;
-    const { options, slices } = this.#turn;
+    const { options, slices } = this.#nodeContext;
     const ticket = outcome.kind === 'undecided' || outcome.kind === 'hidden' ? this.#ticketOf(open) : '';
     let answer: Answer;
     if (operation.kind === 'resolve')
@@ -128,7 +128,7 @@ export class ServeStage {
   #dispatch(open: OpenRequest, request: ClientRequest): Refusal | null {
     const { operation, timeoutMs } = request;
     const { keyReads, transactions } = this.#parts;
-    const { region, partitionCount } = this.#turn.options;
+    const { region, partitionCount } = this.#nodeContext.options;
     switch (operation.kind) {
       case 'set':
       case 'delete':
@@ -142,10 +142,10 @@ export class ServeStage {
         return this.#write(open, operation, request);
       case 'leaseKeepAlive':
       case 'renewLeases':
-        return refusalOfKeyless(operation, this.#turn) ?? this.#renew(open, operation, request);
+        return refusalOfKeyless(operation, this.#nodeContext) ?? this.#renew(open, operation, request);
       case 'leaseGrant':
       case 'leaseRevoke':
-        return refusalOfKeyless(operation, this.#turn) ?? this.#write(open, operation, request);
+        return refusalOfKeyless(operation, this.#nodeContext) ?? this.#write(open, operation, request);
       case 'program':
         return this.programs.serve(open, operation, request);
       case 'receipt': {
@@ -162,9 +162,9 @@ export class ServeStage {
       }
       case 'get':
       case 'read': {
-        const partition = this.#partitionOfKey(open, operation.key);
-        const answer = keyReads.readImmediately(partition, operation);
-        if (answer === null) keyReads.read(partition, operation, { timeoutMs, responder: open.responder() });
+        const replica = this.#partitionOfKey(open, operation.key);
+        const answer = keyReads.readImmediately(replica, operation);
+        if (answer === null) keyReads.read(replica, operation, { timeoutMs, responder: open.responder() });
         else open.answer(answer);
         return null;
       }
@@ -195,7 +195,7 @@ export class ServeStage {
       case 'splitPartitions':
         return splitPolicy.request(operation.count, timeoutMs, open.responder());
       case 'setHistory': {
-        const parts = { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus };
+        const parts = { first: this.#replica(0 as PartitionId), admin, status: this.#historyStatus };
         return switchHistory(parts, operation.enabled, { timeoutMs, responder: open.responder() });
       }
       case 'transferLeadership':
@@ -208,12 +208,12 @@ export class ServeStage {
   }
 
   #query(open: OpenRequest, operation: ClientRequest['operation'], request: ClientRequest): void {
-    const refusal = refusalOfKeyless(operation, this.#turn);
+    const refusal = refusalOfKeyless(operation, this.#nodeContext);
     if (refusal !== null) return this.refuse(open, refusal);
     switch (operation.kind) {
       case 'leases': {
         const query = {
-          partition: this.#partitionOf(open),
+          replica: this.#partitionOf(open),
           operation,
           viewer: leaseViewerOf(request),
           responder: open.responder(),
@@ -223,12 +223,12 @@ export class ServeStage {
       case 'list':
         return this.#parts.lists.read({ operation, scope: open.partitions }, request.timeoutMs, open.responder());
       case 'conflicts':
-        return open.answer(conflictsPage(inScope(this.#parts.partitions, open.partitions), operation));
+        return open.answer(conflictsPage(inScope(this.#parts.replicas, open.partitions), operation));
       case 'history':
       case 'range':
       case 'historyStatus': {
         const call = { timeoutMs: request.timeoutMs, responder: open.responder() };
-        return this.#parts.historyReads.read(operation, partitionsOf(open, this.#turn), call);
+        return this.#parts.historyReads.read(operation, partitionsOf(open, this.#nodeContext), call);
       }
       case 'status':
         return open.answer({ kind: 'status', status: this.#parts.admin.status() });
@@ -241,14 +241,14 @@ export class ServeStage {
   }
 
   #renew(open: OpenRequest, operation: RenewalOperation, request: RenewalRequest): Refusal | null {
-    const partition = this.#partitionOfKey(open, operation.key);
-    const leases = sharedLeasesOf(request, partition);
-    if (leases !== null) partition.writes.renewals.add(request, leases, open);
+    const replica = this.#partitionOfKey(open, operation.key);
+    const leases = sharedLeasesOf(request, replica);
+    if (leases !== null) replica.writes.renewals.add(request, leases, open);
     // The partition has moved since the authorization, and only `leaseRenewals` can check that it still holds.
     else if (request.authorizedAtMs !== undefined) return { code: 'NO_LEADER', detail: 'the replica is catching up' };
     else if (operation.kind === 'leaseKeepAlive') return this.#write(open, operation, request);
-    else if (!serveLeaseQuery(partition, request, open.responder()))
-      renewSeparately(partition.writes, { leases: operation.leases, timeoutMs: request.timeoutMs }, open.responder());
+    else if (!serveLeaseQuery(replica, request, open.responder()))
+      renewSeparately(replica.writes, { leases: operation.leases, timeoutMs: request.timeoutMs }, open.responder());
     return null;
   }
 
@@ -256,48 +256,48 @@ export class ServeStage {
     const { timeoutMs } = request;
     if (request.id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
-    const first = this.#partition(0 as PartitionId);
+    const first = this.#replica(0 as PartitionId);
     if (operation.kind === 'purge' && first.regionState.history.generation === 0) return historyDisabled;
     const unavailable = operation.kind === 'compact' ? refusalOfRevisions(first) : null;
     if (unavailable !== null) return unavailable;
     const id = first.regionState.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
-    const partition = this.#partitionOfKey(open, assertPresent(keys[0], 'a write names a key'));
+    const replica = this.#partitionOfKey(open, assertPresent(keys[0], 'a write names a key'));
     const refusal = id.retry
       ? null
-      : (refusalOfLockedKeys(operation, partition.state) ?? this.#refusalOfNewKey(partition, id.idempotency));
+      : (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewKey(replica, id.idempotency));
     if (refusal !== null) return refusal;
-    if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(partition, operation))) {
-      submitSecondStep(partition, { operation, id, timeoutMs, waiter: open });
+    if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(replica, operation))) {
+      submitSecondStep(replica, { operation, id, timeoutMs, waiter: open });
       return null;
     }
     if (isQuorumlessWrite(operation)) {
-      this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, responder: open.responder() });
+      this.#parts.quorumless.accept(replica, { operation, id, timeoutMs, responder: open.responder() });
       return null;
     }
     // Only the log knows whether a retry has already taken effect, so a retry is not rejected here.
     const space = { needsSpace: needsSpace(operation) };
-    const noSpace = id.retry ? null : spaceRefusalOf(partition, space);
+    const noSpace = id.retry ? null : spaceRefusalOf(replica, space);
     if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
     if (operation.kind === 'txn' && !id.retry) {
-      const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
+      const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#nodeContext.options.limits);
       if (tooLarge !== null) return tooLarge;
     }
     let command = toCommand(
       operation,
-      idAtVersion(id, partition.state.header.clusterVersion),
+      idAtVersion(id, replica.state.header.clusterVersion),
       request.owner ?? request.author,
     );
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
     if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, waiter: open }))
       return null;
-    if (command.kind === 'txn') command = withReadLimit(command, this.#turn.options.limits);
-    if (command.kind === 'txn' && id.retry) rereadIfResultDropped(partition, command, { waiter: open, timeoutMs });
-    const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
+    if (command.kind === 'txn') command = withReadLimit(command, this.#nodeContext.options.limits);
+    if (command.kind === 'txn' && id.retry) rereadIfResultDropped(replica, command, { waiter: open, timeoutMs });
+    const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(replica, request, open) : open;
     const write = { command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace };
-    if (open.request.fenceOnly === true) partition.writes.resolve(command.id, waiter, timeoutMs);
-    else if (open.request.sparesHidden === true) submitSparingHidden(partition, write);
-    else partition.writes.submit(write);
+    if (open.request.fenceOnly === true) replica.writes.resolve(command.id, waiter, timeoutMs);
+    else if (open.request.sparesHidden === true) submitSparingHidden(replica, write);
+    else replica.writes.submit(write);
     return null;
   }
 
@@ -305,10 +305,10 @@ export class ServeStage {
    * Refuses a new idempotency key when the stored results are at their limit. Results are never dropped early, because
    * a retry would then be applied again. A `mark` is exempt, because it records writes that have already happened.
    */
-  #refusalOfNewKey({ state, pending }: Partition, idempotency: Idempotency | undefined): Refusal | null {
+  #refusalOfNewKey({ state, pending }: Replica, idempotency: Idempotency | undefined): Refusal | null {
     if (idempotency === undefined) return null;
-    const { idempotencyBytesMax } = this.#turn.options.limits;
-    const bytes = this.#parts.partitions.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);
+    const { idempotencyBytesMax } = this.#nodeContext.options.limits;
+    const bytes = this.#parts.replicas.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);
     if (bytes < idempotencyBytesMax || idempotency.mode === 'mark') return null;
     if (state.idempotency.has(idempotency) || pending.findByIdempotencyKey(idempotency) !== null) return null;
     const detail = `the stored results of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
@@ -317,20 +317,20 @@ export class ServeStage {
 
   #ticketOf(open: OpenRequest): string {
     if (open.request.operation.kind === 'resolve') return open.request.operation.ticket;
-    const { region, partitionCount } = this.#turn.options;
+    const { region, partitionCount } = this.#nodeContext.options;
     const id = assertPresent(open.request.id, 'a write has an ID');
     return ticketText({ region, partition: this.#partitionOf(open).id % partitionCount, ...id });
   }
 
-  #partitionOfKey({ partitions }: OpenRequest, key: string): Partition {
-    return this.#partition(partitions?.[0] ?? this.#turn.slices.partitionOf(key));
+  #partitionOfKey({ partitions }: OpenRequest, key: string): Replica {
+    return this.#replica(partitions?.[0] ?? this.#nodeContext.slices.partitionOf(key));
   }
 
-  #partitionOf(open: OpenRequest): Partition {
-    return this.#partition(partitionsOf(open, this.#turn)[0] as PartitionId);
+  #partitionOf(open: OpenRequest): Replica {
+    return this.#replica(partitionsOf(open, this.#nodeContext)[0] as PartitionId);
   }
 
-  #partition(id: PartitionId): Partition {
-    return assertPresent(this.#parts.partitions[id], 'no such partition');
+  #replica(id: PartitionId): Replica {
+    return assertPresent(this.#parts.replicas[id], 'no such partition');
   }
 }

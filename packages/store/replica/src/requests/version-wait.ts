@@ -1,6 +1,6 @@
 import type { ClientId } from '@skerry/base';
 import { isAtLeast } from '../state/cluster-version.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { featureOfVersion7 } from '../validation/upgrade-first.ts';
 import type { OpenRequest } from './open-request.ts';
 
@@ -13,12 +13,12 @@ const waitMsMax = 5_000;
  * need that version, and the later writes of their clients, which must not overtake them.
  */
 export class VersionWait {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #resume: (open: OpenRequest) => void;
   readonly #held: Map<ClientId | undefined, OpenRequest[]> = new Map();
 
-  constructor(turn: Turn, resume: (open: OpenRequest) => void) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, resume: (open: OpenRequest) => void) {
+    this.#nodeContext = nodeContext;
     this.#resume = resume;
   }
 
@@ -34,11 +34,11 @@ export class VersionWait {
     if (this.#held.get(client)?.push(open) !== undefined) return;
     const held = [open];
     this.#held.set(client, held);
-    const turn = this.#turn;
+    const nodeContext = this.#nodeContext;
     const isOver = ({ sinceMs, request }: OpenRequest): boolean =>
-      turn.now.monoMs - sinceMs >= Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+      nodeContext.now.monoMs - sinceMs >= Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
     const check = (): void => {
-      if (this.#isStarting && !held.some(isOver)) return turn.at(turn.now.monoMs + checkEveryMs, check);
+      if (this.#isStarting && !held.some(isOver)) return nodeContext.at(nodeContext.now.monoMs + checkEveryMs, check);
       this.#held.delete(client);
       for (const one of held) if (one.open) this.#resume(one);
     };
@@ -46,7 +46,7 @@ export class VersionWait {
   }
 
   get #isStarting(): boolean {
-    const { versions } = this.#turn;
+    const { versions } = this.#nodeContext;
     return !isAtLeast(versions.cluster, 7) && versions.mayReach(7);
   }
 }

@@ -1,14 +1,14 @@
 import type { PartitionId } from '@skerry/base';
 import type { After, Answer, Causality } from '@skerry/api';
 import type { IssuedDots } from '../offline/issued-dots.ts';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { monotonicWaitMsMax, responseSlackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
 import { afterOf, isKeyRead, isQuorumlessWrite, withRemainingTime, partitionsSeenBy } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
 import { isSeenIn } from '../state/regions/session-slices.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf, type Route } from './route.ts';
 
@@ -16,7 +16,7 @@ import { partitionsOf, type Route } from './route.ts';
 const localWriteWaitMsMax = 250;
 
 export interface WaitParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly forwarder: RequestForwarder;
   readonly keyReads: KeyReads;
@@ -53,7 +53,7 @@ export interface WaitCondition {
  * other partitions that the response shows, such as those of a transaction.
  */
 export class WaitStage {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: WaitParts;
   /**
    * The waiting writes, by client and partition. A write must not overtake an earlier write of its client that is still
@@ -66,8 +66,8 @@ export class WaitStage {
    */
   #ready: Waiter[] = [];
 
-  constructor(turn: Turn, parts: WaitParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: WaitParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -78,7 +78,9 @@ export class WaitStage {
   enter(open: OpenRequest, route: Route): void {
     const { forwarder, proceed } = this.#parts;
     const request =
-      route === 'forward' ? forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#turn)) : open.request;
+      route === 'forward'
+        ? forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#nodeContext))
+        : open.request;
     const isNext = request.id === undefined || (this.#queues.size === 0 && !this.#awaitsDots(request));
     if (request.after === undefined && isNext) proceed(open, request, route);
     else this.#wait(open, request, route);
@@ -103,7 +105,7 @@ export class WaitStage {
     done: (isReached: boolean) => void,
   ): void {
     const { places, forwarder } = this.#parts;
-    const { slices, now } = this.#turn;
+    const { slices, now } = this.#nodeContext;
     const missing = new Map<PartitionId, Causality>();
     let isStarted = false;
     let isDone = false;
@@ -120,7 +122,7 @@ export class WaitStage {
       const positions = after.partitions.find(({ partition }) => partition === id % slices.roots);
       if (positions === undefined || !isSeenIn(positions, slices.of(id), slices.roots)) continue;
       missing.set(id, positions);
-      const causality = places.isRemote(id) ? undefined : this.#parts.partitions[id]?.causality;
+      const causality = places.isRemote(id) ? undefined : this.#parts.replicas[id]?.causality;
       const wanted = {
         after: positions,
         operation: request.operation,
@@ -144,18 +146,18 @@ export class WaitStage {
     if (isDone || limitMs === null) return;
     // A remote node enforces the limit itself, and its response needs time to arrive.
     const graceMs = [...missing.keys()].some((id) => places.isRemote(id)) ? responseSlackMs : 0;
-    this.#turn.atDeadline(now.monoMs + limitMs + graceMs, isWanted, () => {
+    this.#nodeContext.atDeadline(now.monoMs + limitMs + graceMs, isWanted, () => {
       // With `once`, remember the positions that did not arrive, so that later requests do not wait for them again.
       if (after.once === true && isWanted())
         for (const [id, positions] of missing)
-          if (!places.isRemote(id)) this.#parts.partitions[id]?.causality.recordTimeout(positions);
+          if (!places.isRemote(id)) this.#parts.replicas[id]?.causality.recordTimeout(positions);
       missing.clear();
       report(null, false);
     });
   }
 
   #wait(open: OpenRequest, request: SubRequest, route: Route): void {
-    const own = partitionsOf(open, this.#turn);
+    const own = partitionsOf(open, this.#nodeContext);
     const { operation } = request;
     // A watch can move from one serving node to another, so the receiving node waits for it.
     const isDelegated = route !== 'serve' && request.after !== undefined && operation.kind !== 'watch';
@@ -179,8 +181,8 @@ export class WaitStage {
     }
     open.stage = 'wait';
     if (!isFirst && request.timeoutMs !== null)
-      this.#turn.atDeadline(
-        this.#turn.now.monoMs + request.timeoutMs / 2,
+      this.#nodeContext.atDeadline(
+        this.#nodeContext.now.monoMs + request.timeoutMs / 2,
         () => open.open,
         () => this.#endUpTo(waiter),
       );
@@ -193,7 +195,7 @@ export class WaitStage {
   #awaitSession(waiter: Waiter, request: SubRequest, own: readonly PartitionId[]): void {
     const { open, route, delegatedAfter } = waiter;
     const { operation } = request;
-    const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
+    const after = afterOf(request, (own[0] ?? 0) % this.#nodeContext.slices.roots);
     if (after === null) return this.#end(waiter, true);
     const partitions = [...(delegatedAfter === undefined ? own : []), ...this.#otherPartitionsOf(open, own)];
     const limitMs = this.#waitMsMaxOf(open, after, route);
@@ -201,10 +203,10 @@ export class WaitStage {
     const isFromNow = operation.kind === 'watch' && operation.cursor === null && request.waitOnly !== true;
     const condition = { request, after, partitions, limitMs: isFromNow ? 0 : limitMs, isOpen: () => open.open };
     this.waitUntilApplied(condition, (isReached) => this.#end(waiter, isReached));
-    const partition = this.#parts.partitions[own[0] ?? -1];
+    const replica = this.#parts.replicas[own[0] ?? -1];
     const usesDeadline = limitMs !== null && limitMs === request.timeoutMs && request.waitOnly !== true;
-    if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && partition !== undefined)
-      waiter.lateAnswer = this.#parts.keyReads.prepareFallback(partition, operation, () => open.open);
+    if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && replica !== undefined)
+      waiter.lateAnswer = this.#parts.keyReads.prepareFallback(replica, operation, () => open.open);
   }
 
   #end(waiter: Waiter, isReached: boolean): void {
@@ -229,7 +231,7 @@ export class WaitStage {
     if (open.behind && lateAnswer !== null) return open.answer(lateAnswer());
     const { after: _, ...served } = open.request;
     const request = delegatedAfter === undefined ? served : { ...served, after: delegatedAfter };
-    this.#parts.proceed(open, withRemainingTime(request, this.#turn.now.monoMs - open.sinceMs), route);
+    this.#parts.proceed(open, withRemainingTime(request, this.#nodeContext.now.monoMs - open.sinceMs), route);
   }
 
   #queueOf({ request: { id, operation } }: OpenRequest, [partition]: readonly PartitionId[]): Waiter[] | null {
@@ -246,10 +248,12 @@ export class WaitStage {
    * from a key read that the node has everything they named, so a key read depends on all descendants of its initial partition.
    */
   #otherPartitionsOf({ request, partitions }: OpenRequest, own: readonly PartitionId[]): readonly PartitionId[] {
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const [first = 0] = own;
     const after = partitions === null ? afterOf(request, first % slices.roots) : null;
-    const all = isKeyRead(request.operation) ? slices.descendantsOf(first) : partitionsSeenBy(request, own, this.#turn);
+    const all = isKeyRead(request.operation)
+      ? slices.descendantsOf(first)
+      : partitionsSeenBy(request, own, this.#nodeContext);
     return after === null
       ? []
       : all.filter((id) => !own.includes(id) && this.#parts.forwarder.mayBeMissingWrites(id, after));
@@ -265,7 +269,7 @@ export class WaitStage {
       isQuorumlessWrite(operation) ? localWriteWaitMsMax : Infinity,
       isRead && route !== 'serve' && waitMs === null ? monotonicWaitMsMax : Infinity,
       // The forwarding node retries a write that takes longer, and the retry would lose its place in the queue.
-      id !== undefined && partitions !== null ? this.#turn.options.timing.forwardRetryMs / 2 : Infinity,
+      id !== undefined && partitions !== null ? this.#nodeContext.options.timing.forwardRetryMs / 2 : Infinity,
     );
     return limitMs === Infinity ? null : Math.floor(limitMs);
   }

@@ -1,13 +1,13 @@
 import { isRenewal, type ClientRequest } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { firstPartition, isRegionWide, partitionsSeenBy } from '../placement/scope.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf } from './route.ts';
 
 interface HeldRead {
   readonly open: OpenRequest;
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly untilMs: number;
 }
 
@@ -16,54 +16,57 @@ interface HeldRead {
  * as fresh as on a busy partition. It waits for at most one ordinary heartbeat, and reports its true staleness either way.
  */
 export class WakeStage {
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #proceed: (open: OpenRequest) => void;
   readonly #heartbeatMs: number;
   #held: HeldRead[] = [];
 
-  constructor(turn: Turn, partitions: readonly Partition[], proceed: (open: OpenRequest) => void) {
-    this.#turn = turn;
-    this.#partitions = partitions;
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], proceed: (open: OpenRequest) => void) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
     this.#proceed = proceed;
-    this.#heartbeatMs = turn.options.timing.heartbeatTicks * turn.options.timing.tickMs;
+    this.#heartbeatMs = nodeContext.options.timing.heartbeatTicks * nodeContext.options.timing.tickMs;
   }
 
   enter(open: OpenRequest): void {
     const { operation, timeoutMs, isMonitoring } = open.request;
     const awaited = isMonitoring !== true && isActivity(operation) ? this.#wake(open) : null;
     if (awaited === null || !isLocalRead(operation)) return this.#proceed(open);
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     // The wait ends in the first tick after `untilMs`.
     const untilMs = now.monoMs + Math.min(this.#heartbeatMs, (timeoutMs ?? Infinity) / 2) - options.timing.tickMs;
     open.stage = 'wait';
-    this.#held.push({ open, partitions: awaited, untilMs });
+    this.#held.push({ open, replicas: awaited, untilMs });
   }
 
   /** Returns the partitions whose contact with the leader is about to be refreshed, or null if there are none. */
-  #wake(open: OpenRequest): Partition[] | null {
-    const turn = this.#turn;
-    const isFirstOnly = turn.slices.count === 1 || isRegionWide(open.request.operation);
-    let awaited: Partition[] | null = null;
-    for (const id of isFirstOnly ? firstPartition : partitionsSeenBy(open.request, partitionsOf(open, turn), turn)) {
-      const partition = this.#partitions[id];
-      if (partition === undefined) continue;
-      if (this.#awaitsContact(partition)) (awaited ??= []).push(partition);
-      partition.quiet.wake();
+  #wake(open: OpenRequest): Replica[] | null {
+    const nodeContext = this.#nodeContext;
+    const isFirstOnly = nodeContext.slices.count === 1 || isRegionWide(open.request.operation);
+    let awaited: Replica[] | null = null;
+    for (const id of isFirstOnly
+      ? firstPartition
+      : partitionsSeenBy(open.request, partitionsOf(open, nodeContext), nodeContext)) {
+      const replica = this.#replicas[id];
+      if (replica === undefined) continue;
+      if (this.#awaitsContact(replica)) (awaited ??= []).push(replica);
+      replica.quiet.wake();
     }
     return awaited;
   }
 
-  #awaitsContact({ quiet, staleness }: Partition): boolean {
+  #awaitsContact({ quiet, staleness }: Replica): boolean {
     return quiet.awakeMs < this.#heartbeatMs && (staleness.ms ?? 0) > this.#heartbeatMs;
   }
 
   flush(): void {
     if (this.#held.length === 0) return;
     for (const read of this.#held.splice(0)) {
-      const { open, partitions, untilMs } = read;
+      const { open, replicas, untilMs } = read;
       if (!open.open) continue;
-      if (this.#turn.now.monoMs < untilMs && partitions.some((one) => this.#awaitsContact(one))) this.#held.push(read);
+      if (this.#nodeContext.now.monoMs < untilMs && replicas.some((one) => this.#awaitsContact(one)))
+        this.#held.push(read);
       else {
         open.stage = 'serve';
         this.#proceed(open);

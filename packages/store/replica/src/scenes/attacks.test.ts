@@ -19,7 +19,7 @@ describe('regressions found by adversarial testing', () => {
       world.settle(world.call(leader, { kind: 'resolve', ticket: `r:0:${world.clientIdOf('a')}:1` })),
     ).toMatchObject({ outcome: 'notApplied' });
     world.heal();
-    world.until(() => world.replica(other).status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core(other).status.node().partitions[0]?.pending === 0);
     expect(world.settle(world.call(leader, { kind: 'receipt', receipt: receiptOf(write), wait: true }))).toMatchObject({
       state: 'rejected',
       reason: 'FENCED',
@@ -38,7 +38,7 @@ describe('regressions found by adversarial testing', () => {
     world.settle(world.call(other, set('weak', 'v', false), { sequence: 2 }));
     world.run(6_000);
     world.heal();
-    world.until(() => world.replica(other).status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core(other).status.node().partitions[0]?.pending === 0);
     world.settle(world.call(leader, { kind: 'delete', key: 'k', consistent: true }, { client: 'b' }));
     expect(world.settle(world.call(leader, swap('k', 'a', null), { sequence: 1, retry: true }))).toMatchObject({
       code: 'SESSION_EXPIRED',
@@ -51,13 +51,13 @@ describe('regressions found by adversarial testing', () => {
     world.awaitLeader();
     world.settle(world.call('n1', swap('k', 'a', null), { sequence: 1 }));
     world.run(200);
-    const before = world.replica('n1').clusterNowMs({ wallMs: 0, monoMs: world.nowMs });
+    const before = world.core('n1').clusterNowMs({ wallMs: 0, monoMs: world.nowMs });
     for (const name of world.names) world.crash(name);
     for (const name of world.names) world.setClock(name, 3 * 24 * 3_600_000);
     for (const name of world.names) world.start(name);
     world.awaitLeader();
     world.run(2_000);
-    expect(world.replica('n1').clusterNowMs({ wallMs: 0, monoMs: world.nowMs }) - before).toBeLessThan(10_000);
+    expect(world.core('n1').clusterNowMs({ wallMs: 0, monoMs: world.nowMs }) - before).toBeLessThan(10_000);
     expect(world.settle(world.call('n2', swap('k', 'a', null), { sequence: 1, retry: true }))).toMatchObject({
       outcome: 'applied',
     });
@@ -88,8 +88,7 @@ describe('regressions found by adversarial testing', () => {
     world.start('n3');
     world.until(
       () =>
-        world.replica('n3').status.node().partitions[0]?.applied ===
-        world.replica('n1').status.node().partitions[0]?.applied,
+        world.core('n3').status.node().partitions[0]?.applied === world.core('n1').status.node().partitions[0]?.applied,
     );
     world.run(1_000);
     world.crash('n3');
@@ -133,7 +132,7 @@ describe('regressions found by adversarial testing', () => {
       world.call('n1', { kind: 'receipt', receipt: 'r:0:000000000009-1', wait: true }, { timeoutMs: 50 });
     }
     world.run(2_000);
-    expect(world.replica('n1').status.metrics()).toMatchObject({
+    expect(world.core('n1').status.metrics()).toMatchObject({
       reads_waiting: 0,
       writes_waiting: 0,
       requests_open: 0,
@@ -224,7 +223,7 @@ describe('regressions found by adversarial testing', () => {
       world.call('n1', update('m', { type: 'multiRegister', value: utf8Encode('mine'), context }), { client: 'c' }),
     );
     world.heal();
-    world.until(() => world.replica('n1').status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core('n1').status.node().partitions[0]?.pending === 0);
     const both = world.settle(world.call('n2', { kind: 'read', key: 'm', type: 'multiRegister', consistent: true }));
     expect(both).toMatchObject({ view: { values: [utf8Encode('acknowledged'), utf8Encode('mine')] } });
   });
@@ -242,8 +241,8 @@ describe('regressions found by adversarial testing', () => {
       then: [{ kind: 'set', key: 'k', value: new Uint8Array(200) }],
       otherwise: [],
     });
-    world.linkEvent(leader, (replica, now) =>
-      replica.receive(other, { kind: 'forward', partition: partitionId(0), number: 1, commands: [command] }, now),
+    world.linkEvent(leader, (core, now) =>
+      core.receive(other, { kind: 'forward', partition: partitionId(0), number: 1, commands: [command] }, now),
     );
     world.run(500);
     expect(world.settle(world.call(other, { kind: 'resolve', ticket: `r:0:${id.client}:1` }))).toMatchObject({
@@ -266,7 +265,7 @@ describe('regressions found by adversarial testing', () => {
     world.crash('n1');
     for (const name of ['n3', 'n4', 'n5']) world.start(name);
     world.awaitLeader();
-    world.until(() => world.replica('n2').status.node().partitions[0]?.pending === 0, 60_000);
+    world.until(() => world.core('n2').status.node().partitions[0]?.pending === 0, 60_000);
     expect(valueOf(world.settle(world.call('n3', get('k'))))).toBe('second');
   });
 

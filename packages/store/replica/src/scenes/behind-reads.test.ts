@@ -16,7 +16,7 @@ it('I3: a consistent read at a node that lags behind its session never falls bac
   const lagging = world.names.find((name) => name !== leader) as string;
   world.isolate(lagging);
   world.settle(world.call(leader, set('k', 'new')));
-  const seen = world.replica(leader).status.seen().partitions[0]!;
+  const seen = world.core(leader).status.seen().partitions[0]!;
   const after = { positions: seen.positions, dots: [] };
   expect(valueOf(world.settle(world.callAfter(lagging, get('k', false), { after, timeoutMs: 300 })))).toBe('old');
   const late = world.callAfter(lagging, get('k', true), { after, timeoutMs: 300 });
@@ -35,7 +35,7 @@ it('I3: a consistent read reports `behind` for a missing write of another region
   world.until(() => world.isConverged());
   world.cut('r1', 'r2');
   world.ask('r1', set('k', 'elsewhere'));
-  const seen = world.world('r1').replica('n1').status.seen().partitions[0]!;
+  const seen = world.world('r1').core('n1').status.seen().partitions[0]!;
   const after = { positions: seen.positions, dots: [] };
   const home = world.world('r2');
   const leader = home.awaitLeader();

@@ -36,7 +36,7 @@ describe('with a broken link between two leaders (I15)', () => {
     const world = cutBetweenLeaders({ replication: 3 });
     const terms = (): number[] =>
       world
-        .replica('n3')
+        .core('n3')
         .status.node()
         .partitions.map(({ term }) => term);
     world.until(() => world.leader(0) === 'n3' && world.leader(1) === 'n3');

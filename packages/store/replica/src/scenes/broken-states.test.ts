@@ -52,7 +52,7 @@ it('a watch whose initial state needs a node that is down pauses, and completes 
   const world = region({ nodeCount: 4, replication: 1 });
   for (const key of [k0, k1, k2]) world.settle(world.call('n1', set(key, 'v')));
   const holderOf = (partition: number): string | undefined => {
-    const names = world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.hasState);
+    const names = world.names.filter((name) => world.core(name).replicasForTests[partition]!.hasState);
     return names.length === 1 ? names[0] : undefined;
   };
   world.until(() => holderOf(1) !== undefined && holderOf(2) !== undefined, 60_000);

@@ -19,7 +19,7 @@ function lagging() {
   world.passes = (_from, _to, message) => message.kind !== 'chunk' || transfers.add(message.transfer).size > 0;
   world.delayMs = (from, to) => (from === follower || to === follower ? 25 : 1);
   world.start(follower);
-  const partitionOf = (name: string) => world.replica(name).partitionsForTests[0]!;
+  const partitionOf = (name: string) => world.core(name).replicasForTests[0]!;
   const entryCount = (): number => partitionOf(leader).log.lastIndex() - partitionOf(leader).log.firstIndex() + 1;
   return { world, leader, follower, write, transfers, partitionOf, entryCount };
 }

@@ -16,15 +16,15 @@ describe('a membership change', () => {
   it('is reported as in progress, and not acknowledged, until the node has stored its final entry', () => {
     const { world, behind, gone } = worldWithoutOneDisk();
     const call = world.call(behind, { kind: 'changeMembers', add: [], remove: [nodeId(gone)] });
-    const voters = (): readonly string[] => world.replica(behind).status.node().partitions[0]?.voters ?? [];
+    const voters = (): readonly string[] => world.core(behind).status.node().partitions[0]?.voters ?? [];
     world.until(() => !voters().includes(gone), 10_000, 'the node is gone');
     world.run(500);
-    expect(world.replica(behind).partitionsForTests[0]?.config.votersOutgoing).toEqual([]);
-    expect(world.replica(behind).status.metrics()).toMatchObject({ joint_configurations: 1 });
+    expect(world.core(behind).replicasForTests[0]?.config.votersOutgoing).toEqual([]);
+    expect(world.core(behind).status.metrics()).toMatchObject({ joint_configurations: 1 });
     expect(call.answer).toBeUndefined();
     world.hangDisk(behind, false);
     expect(world.settle(call)).toEqual({ kind: 'done' });
-    expect(world.replica(behind).status.metrics()).toMatchObject({ joint_configurations: 0 });
+    expect(world.core(behind).status.metrics()).toMatchObject({ joint_configurations: 0 });
   });
 
   it('is durable without a later write, so that restarted nodes elect a leader without the removed members', () => {
@@ -37,7 +37,7 @@ describe('a membership change', () => {
       world.settle(world.call(leader, { kind: 'changeMembers', add: [], remove: gone.map((name) => nodeId(name)) })),
     ).toEqual({ kind: 'done' });
     world.until(
-      () => left.every((name) => world.replica(name).status.metrics()['joint_configurations'] === 0),
+      () => left.every((name) => world.core(name).status.metrics()['joint_configurations'] === 0),
       1_000,
       'nothing is under way',
     );

@@ -54,10 +54,10 @@ function fork({ lost = 20, further = 3, elections = 0, ...options }: Fork): Worl
 }
 
 function standingAside(world: World): string[] {
-  return world.names.filter((name) => world.isUp(name) && world.replica(name).status.historyConflict !== null);
+  return world.names.filter((name) => world.isUp(name) && world.core(name).status.historyConflict !== null);
 }
 
-const partitionOn = (world: World, name: string, partition = 0) => world.replica(name).partitionsForTests[partition]!;
+const partitionOn = (world: World, name: string, partition = 0) => world.core(name).replicasForTests[partition]!;
 
 /** Restarts n1, as its server does, and expects all the writes that it had acknowledged and none of the others. */
 function expectIntact(world: World, { lost = 20, partitionCount = 1 }: Fork): void {
@@ -73,7 +73,7 @@ function expectIntact(world: World, { lost = 20, partitionCount = 1 }: Fork): vo
 }
 
 function expectMajorityContinues(world: World, { further = 3, partitionCount = 1 }: Fork): void {
-  expect(world.names.filter((name) => world.isUp(name) && world.replica(name).status.outdatedBy !== null)).toEqual([]);
+  expect(world.names.filter((name) => world.isUp(name) && world.core(name).status.outdatedBy !== null)).toEqual([]);
   expect(world.settle(world.call('n3', set('after', 'v')))).toMatchObject({ outcome: 'applied' });
   if (further > 0)
     expect(valueOf(world.settle(world.call('n2', get(keyOf('new', further - 1, partitionCount)))))).toBe('v');
@@ -100,7 +100,7 @@ it.each<[string, Fork]>([
   world.start('n1');
   world.run(1_500);
   expect(standingAside(world)).toEqual(['n1']);
-  expect(world.replica('n1').status.historyConflict).toMatchObject([{ partition, leader: world.leader(partition) }]);
+  expect(world.core('n1').status.historyConflict).toMatchObject([{ partition, leader: world.leader(partition) }]);
   expect(partitionOn(world, 'n2', partition).currentTerm).toBe(currentTerm);
   expectMajorityContinues(world, options);
   expectIntact(world, options);
@@ -119,7 +119,7 @@ it('two nodes that differ elect neither, until a third one shows which side has 
   for (const name of ['n2', 'n3']) world.crash(name);
   for (const name of ['n1', 'n2']) world.start(name);
   world.run(2_000);
-  expect([world.leader(), standingAside(world), world.replica('n2').status.differingPeers]).toEqual([null, [], ['n1']]);
+  expect([world.leader(), standingAside(world), world.core('n2').status.differingPeers]).toEqual([null, [], ['n1']]);
   world.start('n3');
   world.run(2_000);
   expect(standingAside(world)).toEqual(['n1']);
@@ -136,7 +136,7 @@ it('a node that stands aside sends nothing after a restart, and a rebuild brings
   world.start('n1');
   world.run(500);
   expect([standingAside(world), senders.has('n1')]).toEqual([['n1'], false]);
-  expect(world.replica('n1').status.node().partitions).toMatchObject([{ role: 'conflicting' }]);
+  expect(world.core('n1').status.node().partitions).toMatchObject([{ role: 'conflicting' }]);
 
   world.wipe('n1');
   const urls = { peerUrl: 'ws://n1/peer', clientUrl: '', adminUrl: '' };

@@ -257,7 +257,7 @@ describe('while the events of many expiries lag', () => {
     expect(results).toMatchObject([{ entries: [{ createRevision: revision, changeCount: 1 }] }]);
     expect(answerOf(ask(select({ key: 'y', end: '' })), 'range').entries).toHaveLength(1);
     expect(watched(events)).toEqual(['expired', 'b']);
-    expect(world.replica('n1').status.metrics()['expiry_lag_seconds']).toBeGreaterThan(0);
+    expect(world.core('n1').status.metrics()['expiry_lag_seconds']).toBeGreaterThan(0);
   });
 
   it('an otherwise idle leader publishes a batch in every tick', () => {

@@ -8,7 +8,7 @@ import { set, World } from '../testing/world.ts';
 const stopped = (world: World): string[] =>
   world.names.flatMap((name) =>
     world
-      .replica(name)
+      .core(name)
       .status.outOfService()
       .map(({ kind, partition }) => `${name} ${partition} ${kind}`),
   );
@@ -29,7 +29,7 @@ function exchangeHashes(world: World): void {
 }
 
 function wrongRecord(world: World, key: string): { key: string; value: Uint8Array } {
-  const { state } = world.replica('n2').partitionsForTests[0]!;
+  const { state } = world.core('n2').replicasForTests[0]!;
   const record = state.read(key)!;
   const parts = record.value.parts.map((part) => ({ ...part, value: utf8Encode('wrong') }));
   return { key: state.keys.user(key), value: encodeKeyRecord({ ...record, value: { parts } as typeof record.value }) };
@@ -48,11 +48,11 @@ describe('I36: the scrub', () => {
 
   it('raises an alert for a record other than a value, for which the other replicas scrub too', () => {
     const world = filled();
-    const { keys } = world.replica('n2').partitionsForTests[0]!.state;
+    const { keys } = world.core('n2').replicasForTests[0]!.state;
     restartWith(world, 'n2', { key: keys.leaseKey('none', 'k0'), value: new Uint8Array() });
     // A scrub of the records waits for the log to rest.
     for (let round = 0; round < 3; round++) exchangeHashes(world);
-    expect(world.replica('n1').status.mismatches()).toMatchObject([{ kind: 'replicas', peers: ['n2'] }]);
+    expect(world.core('n1').status.mismatches()).toMatchObject([{ kind: 'replicas', peers: ['n2'] }]);
     expect(stopped(world)).toEqual([]);
   });
 
@@ -61,7 +61,7 @@ describe('I36: the scrub', () => {
     const world = filled({ featuresOf: (name) => (name === 'n3' ? later : handshakeFeatures) });
     restartWith(world, 'n2', wrongRecord(world, goes));
     for (let round = 0; round < 2; round++) exchangeHashes(world);
-    expect(world.replica('n2').status.mismatches()).toMatchObject([{ kind: 'replicas', peers: { length: 2 } }]);
+    expect(world.core('n2').status.mismatches()).toMatchObject([{ kind: 'replicas', peers: { length: 2 } }]);
     expect(stopped(world)).toEqual([]);
   });
 
@@ -87,7 +87,7 @@ it('an idle region sends no hashes once its replicas have compared them', () => 
   };
   exchangeHashes(world);
   expect(reportCount).toBeGreaterThan(0);
-  const appliedIndex = (): number | undefined => world.replica('n1').status.node().partitions[0]?.applied;
+  const appliedIndex = (): number | undefined => world.core('n1').status.node().partitions[0]?.applied;
   const before = appliedIndex();
   for (let round = 0; round < 7; round++) {
     reportCount = 0;

@@ -14,6 +14,6 @@ it('a node that waits for its first state grants no vote, so that two nodes with
   world.start('n2', { join: true });
   world.start('n3');
   world.run(5_000);
-  const leaders = ['n2', 'n3'].map((name) => world.replica(name).status.node().partitions[0]?.leader);
+  const leaders = ['n2', 'n3'].map((name) => world.core(name).status.node().partitions[0]?.leader);
   expect(leaders).toEqual([null, null]);
 });

@@ -95,7 +95,7 @@ describe('a consistent write with an idempotency key', () => {
     expect(attempt(world, 'n2', add('c'))).toMatchObject({ view: { total: '1' } });
     world.run(2_000);
     for (const name of world.names) {
-      const { keys, store } = world.replica(name).partitionsForTests[0]?.state ?? expect.unreachable();
+      const { keys, store } = world.core(name).replicasForTests[0]?.state ?? expect.unreachable();
       expect([...store.scan(keys.range('I')), ...store.scan(keys.range('J'))]).toEqual([]);
     }
     expect(attempt(world, 'n2', add('c'))).toMatchObject({ view: { total: '2' } });
@@ -162,7 +162,7 @@ describe('the stored results of writes with idempotency keys', () => {
   }
 
   function storedBytes(world: World): number {
-    return world.replica('n1').partitionsForTests.reduce((sum, { state: { store, keys } }) => {
+    return world.core('n1').replicasForTests.reduce((sum, { state: { store, keys } }) => {
       const records = [...store.scan({ from: `${keys.from}I`, to: `${keys.from}K` })];
       return records.reduce((bytes, { key, value }) => bytes + key.length + value.length, sum);
     }, 0);
@@ -207,7 +207,7 @@ describe('the stored results of writes with idempotency keys', () => {
     const world = withValue(large, { initialRelease: 3 });
     const refuse = (name: string): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { name }));
     const [first] = ['a', 'b'].map(refuse);
-    const { store, keys } = world.replica('n1').partitionsForTests[0]?.state ?? expect.unreachable();
+    const { store, keys } = world.core('n1').replicasForTests[0]?.state ?? expect.unreachable();
     const sizes = Array.from(store.scan({ from: `${keys.from}I`, to: `${keys.from}K` }), ({ value }) => value.length);
     expect(sizes.map((size) => Math.ceil(size / 1_000))).toEqual([401, 401, 0, 0]);
     world.settle(world.call('n1', { kind: 'finalizeUpgrade' }));

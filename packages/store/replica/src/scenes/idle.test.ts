@@ -1,6 +1,6 @@
 import type { Operation } from '@skerry/api';
 import { expect, test, vi } from 'vitest';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 const partitionCount = 12;
@@ -17,8 +17,8 @@ function idleWorld(count = partitionCount): World {
 function countVisits(world: World, run: () => void): number[] {
   const spies = world.names.map((name) =>
     world
-      .replica(name)
-      .partitionsForTests.map(({ promotions }) => [vi.spyOn(promotions, 'sendToLeader'), vi.spyOn(promotions, 'tick')]),
+      .core(name)
+      .replicasForTests.map(({ promotions }) => [vi.spyOn(promotions, 'sendToLeader'), vi.spyOn(promotions, 'tick')]),
   );
   run();
   return Array.from({ length: partitionCount }, (_, id) =>
@@ -39,7 +39,7 @@ test('the leader of an idle partition is heard every 50 ms', () => {
   for (let ms = 0; ms < 500; ms++) {
     world.step();
     for (const name of world.names)
-      for (const { staleness } of world.replica(name).partitionsForTests) expect(staleness.ms).toBeLessThanOrEqual(50);
+      for (const { staleness } of world.core(name).replicasForTests) expect(staleness.ms).toBeLessThanOrEqual(50);
   }
 });
 
@@ -62,8 +62,8 @@ test('writes to one partition cause no work in the others', () => {
 test('an idle leader does not scan its storage for expired records every second', () => {
   const world = idleWorld(1);
   world.run(2_000);
-  const [partition] = world.replica(world.awaitLeader()).partitionsForTests;
-  const scans = vi.spyOn((partition as Partition).state.sessions, 'firstIdle');
+  const [replica] = world.core(world.awaitLeader()).replicasForTests;
+  const scans = vi.spyOn((replica as Replica).state.sessions, 'firstIdle');
   world.run(3_000);
   expect(scans).not.toHaveBeenCalled();
 });
@@ -83,11 +83,11 @@ test.each([1_010, 1_130, 1_240])('a lease of %i ms in an idle partition ends wit
 test('a missed wake-up for a write is detected, and the next periodic upkeep commits the write', () => {
   const world = idleWorld(1);
   const leader = world.awaitLeader();
-  const replica = world.replica(leader);
-  for (const { turn } of replica.partitionsForTests) vi.spyOn(turn.schedule, 'wake').mockReturnValueOnce();
+  const core = world.core(leader);
+  for (const { nodeContext } of core.replicasForTests) vi.spyOn(nodeContext.schedule, 'wake').mockReturnValueOnce();
   const call = world.call(leader, set('k', 'v'));
   expect(() => world.run(2)).toThrow('a partition with work is awake');
-  vi.spyOn(replica, 'assertNoMissedWakeUp').mockReturnValue();
+  vi.spyOn(core, 'assertNoMissedWakeUp').mockReturnValue();
   expect(world.settle(call, 260)).toMatchObject({ valid: true });
 });
 
@@ -98,7 +98,7 @@ test('the leftover timeout of a finished call does not wake an idle node until t
     world.run(1_500);
     const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;
     world.settle(world.call(node, list, { timeoutMs }));
-    return Array.from({ length: 110 }, () => (world.run(10), world.replica(node).idleTicks()));
+    return Array.from({ length: 110 }, () => (world.run(10), world.core(node).idleTicks()));
   };
   const [without, pending] = [restsWith(null), restsWith(1_100)];
   expect(pending.slice(0, 90)).toEqual(without.slice(0, 90));

@@ -14,16 +14,16 @@ it('the new incarnation of a replaced member is published only after the old one
   world.wipe('n3');
   world.awaitLeader();
   const leader = world.awaitLeader(1);
-  const replica = world.replica(leader);
+  const core = world.core(leader);
   const seen: { readonly told: number | null; readonly isMember: boolean }[] = [];
-  const flush = replica.flush.bind(replica);
-  replica.flush = (now) => {
+  const flush = core.flush.bind(core);
+  core.flush = (now) => {
     const effects = flush(now);
     const entry = effects?.directory?.find(({ node }) => node === 'n3');
     if (entry !== undefined)
       seen.push({
         told: entry.replica,
-        isMember: replica.status.node().partitions.some(({ voters }) => voters.includes(nodeId('n3'))),
+        isMember: core.status.node().partitions.some(({ voters }) => voters.includes(nodeId('n3'))),
       });
     return effects;
   };

@@ -2,7 +2,7 @@ import { nodeId, regionId } from '@skerry/base';
 import { partitionOf, type ControlOperation, type MemberSpec } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { commandBytes } from '../state/command.ts';
-import type { DirectoryEntry } from '../replica-api.ts';
+import type { DirectoryEntry } from '../core-api.ts';
 import { World } from '../testing/world.ts';
 
 const member = (change: Partial<MemberSpec> = {}): MemberSpec => ({
@@ -74,8 +74,8 @@ it('invalid addresses that version 0.2 committed are never dialed or published, 
   const typos = member({ peerUrl: '127.0.0.1:7141', clientUrl: '?', adminUrl: '127.0.0.1:7142', learner: false });
   const commands = [commandBytes({ kind: 'memberSet', member: { ...typos, announced: false } })];
   const follower = world.names.find((name) => name !== leader)!;
-  world.linkEvent(leader, (replica, now) =>
-    replica.receive(follower, { kind: 'forward', partition: 0 as never, number: 0, commands }, now),
+  world.linkEvent(leader, (core, now) =>
+    core.receive(follower, { kind: 'forward', partition: 0 as never, number: 0, commands }, now),
   );
   world.run(500);
   for (const name of world.names) world.crash(name);
@@ -90,7 +90,7 @@ it('invalid addresses that version 0.2 committed are never dialed or published, 
 it("a node validates a request even if it does not host the request's partition", () => {
   const world = new World({ partitionCount: 2, replication: 1 });
   const lacking = (): string | undefined =>
-    world.names.find((name) => world.replica(name).status.node().partitions[1]?.role === 'elsewhere');
+    world.names.find((name) => world.core(name).status.node().partitions[1]?.role === 'elsewhere');
   world.until(() => lacking() !== undefined, 30_000);
   const keys = Array.from({ length: 20 }, (_, i) => `${'k'.repeat(2_000)}${i}`);
   const key = keys.find((one) => partitionOf(one, 2) === 1)!;

@@ -15,7 +15,7 @@ it('nodes that were first started to join a region can bootstrap a new region af
   }
   world.run(1_000);
   for (const name of names) {
-    world.linkEvent(name, (replica, now) => replica.saveApplied(now));
+    world.linkEvent(name, (core, now) => core.saveApplied(now));
     world.run(100);
     world.crash(name);
   }

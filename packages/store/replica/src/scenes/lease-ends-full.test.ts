@@ -8,7 +8,7 @@ const keepAlive = (lease: string): Operation => ({ kind: 'leaseKeepAlive', lease
 it('when many leases expire while the log is full, a lease whose renewal is waiting for room survives', () => {
   const world = new World({ limits: { batchBytesMax: 4_000, uncommittedBytesMax: 8_000, queuedBytesMax: 32_000 } });
   const leader = world.awaitLeader();
-  const { proposals } = world.replica(leader).partitionsForTests[0]!;
+  const { proposals } = world.core(leader).replicasForTests[0]!;
   const grants = Array.from({ length: 300 }, (_, i) =>
     world.call(leader, { kind: 'leaseGrant', lease: `l${i}`, ttlMs: 1_000, key: 'k' }),
   );

@@ -1,12 +1,12 @@
 import { SeededRandom } from '@skerry/base';
 import { describe, expect, it, vi } from 'vitest';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { del } from '../testing/evictions.ts';
 import { set, World, type WorldOptions } from '../testing/world.ts';
 
 const keyOf = (index: number): string => `jobs/${String(index).padStart(5, '0')}`;
 
-function emptied(count: number, options: WorldOptions = {}): { world: World; state: Partition['state'] } {
+function emptied(count: number, options: WorldOptions = {}): { world: World; state: Replica['state'] } {
   const world = new World({ nodeCount: 1, ...options });
   world.awaitLeader();
   for (const operationOf of [(key: string) => set(key, 'v'), (key: string) => del(key)]) {
@@ -16,8 +16,8 @@ function emptied(count: number, options: WorldOptions = {}): { world: World; sta
       world.until(() => calls.every(({ answer }) => answer !== undefined));
     }
   }
-  const [partition] = world.replica('n1').partitionsForTests;
-  return { world, state: partition!.state };
+  const [replica] = world.core('n1').replicasForTests;
+  return { world, state: replica!.state };
 }
 
 function listed(world: World, consistent = true): string[] {
@@ -28,7 +28,7 @@ function listed(world: World, consistent = true): string[] {
 }
 
 /** Counts the key records that are read from now on. */
-function countReads(state: Partition['state']): { count: number } {
+function countReads(state: Replica['state']): { count: number } {
   const reads = { count: 0 };
   const scan = state.keyRecords.bind(state);
   vi.spyOn(state, 'keyRecords').mockImplementation(function* (range) {

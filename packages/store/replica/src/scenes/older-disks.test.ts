@@ -30,7 +30,7 @@ function returnWith(world: World, name: string, copy: readonly StorageRecord[]):
   world.restore(name, copy);
   world.start(name);
   world.run(500);
-  return world.replica(name).status.outdatedBy;
+  return world.core(name).status.outdatedBy;
 }
 
 it('a follower with an older disk sends nothing, also after a restart under a leader that cannot tell, until it is rebuilt', () => {
@@ -41,7 +41,7 @@ it('a follower with an older disk sends nothing, also after a restart under a le
   for (const name of ['n3', 'n1']) world.crash(name);
   world.start('n3');
   world.run(2_000);
-  expect([world.replica('n3').status.outdatedBy, world.leader(), [...senders]]).toEqual(['n1', null, ['n2']]);
+  expect([world.core('n3').status.outdatedBy, world.leader(), [...senders]]).toEqual(['n1', null, ['n2']]);
 
   world.start('n1');
   world.wipe('n3');
@@ -51,7 +51,7 @@ it('a follower with an older disk sends nothing, also after a restart under a le
   world.run(1_000);
   world.start('n3', { join: true });
   expect(world.settle(world.call('n3', get('k19')))).toMatchObject({ valid: true });
-  expect(world.replica('n3').status.outdatedBy).toBeNull();
+  expect(world.core('n3').status.outdatedBy).toBeNull();
 });
 
 it('an older disk is detected although the leader has compacted the entries that it lacks', () => {
@@ -124,7 +124,7 @@ it('a node that starts alone takes quorum-less writes within their deadline, and
 it('a disk that is older than its replica of a partition is detected', () => {
   const world = new World({ nodeCount: 4, partitionCount: 4, replication: 3 });
   world.run(6_000);
-  const statusOf = (name: string) => world.replica(name).status.node().partitions;
+  const statusOf = (name: string) => world.core(name).status.node().partitions;
   const name = world.names.find((one) => statusOf(one).some(({ role }) => role === 'elsewhere'))!;
   const copy = world.backup(name);
   const [removed, ...others] = world.names.filter((one) => one !== name) as [NodeId, NodeId, NodeId];
@@ -138,7 +138,7 @@ it('a disk that is older than its replica of a partition is detected', () => {
     to !== name || (message.kind !== 'raft' && message.kind !== 'raftOf') || message.partition === partition;
   expect(returnWith(world, name, copy)).toBeNull();
   world.run(5_000);
-  expect(world.replica(name).status.outdatedBy).not.toBeNull();
+  expect(world.core(name).status.outdatedBy).not.toBeNull();
 });
 
 it('an older disk can continue the region as its sole survivor', () => {
@@ -150,5 +150,5 @@ it('an older disk can continue the region as its sole survivor', () => {
   expect(world.settle(world.call('n3', { kind: 'changeMembers', add: [], remove }))).toEqual({ kind: 'done' });
   world.crash('n3');
   world.start('n3');
-  expect(world.replica('n3').status.outdatedBy).toBeNull();
+  expect(world.core('n3').status.outdatedBy).toBeNull();
 });

@@ -261,7 +261,7 @@ describe('watch', () => {
     world.awaitLeader();
     const first = world.call('n1', watch('', true));
     const cursor = cursorOf(world.settle(first));
-    world.replica('n1');
+    world.core('n1');
     for (let i = 0; i < 100; i++) world.settle(world.call('n1', set(`k${i % 20}`, String(i))));
     world.run(500);
     const late = world.call('n1', watch('', true, cursor));

@@ -4,7 +4,7 @@ import { World } from '../testing/world.ts';
 
 function leadersAt(world: World, name: string): readonly (string | null)[] {
   return world
-    .replica(name)
+    .core(name)
     .status.node()
     .partitions.map(({ leader }) => leader);
 }
@@ -61,6 +61,6 @@ it('a founder that crashed before it stored a member list learns that it was rem
     kind: 'done',
   });
   world.start(removed!);
-  expect(world.replica(removed!).status.isRemoved).toBe(false);
-  world.until(() => world.replica(removed!).status.isRemoved);
+  expect(world.core(removed!).status.isRemoved).toBe(false);
+  world.until(() => world.core(removed!).status.isRemoved);
 });

@@ -10,10 +10,10 @@ describe('outcomes', () => {
     world.awaitLeader();
     world.isolate('n1');
     world.run(1_000);
-    const before = world.replica('n1').status.node().partitions[0]?.lastIndex;
+    const before = world.core('n1').status.node().partitions[0]?.lastIndex;
     const answer = world.settle(world.call('n1', set('k', 'v'), { timeoutMs: 200 }));
     expect(answer).toMatchObject({ valid: false, timeout: true, outcome: 'notApplied' });
-    expect(world.replica('n1').status.node().partitions[0]?.lastIndex).toBe(before);
+    expect(world.core('n1').status.node().partitions[0]?.lastIndex).toBe(before);
     world.heal();
     world.run(2_000);
     expect(valueOf(world.settle(world.call('n2', get('k'))))).toBeNull();

@@ -36,7 +36,7 @@ function overtake({ type, write, later, meanwhile, options }: Scenario): Regions
   const home = world.world('r1');
   const leader = home.awaitLeader();
   const [first = '', second = ''] = home.names.filter((name) => name !== leader);
-  const pendingAt = (name: string): number | undefined => home.replica(name).status.node().partitions[0]?.pending;
+  const pendingAt = (name: string): number | undefined => home.core(name).status.node().partitions[0]?.pending;
 
   home.passes = (from, to) => from !== second && to !== second;
   world.settle(home.call(first, write, { sequence: 1 }));

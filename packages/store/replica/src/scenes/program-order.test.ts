@@ -103,7 +103,7 @@ describe("an isolated node's uncontended writes read the same everywhere after t
         };
         const before = all(alone, false);
         world.heal();
-        world.until(() => world.replica(alone).status.node().partitions[0]?.pending === 0);
+        world.until(() => world.core(alone).status.node().partitions[0]?.pending === 0);
         expect(all(leader, true)).toEqual(before);
       }
     });
@@ -118,7 +118,7 @@ describe("an isolated node's uncontended writes read the same everywhere after t
     world.settle(world.call(alone, set('k', 'v', false)));
     collectLater(world, leader);
     world.heal();
-    world.until(() => world.replica(alone).status.node().partitions[0]?.pending === 0);
+    world.until(() => world.core(alone).status.node().partitions[0]?.pending === 0);
     expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
   });
 });

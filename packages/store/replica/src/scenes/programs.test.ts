@@ -60,9 +60,9 @@ describe('a transaction program that writes', () => {
     world.start('n3');
     const retryAt = (name: string): Answer => world.settle(world.call(name, replace, { ...id, retry: true }), 30_000);
     expect([retryAt('n2'), retryAt('n3')]).toEqual([first, first]);
-    expect(
-      world.names.some((name) => (world.replica(name).status.metrics()['snapshot_sent_bytes_total'] ?? 0) > 0),
-    ).toBe(true);
+    expect(world.names.some((name) => (world.core(name).status.metrics()['snapshot_sent_bytes_total'] ?? 0) > 0)).toBe(
+      true,
+    );
     for (const name of world.names) world.crash(name);
     for (const name of world.names) world.start(name);
     expect(retryAt('n1')).toEqual(first);
@@ -104,7 +104,7 @@ describe('a transaction program that only reads', () => {
   it('takes no log entry', () => {
     const { world, ask } = withHistory();
     ask(set('k', 'v'));
-    const applied = (): number | undefined => world.replica('n1').partitionsForTests[0]?.state.applied;
+    const applied = (): number | undefined => world.core('n1').replicasForTests[0]?.state.applied;
     const before = applied();
     expect(entriesOf(ask(program(readAll, { kind: 'read', read: { key: 'k' } })))).toEqual(['k=v', 'k=v']);
     expect(applied()).toBe(before);
@@ -153,7 +153,7 @@ describe('a transaction program is rejected', () => {
     const world = new World({ history: true, ...options });
     world.awaitLeader();
     world.run(2_000);
-    const { state } = world.replica('n1').partitionsForTests[0]!;
+    const { state } = world.core('n1').replicasForTests[0]!;
     const { applied } = state;
     for (const operation of [replace, program(readAll)])
       expect(world.settle(world.call('n1', operation))).toMatchObject({ code });

@@ -5,9 +5,8 @@ import type { PeerMessage } from '../messages/peer-message.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 import { get, set, World, type WorldOptions } from '../testing/world.ts';
 
-const isQuiet = (world: World): boolean =>
-  world.names.every((name) => !world.isUp(name) || world.replica(name).isQuiet);
-const termOf = (world: World, name: string) => world.replica(name).partitionsForTests[0]?.currentTerm;
+const isQuiet = (world: World): boolean => world.names.every((name) => !world.isUp(name) || world.core(name).isQuiet);
+const termOf = (world: World, name: string) => world.core(name).replicasForTests[0]?.currentTerm;
 const raftKindOf = (message: PeerMessage) => (message.kind === 'raft' ? message.message.kind : null);
 const grant = (ttlMs: number): Operation => ({ kind: 'leaseGrant', lease: 'l', ttlMs, key: 'k' });
 const renewal: Operation = { kind: 'leaseKeepAlive', lease: 'l', key: 'k' };
@@ -31,7 +30,7 @@ function durationOf(world: { readonly nowMs: number }, run: () => unknown): numb
 
 /** The milliseconds, out of `ms`, in which the node was quiet. */
 function quietMsOf(world: World, name: string, ms: number): number {
-  return Array.from({ length: ms }, () => (world.step(), world.replica(name).isQuiet)).filter(Boolean).length;
+  return Array.from({ length: ms }, () => (world.step(), world.core(name).isQuiet)).filter(Boolean).length;
 }
 
 test.each([1, 12])('a quiet region of %i partitions exchanges two heartbeats a second between two nodes', (count) => {
@@ -54,7 +53,7 @@ test('a request wakes only its partition, on every node', () => {
   const { world } = quietWorld({ partitionCount: 4 });
   world.settle(world.call('n1', get('k', false)));
   world.run(900);
-  expect(world.names.map((name) => world.replica(name).status.metrics()['partitions_quiet'])).toEqual([3, 3, 3]);
+  expect(world.names.map((name) => world.core(name).status.metrics()['partitions_quiet'])).toEqual([3, 3, 3]);
   world.until(() => isQuiet(world), 500);
 });
 
@@ -78,10 +77,10 @@ test('a node without a replica wakes the replicas of a frozen leader', () => {
   const { world } = quietWorld({ nodeCount: 5, votersAtStart: 5, partitionCount: 4, replication: 3 });
   world.run(20_000);
   world.until(() => isQuiet(world));
-  const slices = world.replica('n1').partitionsForTests[0]?.turn.slices;
+  const slices = world.core('n1').replicasForTests[0]?.nodeContext.slices;
   const key = ['a', 'b', 'c', 'd', 'e'].find((one) => slices?.partitionOf(one) !== 0) as string;
   const id = slices?.partitionOf(key) as number;
-  const outsider = world.names.find((name) => world.replica(name).partitionsForTests[id]?.isRemote) as NodeId;
+  const outsider = world.names.find((name) => world.core(name).replicasForTests[id]?.isRemote) as NodeId;
   world.run(530 - (world.nowMs % 500));
   world.pause(world.awaitLeader(id));
   expect(world.settle(world.call(outsider, set(key, 'v')), 700)).toMatchObject({ valid: true });
@@ -116,7 +115,7 @@ test('a quiet leader that hears from nobody steps down within a second', () => {
   const { world, leader } = quietWorld();
   world.passes = (_from, to) => to !== leader;
   world.run(1_000);
-  expect(world.replica(leader).partitionsForTests[0]?.isLeader).toBe(false);
+  expect(world.core(leader).replicasForTests[0]?.isLeader).toBe(false);
 });
 
 test('neither a lost announcement nor a lost request to wake makes a follower campaign', () => {
@@ -202,7 +201,7 @@ test('a lease that spans a quiet period ends within two ticks of its time', () =
   const { world, leader } = quietWorld();
   world.settle(world.call(leader, grant(10_130)));
   expect(quietMsOf(world, leader, 10_100)).toBeGreaterThan(6_000);
-  const hasEnded = () => world.replica(leader).partitionsForTests[0]?.state.leases.isEmpty === true;
+  const hasEnded = () => world.core(leader).replicasForTests[0]?.state.leases.isEmpty === true;
   expect(durationOf(world, () => world.until(hasEnded))).toSatisfy((ms: number) => ms >= 20 && ms <= 50);
 });
 
@@ -237,7 +236,7 @@ test.each(phasesMs)('a region whose quiet leader froze after %i ms never counts 
   const { regions, near, far } = quietRegions({ seed: ms });
   regions.run(ms);
   near.pause(near.awaitLeader());
-  const { heartbeats } = far.replica(far.awaitLeader()).partitionsForTests[0]?.links ?? {};
+  const { heartbeats } = far.core(far.awaitLeader()).replicasForTests[0]?.links ?? {};
   for (let step = 0; step < 50; step++) {
     regions.run(100);
     expect(regions.nowMs - (heartbeats?.lastReceivedMs(regions.regions[0] as never) ?? 0)).toBeLessThan(1_500);

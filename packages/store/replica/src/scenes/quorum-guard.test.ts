@@ -75,7 +75,7 @@ it('the only voter cannot be replaced in one change', () => {
 
 it('with a replication factor, a removal is refused for a partition that the receiving node does not host', () => {
   const world = started({ nodeCount: 5, partitionCount: 8, replication: 3 });
-  const { partitions } = world.replica('n1').status.node();
+  const { partitions } = world.core('n1').status.node();
   const [down, removed] = partitions.find(({ role }) => role === 'elsewhere')!.voters;
   world.crash(down!);
   const answer = change(world, { remove: [removed!] });

@@ -1,14 +1,14 @@
 import { utf8Decode, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
-import { defaultLimits } from '../replica-api.ts';
+import { defaultLimits } from '../core-api.ts';
 import type { Operation } from '@skerry/api';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 const del = (key: string, consistent: boolean): Operation => ({ kind: 'delete', key, consistent });
 
 function partitionOf(world: World, node: string) {
-  return [...world.replica(node).partitionsForTests][0]!;
+  return [...world.core(node).replicasForTests][0]!;
 }
 
 function pendingAt(world: World, node: string): readonly PendingWrite[] {

@@ -22,9 +22,9 @@ describe('a write that is forwarded to a leader that has restarted', () => {
     world.run(100);
     const followers = world.names.filter((name) => name !== leader);
     for (const name of followers) {
-      const replica = world.replica(name);
-      const peerDown = replica.peerDown.bind(replica);
-      replica.peerDown = (node, _, now) => peerDown(node, false, now);
+      const core = world.core(name);
+      const peerDown = core.peerDown.bind(core);
+      core.peerDown = (node, _, now) => peerDown(node, false, now);
     }
     world.crash(leader);
     world.start(leader);
@@ -70,7 +70,7 @@ it('a write that does not fit into the queue of the leader is repeated at least 
 it('a transaction pauses between the reads that an overloaded replica refuses', () => {
   const world = region({ nodeCount: 3, replication: 1, limits: { requestsOpenMax: 1 } });
   const hostOf = (id: number): string[] =>
-    world.names.filter((name) => world.replica(name).partitionsForTests[id]?.hasState);
+    world.names.filter((name) => world.core(name).replicasForTests[id]?.hasState);
   world.until(() => [1, 2].every((id) => hostOf(id).length === 1), 60_000);
   world.run(2_000);
   const [home = '', busy = ''] = [...hostOf(1), ...hostOf(2)];

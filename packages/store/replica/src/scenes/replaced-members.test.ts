@@ -13,9 +13,9 @@ function specOf(name: string, replica: number): MemberSpec {
 it("a node accepts a member's replacement only once the region has admitted it, and rejects the replaced incarnation", () => {
   const world = new World({ nodeCount: 5, partitionCount: 2 });
   world.run(2_000);
-  const wordsOfN3 = (): Set<string> => new Set(world.replica('n3').admissionTokens());
+  const wordsOfN3 = (): Set<string> => new Set(world.core('n3').admissionTokens());
   const accepts = (replica: number, words: Set<string>): boolean =>
-    world.replica('n2').acceptsReplacement({ node: nodeId('n3'), replica: replicaId(replica) }, words);
+    world.core('n2').acceptsReplacement({ node: nodeId('n3'), replica: replicaId(replica) }, words);
   const oldWords = wordsOfN3();
   world.isolate('n2');
   world.wipe('n3');
@@ -37,7 +37,7 @@ it('a node that catches up slowly does not depose a leader whose addition it has
   world.run(2_000);
   world.crash('n2');
   world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf('n4', 4)], remove: [] }));
-  const status = (name: string) => world.replica(name).status.node().partitions[0]!;
+  const status = (name: string) => world.core(name).status.node().partitions[0]!;
   world.until(() => status('n1').voters.includes(nodeId('n4')));
   world.settle(world.call('n1', { kind: 'transferLeadership', partition: 0, to: nodeId('n4') }));
   const { term } = status('n4');

@@ -47,7 +47,7 @@ function withNewestOnN3(options: WorldOptions = {}): World {
 function expectRestored(world: World, keys = ['k']): void {
   world.run(1_000);
   for (const name of world.names.filter((one) => world.isUp(one))) {
-    const { outdatedBy, historyConflict, differingPeers, restoreAwaits } = world.replica(name).status;
+    const { outdatedBy, historyConflict, differingPeers, restoreAwaits } = world.core(name).status;
     expect([outdatedBy, historyConflict, differingPeers, restoreAwaits], name).toEqual([null, null, [], []]);
     for (const key of keys) expect(valueOf(world.settle(world.call(name, get(key)))), `${key} on ${name}`).toBe('new');
   }
@@ -56,14 +56,14 @@ function expectRestored(world: World, keys = ['k']): void {
 it('two older copies wait for the third, also after a restart without the flag, and then follow it', () => {
   const world = withNewestOnN3();
   startRestored(world, 'n1');
-  expect(world.replica('n1').status.restoreAwaits).toEqual(['n2', 'n3']);
+  expect(world.core('n1').status.restoreAwaits).toEqual(['n2', 'n3']);
   startRestored(world, 'n2');
   for (const name of ['n1', 'n2']) {
     world.crash(name);
     world.start(name);
   }
   world.run(1_000);
-  expect([world.leader(), world.replica('n1').status.restoreAwaits]).toEqual([null, ['n3']]);
+  expect([world.leader(), world.core('n1').status.restoreAwaits]).toEqual([null, ['n3']]);
   startRestored(world, 'n3');
   expectRestored(world);
 
@@ -103,7 +103,7 @@ it('the wait names the node with the newest copy if that stops before its electi
   world.crash('n3');
   world.passes = () => true;
   world.run(1_000);
-  expect([world.leader(), world.replica('n1').status.restoreAwaits]).toEqual([null, ['n3']]);
+  expect([world.leader(), world.core('n1').status.restoreAwaits]).toEqual([null, ['n3']]);
   world.start('n3');
   expectRestored(world);
 });
@@ -118,7 +118,7 @@ it('the voters of the newest copy count: not a removed voter, and not a learner'
   write(world, 'n1', 'k');
   putBack(world, older);
   startRestored(world, 'n1', 'n2');
-  expect(world.replica('n1').status.restoreAwaits).toEqual(['n3', 'n4', 'n5']);
+  expect(world.core('n1').status.restoreAwaits).toEqual(['n3', 'n4', 'n5']);
   startRestored(world, 'n3');
   expectRestored(world);
 });
@@ -134,7 +134,7 @@ it('a voter that only the newest copy knows is awaited too', () => {
   write(world, 'n1', 'k');
   putBack(world, { ...older, ...newer });
   startRestored(world, 'n1', 'n2', 'n3');
-  expect([world.leader(), world.replica('n1').status.restoreAwaits]).toEqual([null, ['n4']]);
+  expect([world.leader(), world.core('n1').status.restoreAwaits]).toEqual([null, ['n4']]);
   startRestored(world, 'n4');
   expectRestored(world);
 });

@@ -112,7 +112,7 @@ it('a value whose deadline has passed is hidden whole', () => {
   ask(restore(adds('a', 'b'), { expiry: { kind: 'at', ms: Date.UTC(2_000) } }));
   expect(ask(list)).toMatchObject({ entries: [] });
   world.run(2_000);
-  const view = world.replica('n1').status.stored.view();
+  const view = world.core('n1').status.stored.view();
   const entries = storedPartitions(view).flatMap((partition) => [...storedEntries(view, partition, '')]);
   expect(entries).toMatchObject([{ view: { elements: { length: 2 } } }]);
 });

@@ -3,7 +3,7 @@ import { storedPartitions } from '../stored-values.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 const savedIndex = (world: World, name: string): number =>
-  storedPartitions(world.replica(name).status.stored)[0]?.applied ?? 0;
+  storedPartitions(world.core(name).status.stored)[0]?.applied ?? 0;
 
 /**
  * Increments `k` for `ms`. Returns the local reads of all nodes over time, and the log indices at which each node saved

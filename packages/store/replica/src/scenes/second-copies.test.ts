@@ -21,14 +21,14 @@ function retriedAtSecondNode(
   const [a = '', b = ''] = world.names.filter((name) => name !== leader);
   world.isolate(b);
   world.settle(world.call(a, write, { sequence: 1 }));
-  world.until(() => world.replica(a).status.node().partitions[0]?.pending === 0);
+  world.until(() => world.core(a).status.node().partitions[0]?.pending === 0);
   world.settle(world.call(b, write, { sequence: 1, retry: true }));
   then.forEach((operation, i) => world.settle(world.call(b, operation, { sequence: 2 + i })));
   world.heal();
   const look = (): Answer => world.settle(world.call(b, { ...read, consistent: false } as Operation));
   world.until(() => {
     check(look());
-    return world.replica(b).status.node().partitions[0]?.pending === 0;
+    return world.core(b).status.node().partitions[0]?.pending === 0;
   });
   check(look());
   check(world.settle(world.call(leader, { ...read, consistent: true } as Operation)));
@@ -87,13 +87,13 @@ it("I7: a write whose causal context has a retry's dot replaces the sibling that
     update('m', { type: 'multiRegister', value: utf8Encode(value), context });
   world.isolate(b);
   world.settle(world.call(a, put('one', null), { sequence: 1 }));
-  world.until(() => world.replica(a).status.node().partitions[0]?.pending === 0);
+  world.until(() => world.core(a).status.node().partitions[0]?.pending === 0);
   world.settle(world.call(b, put('one', null), { sequence: 1, retry: true }));
   const seen = world.settle(world.call(b, { kind: 'read', key: 'm', type: 'multiRegister', consistent: false }));
   const context = seen.kind === 'key' && seen.view?.type === 'multiRegister' ? seen.view.context : null;
   expect(context).not.toBeNull();
   world.heal();
-  world.until(() => world.replica(b).status.node().partitions[0]?.pending === 0);
+  world.until(() => world.core(b).status.node().partitions[0]?.pending === 0);
   world.settle(world.call(leader, { ...put('two', context), consistent: true } as Operation, { sequence: 2 }));
   const after = world.settle(world.call(leader, { kind: 'read', key: 'm', type: 'multiRegister', consistent: true }));
   expect(after.kind === 'key' && after.view?.type === 'multiRegister' ? after.view.values.length : 0).toBe(1);
@@ -108,13 +108,13 @@ it('I7: a write that saw only the retry of an earlier write replaces the origina
   const read = { kind: 'read', key: 'm', type: 'multiRegister' } as const;
   world.isolate(b);
   world.settle(world.call(a, put('one', null), { sequence: 1 }));
-  world.until(() => world.replica(a).status.node().partitions[0]?.pending === 0);
+  world.until(() => world.core(a).status.node().partitions[0]?.pending === 0);
   world.settle(world.call(b, put('one', null), { sequence: 1, retry: true }));
   const seen = world.settle(world.call(b, { ...read, consistent: false }));
   const context = seen.kind === 'key' && seen.view?.type === 'multiRegister' ? seen.view.context : null;
   world.settle(world.call(leader, { ...put('two', context), consistent: true } as Operation, { sequence: 2 }));
   world.heal();
-  world.until(() => world.replica(b).status.node().partitions[0]?.pending === 0);
+  world.until(() => world.core(b).status.node().partitions[0]?.pending === 0);
   for (const name of world.names) {
     const after = world.settle(world.call(name, { ...read, consistent: true }));
     const values = after.kind === 'key' && after.view?.type === 'multiRegister' ? after.view.values : [];
@@ -138,7 +138,7 @@ it('I9: other regions also replace a sibling that a causal context named by the 
   const read = { kind: 'read', key: 'm', type: 'multiRegister' } as const;
   home.isolate(b);
   world.settle(home.call(a, put('one', null), { sequence: 1 }));
-  world.until(() => home.replica(a).status.node().partitions[0]?.pending === 0);
+  world.until(() => home.core(a).status.node().partitions[0]?.pending === 0);
   world.settle(home.call(b, put('one', null), { sequence: 1, retry: true }));
   const seen = world.settle(home.call(b, { ...read, consistent: false }));
   const context = seen.kind === 'key' && seen.view?.type === 'multiRegister' ? seen.view.context : null;
@@ -150,7 +150,7 @@ it('I9: other regions also replace a sibling that a causal context named by the 
   };
   world.until(() => valuesIn('r2').includes('two'), 10_000, 'what replaced it');
   home.heal();
-  world.until(() => home.replica(b).status.node().partitions[0]?.pending === 0);
+  world.until(() => home.core(b).status.node().partitions[0]?.pending === 0);
   world.until(() => world.isConverged(), 10_000, 'convergence');
   expect(['r1', 'r2'].map(valuesIn)).toEqual([['two'], ['two']]);
 });

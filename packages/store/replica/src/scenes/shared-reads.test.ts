@@ -96,7 +96,7 @@ it("a cached read result is not served after a snapshot has replaced the node's 
   world.run(5_000);
   world.heal();
   world.run(3_000);
-  expect(world.replica(world.awaitLeader()).status.metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
+  expect(world.core(world.awaitLeader()).status.metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
   expect(local()).toEqual([`${keyAt(0)}=new`]);
 });
 
@@ -124,7 +124,7 @@ it('reads that are restricted to different prefixes do not share cached results'
 
 it('cached read results stay within their size limit, and are dropped when unused', () => {
   const { world, ask } = withKeys(0);
-  const held = (): number | undefined => world.replica('n1').status.metrics()['read_cache_bytes'];
+  const held = (): number | undefined => world.core('n1').status.metrics()['read_cache_bytes'];
   ask(set('app/large', 'v'.repeat(500_000)));
   for (let limit = 1; limit <= 80; limit++) ask(select({ ...app, limit }));
   expect(held()).toBeGreaterThan(readCacheBytesMax - 1_000_000);

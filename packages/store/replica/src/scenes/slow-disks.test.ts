@@ -7,7 +7,7 @@ import { k0, k1, k2, partitionCount, put, region, txn } from '../testing/spannin
 import { get, set, valueOf, World, type WorldOptions } from '../testing/world.ts';
 
 function statusesAt(world: World, name: string) {
-  return world.replica(name).status.node().partitions;
+  return world.core(name).status.node().partitions;
 }
 
 /** The highest term of each partition. */
@@ -131,7 +131,7 @@ describe('if all disks are slow (I15)', () => {
   it('partitions move to their places, and the nodes drop their surplus replicas', () => {
     const world = new World({ nodeCount: 4, partitionCount: 2, replication: 3 });
     const replicaCount = (): number =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState).length;
+      world.names.filter((name) => world.core(name).replicasForTests[1]!.hasState).length;
     world.slowSyncMs = () => 1_500;
     world.until(() => replicaCount() === 3, 90_000);
     keepWriting(world, { forMs: 8_000, withinMs: 10_000 });
@@ -155,7 +155,7 @@ describe('if all disks are slow (I15)', () => {
 
   it('an idle region stops appending probes', () => {
     const { world, leader } = settled();
-    const lastIndex = (): number => world.replica(leader).partitionsForTests[0]!.log.lastIndex();
+    const lastIndex = (): number => world.core(leader).replicasForTests[0]!.log.lastIndex();
     world.slowSyncMs = () => 1_000;
     keepWriting(world, { forMs: 1, withinMs: 3_000 });
     world.run(5_000);
@@ -170,13 +170,13 @@ describe('if all disks are slow (I15)', () => {
     keepWriting(world, { forMs: 3_000, withinMs: 3_000 });
     world.call(leader, set('k', 'v'));
     world.run(50);
-    world.linkEvent(leader, (replica) => replica.partitionsForTests[0]!.transferLeadership(others[0]!));
+    world.linkEvent(leader, (core) => core.replicasForTests[0]!.transferLeadership(others[0]!));
     world.until(() => world.leader() === others[0], 10_000);
   });
 
   it('the metrics show the duration of a sync, until the disk recovers', () => {
     const { world, leader } = settled();
-    const seconds = (): number | undefined => world.replica(leader).status.metrics()['storage_slow_sync_seconds'];
+    const seconds = (): number | undefined => world.core(leader).status.metrics()['storage_slow_sync_seconds'];
     world.slowSyncMs = () => 1_000;
     keepWriting(world, { forMs: 3_000, withinMs: 3_000 });
     expect(seconds()).toBeCloseTo(1, 1);
@@ -195,7 +195,7 @@ describe('a leader with a slow disk', () => {
     world.run(3_500);
     world.hangDisk(leader, true);
     if (isWrite) world.call(leader, set('k', 'v'));
-    else world.linkEvent(leader, (replica, now) => replica.saveApplied(now));
+    else world.linkEvent(leader, (core, now) => core.saveApplied(now));
     world.run(830);
     expect(others).toContain(world.leader());
   });
@@ -288,7 +288,7 @@ it('a follower at 12 s per sync receives its snapshot in one transfer', () => {
   world.passes = (_, __, message) => message.kind !== 'chunk' || transfers.add(message.transfer).size > 0;
   world.slowSyncMs = (name) => (name === slow ? 12_000 : null);
   world.start(slow);
-  const appliedAt = (name: string): number => world.replica(name).partitionsForTests[0]!.state.applied;
+  const appliedAt = (name: string): number => world.core(name).replicasForTests[0]!.state.applied;
   world.until(() => appliedAt(slow) === appliedAt(leader), 120_000);
   expect(transfers.size).toBe(1);
 });
@@ -305,7 +305,7 @@ describe('a node does not blame others for its own pause (I29)', () => {
       world.hangDisk(leader, true);
       world.skip(pauseMs);
       world.run(100);
-      expect(world.replica(leader).status.metrics()['storage_slow_sync_seconds']).toBe(0);
+      expect(world.core(leader).status.metrics()['storage_slow_sync_seconds']).toBe(0);
       world.hangDisk(leader, false);
       expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
       world.run(1_000);

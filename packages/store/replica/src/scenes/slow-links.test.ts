@@ -53,7 +53,7 @@ describe('on slow links (I15)', () => {
 
   it('a node that does not host a partition can read from it, and no member is declared dead', () => {
     const world = region({ nodeCount: 4, replication: 3 });
-    const isAway = (name: string): boolean => world.replica(name).status.node().partitions[1]?.role === 'elsewhere';
+    const isAway = (name: string): boolean => world.core(name).status.node().partitions[1]?.role === 'elsewhere';
     world.until(() => world.names.some(isAway));
     const outsider = world.names.find(isAway)!;
     world.settle(world.call(outsider, set(k1, 'v')));
@@ -63,7 +63,7 @@ describe('on slow links (I15)', () => {
     const call = world.call(outsider, get(k1));
     world.until(() => {
       for (const name of world.names)
-        if (world.replica(name).status.node().peers.length < 3) throw new Error(`${name} lost a peer`);
+        if (world.core(name).status.node().peers.length < 3) throw new Error(`${name} lost a peer`);
       return call.answer !== undefined;
     });
     expect(valueOf(call.answer)).toBe('v');

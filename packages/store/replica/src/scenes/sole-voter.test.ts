@@ -27,7 +27,7 @@ it('a sole voter becomes leader although its log ends with an uncommitted member
   for (const name of ['n1', 'n3']) world.crash(name);
   world.start('n1', { alone: true });
   expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('later');
-  expect(world.replica('n1').status.node().partitions[0]).toMatchObject({ role: 'leader', voters: ['n1'] });
+  expect(world.core('n1').status.node().partitions[0]).toMatchObject({ role: 'leader', voters: ['n1'] });
   world.crash('n1');
   world.start('n1');
   expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('later');
@@ -45,10 +45,10 @@ it('a split keeps the members that have joined a sole survivor which still runs 
   const urls = { peerUrl: 'ws://n2/peer', clientUrl: 'ws://n2/client', adminUrl: 'http://n2/admin' };
   const add = [{ node: nodeId('n2'), replica: replicaId(102), learner: false, ...urls }];
   expect(world.settle(world.call('n1', { kind: 'changeMembers', add, remove: [] }))).toEqual({ kind: 'done' });
-  world.until(() => world.replica('n1').status.node().partitions[0]?.voters.length === 2);
+  world.until(() => world.core('n1').status.node().partitions[0]?.voters.length === 2);
 
   world.call('n1', { kind: 'splitPartitions', count: 2 });
-  const votersOfChild = (): readonly string[] => world.replica('n1').status.node().partitions[1]?.voters ?? [];
+  const votersOfChild = (): readonly string[] => world.core('n1').status.node().partitions[1]?.voters ?? [];
   world.until(() => votersOfChild().length > 0);
   expect(votersOfChild()).toEqual(['n1', 'n2']);
 });

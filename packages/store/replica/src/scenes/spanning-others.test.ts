@@ -15,7 +15,7 @@ function led(): World {
   for (const [partition, wanted] of ['n1', 'n2', 'n2'].entries()) {
     const leader = world.awaitLeader(partition);
     if (leader === wanted) continue;
-    world.replica(leader).partitionsForTests[partition]!.transferLeadership(world.names.find((n) => n === wanted)!);
+    world.core(leader).replicasForTests[partition]!.transferLeadership(world.names.find((n) => n === wanted)!);
     world.until(() => world.leader(partition) === wanted);
   }
   return world;
@@ -28,7 +28,7 @@ function led(): World {
 function held(world: World): Call {
   world.passes = (_, __, message) => !isForward(message, 1);
   const call = world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });
-  world.until(() => world.replica('n3').partitionsForTests[0]!.state.crossPartition.prepared.size === 1);
+  world.until(() => world.core('n3').replicasForTests[0]!.state.crossPartition.prepared.size === 1);
   return call;
 }
 
@@ -101,7 +101,7 @@ describe('while a cross-partition transaction has locked a key', () => {
     const world = led();
     world.passes = (_, __, message) => !isForward(message, 1);
     world.call('n1', read(k0, k1), { client: 't' });
-    world.until(() => world.replica('n1').partitionsForTests[0]!.state.crossPartition.prepared.size === 1);
+    world.until(() => world.core('n1').replicasForTests[0]!.state.crossPartition.prepared.size === 1);
     expect(valueOf(world.settle(world.call('n1', get(k0))))).toBeNull();
     expect(valuesOf(world.settle(world.call('n1', read(k0, k2))))).toEqual([null, null]);
   });
@@ -112,7 +112,7 @@ describe('the ticket of a transaction over several partitions', () => {
     const world = led();
     for (const key of [k0, k1]) world.settle(world.call('n1', set(key, 'old')));
     world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });
-    const partitionOf = (id: number): StateMachine => world.replica('n3').partitionsForTests[id]!.state;
+    const partitionOf = (id: number): StateMachine => world.core('n3').replicasForTests[id]!.state;
     world.until(() => partitionOf(1).crossPartition.prepared.size === 1);
     // The home partition decides, but partition 1 does not receive the decision.
     world.passes = (_, __, message) => !isForward(message, 1);

@@ -79,7 +79,7 @@ describe('a transaction over several partitions', () => {
     const call = world.call('n1', txn([put(k0, 'x'), put(k1, 'x'), put(k2, 'x')]), { timeoutMs: 20_000 });
     const isPrepared = (): boolean =>
       world.names.some(
-        (name) => world.isUp(name) && world.replica(name).partitionsForTests[0]!.state.crossPartition.prepared.size > 0,
+        (name) => world.isUp(name) && world.core(name).replicasForTests[0]!.state.crossPartition.prepared.size > 0,
       );
     world.until(isPrepared);
     const leader = world.leader(0)!;
@@ -92,7 +92,7 @@ describe('a transaction over several partitions', () => {
     expect(valuesOf(world.settle(world.call(reader, read(k0, k1, k2))))).toEqual(['x', 'x', 'x']);
     world.run(5_000);
     for (const name of world.names)
-      for (const { state } of world.replica(name).partitionsForTests) {
+      for (const { state } of world.core(name).replicasForTests) {
         expect(state.crossPartition.isIdle).toBe(true);
         expect(state.crossPartition.hasNoOpenTxns).toBe(true);
       }
@@ -104,7 +104,7 @@ describe('a transaction over several partitions', () => {
     // The two participants need different leaders, or the second would receive the command locally.
     const [a, b] = [world.leader(0)!, world.leader(1)!];
     if (a === b) {
-      world.replica(b).partitionsForTests[1]!.transferLeadership(world.names.find((name) => name !== a)!);
+      world.core(b).replicasForTests[1]!.transferLeadership(world.names.find((name) => name !== a)!);
       world.until(() => world.leader(1) !== null && world.leader(1) !== a);
     }
     const call = world.call(a, txn([put(k0, 'x'), put(k1, 'x')]), { timeoutMs: 200 });

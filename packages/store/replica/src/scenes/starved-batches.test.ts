@@ -14,7 +14,7 @@ function entriesPerSecond(isThrottled: (elapsedMs: number) => boolean): number {
       world.call(leader, set(`k${count}`, 'v'));
       world.run(1);
     }
-    return world.replica(leader).partitionsForTests[0]!.log.lastIndex();
+    return world.core(leader).replicasForTests[0]!.log.lastIndex();
   };
   const before = writeForOneSecond();
   return writeForOneSecond() - before;

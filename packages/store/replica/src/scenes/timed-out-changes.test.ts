@@ -9,7 +9,7 @@ it('a change of a lock region that times out is indefinite, and takes effect lat
   const world = new World();
   world.run(1_500);
   const leader = world.awaitLeader();
-  const region = regionId(world.replica(leader).status.regions()[0]?.region ?? '');
+  const region = regionId(world.core(leader).status.regions()[0]?.region ?? '');
   for (const node of ['n1', 'n2', 'n3']) world.hangDisk(node, true);
   const call = world.call(leader, { kind: 'setLockRegion', prefix: 'locks/', region }, { timeoutMs: 50 });
   expect(world.settle(call)).toMatchObject(timedOut);
@@ -27,5 +27,5 @@ it('a finalization that times out is indefinite, and takes effect later (I8)', (
 
   for (const node of ['n1', 'n2', 'n3']) world.hangDisk(node, false);
   world.run(2_000);
-  expect(world.replica('n1').status.upgradeStatus().state).toBe('finalized');
+  expect(world.core('n1').status.upgradeStatus().state).toBe('finalized');
 });

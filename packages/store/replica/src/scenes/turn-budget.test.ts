@@ -10,7 +10,7 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     const world = new World({ limits: { batchCommandsMax: 1 } });
     const leader = world.awaitLeader();
     world.run(100);
-    const applied = (name: string): number => world.replica(name).status.node().partitions[0]?.applied ?? 0;
+    const applied = (name: string): number => world.core(name).status.node().partitions[0]?.applied ?? 0;
     const end = applied(leader) + 30;
     world.piecesPerTurn = pieces;
     for (let i = 0; i < 30; i++) world.call(leader, set(`k${i}`, String(i)));
@@ -20,11 +20,11 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
       const before = world.names.map(applied);
       world.step();
       most = Math.max(most, ...world.names.map((name, i) => applied(name) - before[i]!));
-      wasBehind ||= world.replica(leader).isBehind;
+      wasBehind ||= world.core(leader).isBehind;
     }
     expect(most).toBe(pieces);
     expect(wasBehind).toBe(true);
-    world.until(() => world.names.every((name) => !world.replica(name).isBehind));
+    world.until(() => world.names.every((name) => !world.core(name).isBehind));
     expect(valueOf(world.settle(world.call(leader, get('k29'))))).toBe('29');
   });
 
@@ -35,7 +35,7 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     world.run(100);
     const applied = (): number[] =>
       world
-        .replica('n1')
+        .core('n1')
         .status.node()
         .partitions.map((partition) => partition.applied);
     const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
@@ -58,11 +58,11 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     const world = new World({ limits: { batchCommandsMax: 1 } });
     const leader = world.awaitLeader();
     world.piecesPerTurn = 1;
-    const term = world.replica(leader).status.node().partitions[0]?.term;
+    const term = world.core(leader).status.node().partitions[0]?.term;
     for (let i = 0; i < 700; i++) world.call(leader, set('k', String(i)));
     world.run(600);
-    expect(world.replica(leader).isBehind).toBe(true);
-    expect(world.replica(leader).status.node().partitions[0]?.term).toBe(term);
+    expect(world.core(leader).isBehind).toBe(true);
+    expect(world.core(leader).status.node().partitions[0]?.term).toBe(term);
   });
 
   it('responds to as many new watches as it has time for, and leaves the rest to later turns', () => {
@@ -75,10 +75,10 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     const answered = (): number => watches.filter(({ answer }) => answer !== undefined).length;
     world.step();
     expect(answered()).toBe(5);
-    expect(world.replica(leader).isBehind).toBe(true);
+    expect(world.core(leader).isBehind).toBe(true);
     world.run(10);
     expect(answered()).toBe(50);
-    expect(world.replica(leader).isBehind).toBe(false);
+    expect(world.core(leader).isBehind).toBe(false);
   });
 
   it('responds to as many watches while it is behind with applying its log (I29)', () => {
@@ -108,7 +108,7 @@ const add = (key: string, element: string): Operation => ({
 describe('work on many large values', () => {
   it('is spread over several log entries, unless the values (CRDT sets) are already decoded in memory', () => {
     const world = new World({ nodeCount: 1, ticksIdleNodes: true });
-    const applied = (): number => world.replica('n1').status.node().partitions[0]?.applied ?? 0;
+    const applied = (): number => world.core('n1').status.node().partitions[0]?.applied ?? 0;
     /** Adds `element` to every set, and returns how many log entries that took. */
     const entries = (element: string): number => {
       const before = applied();
@@ -147,7 +147,7 @@ describe('work on many large values', () => {
     world.stopRegion('r2');
     world.startRegion('r2');
     world.awaitLeaders();
-    const applied = (): number => world.world('r2').replica('n1').status.node().partitions[0]?.applied ?? 0;
+    const applied = (): number => world.world('r2').core('n1').status.node().partitions[0]?.applied ?? 0;
     const before = applied();
     world.heal();
     // Wait without reading the values, because a read would decode them.
@@ -164,7 +164,7 @@ describe('work on many large values', () => {
     'is spread over several event-loop iterations for a listing, and over several log entries for deletes: %s',
     (_, remove) => {
       const world = new World({ nodeCount: 1, ticksIdleNodes: true });
-      const applied = (): number => world.replica('n1').status.node().partitions[0]?.applied ?? 0;
+      const applied = (): number => world.core('n1').status.node().partitions[0]?.applied ?? 0;
       world.awaitLeader();
       for (let i = 0; i < 40; i++)
         for (const call of keys.map((key) => world.call('n1', add(key, `${i}`.padEnd(1_000))))) world.settle(call);
@@ -214,7 +214,7 @@ describe('work on many large values', () => {
     };
     const buckets = Array.from({ length: 4_096 }, (_, i) => i);
     const ask = encodeLinkFrame(partitionId(0), { kind: 'keysAsk', exchange: 1, after: '', buckets });
-    world.world('r1').linkEvent('n1', (replica, now) => replica.receiveFrame(regionId('r2'), ask, now));
+    world.world('r1').linkEvent('n1', (core, now) => core.receiveFrame(regionId('r2'), ask, now));
     world.until(() => page !== null);
     expect(page).toMatchObject({ next: expect.stringContaining('set') as string });
   });

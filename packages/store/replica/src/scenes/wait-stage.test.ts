@@ -6,7 +6,7 @@ import { get, set, swap, valueOf, versionIn, World } from '../testing/world.ts';
 const list: Operation = { kind: 'list', prefix: '', after: '', limit: 10, consistent: false, keysOnly: false };
 
 function afterOf(world: World, node: string, waitMs: number | null): After {
-  const { partitions } = world.replica(node).status.seen();
+  const { partitions } = world.core(node).status.seen();
   return { waitMs, partitions: partitions.map(({ partition, positions }) => ({ partition, positions, dots: [] })) };
 }
 
@@ -113,7 +113,7 @@ describe('a node that forwards requests for a partition that it does not host', 
   function forwarding(): { world: World; node: string } {
     const world = region({ nodeCount: 4, replication: 3 });
     const outsider = (): string | undefined =>
-      world.names.find((name) => !world.replica(name).partitionsForTests[1]!.hasState);
+      world.names.find((name) => !world.core(name).replicasForTests[1]!.hasState);
     world.until(() => outsider() !== undefined && world.leader(1) !== null, 60_000);
     world.run(1_500);
     const node = outsider()!;

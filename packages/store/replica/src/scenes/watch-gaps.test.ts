@@ -37,7 +37,7 @@ function betweenPages(options: WorldOptions = {}): { world: World; watch: Call; 
   expect(world.settle(watch)).toMatchObject({ reset: 'more' });
   const readOn = (): void => {
     world.watchersRead = true;
-    world.linkEvent('n1', (replica, now) => replica.watchReady(watch.handle, now));
+    world.linkEvent('n1', (core, now) => core.watchReady(watch.handle, now));
     world.run(50);
   };
   return { world, watch, readOn };
@@ -62,7 +62,7 @@ describe("a watch's initial state that takes several pages", () => {
   it('includes a key that is deleted between two pages, even if the tombstone is collected', () => {
     const { world, watch, readOn } = betweenPages({ timing: { tombstoneKeepMs: 10 } });
     write(world, remove('y'));
-    world.until(() => world.replica('n1').partitionsForTests[0]!.state.read('y') === null, 60_000);
+    world.until(() => world.core('n1').replicasForTests[0]!.state.read('y') === null, 60_000);
     readOn();
     expect(received(watch, 'state')).toContain('y=0');
     expect(received(watch, 'changes')).toEqual(['y=null']);
@@ -195,8 +195,7 @@ describe('a watch on a node that is partitioned from its region', () => {
 
   it('reports `behind` for a partition that other nodes host', () => {
     const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
-    const outsiders = (): string[] =>
-      world.names.filter((name) => !world.replica(name).partitionsForTests[1]!.hasState);
+    const outsiders = (): string[] => world.names.filter((name) => !world.core(name).replicasForTests[1]!.hasState);
     world.until(() => outsiders().length === 2, 60_000);
     const [name, other] = outsiders() as [string, string];
     const key = manyKeys.find((one) => partitionOf(one, 2) === 1)!;
@@ -217,7 +216,7 @@ it('a watch reports `behind` until its region is synchronized', () => {
   expect(world.settle(watch)).toMatchObject({ reset: 'last', behind: true });
   world.run(1_000);
   expect(pagesOf(watch)).toHaveLength(1);
-  world.replica('n1').partitionsForTests[0]!.turn.isSynchronized = true;
+  world.core('n1').replicasForTests[0]!.nodeContext.isSynchronized = true;
   world.run(1_000);
   expect(pagesOf(watch).map(({ behind }) => behind)).toEqual([true, undefined]);
 });
@@ -227,7 +226,7 @@ it("a watch's initial state does not rescan the tombstones that an earlier one h
   world.awaitLeader();
   for (const operation of [...manyKeys.map((key) => set(key, key)), ...manyKeys.map(remove)]) write(world, operation);
   world.settle(world.call('n1', watchAll('')));
-  const { state } = world.replica('n1').partitionsForTests[0]!;
+  const { state } = world.core('n1').replicasForTests[0]!;
   const scans = vi.spyOn(state, 'keyRecords');
   expect(world.settle(world.call('n1', watchAll('')))).toMatchObject({ reset: 'last', events: [] });
   expect(scans.mock.calls.flatMap(([range]) => [...state.store.scan(range)])).toEqual([]);
@@ -236,7 +235,7 @@ it("a watch's initial state does not rescan the tombstones that an earlier one h
 describe('a partition split', () => {
   it('neither resets a watch nor skips or repeats a change, when each node hosts only some partitions', () => {
     const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
-    const holders = (): string[] => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState);
+    const holders = (): string[] => world.names.filter((name) => world.core(name).replicasForTests[1]!.hasState);
     world.until(() => holders().length === 3, 60_000);
     world.run(200);
     const watches = world.names.map((name) => world.call(name, watchAll(null)));
@@ -252,7 +251,7 @@ describe('a partition split', () => {
     world.passes = (_from, _to, { kind }) => kind !== 'told';
     writeSome('before');
     world.call(world.awaitLeader(), { kind: 'splitPartitions', count: 4 }, { client: 'operator' });
-    world.until(() => world.names.every((name) => world.replica(name).partitionsForTests[0]!.turn.slices.has(3)));
+    world.until(() => world.names.every((name) => world.core(name).replicasForTests[0]!.nodeContext.slices.has(3)));
     world.passes = () => true;
     writeSome('after');
     world.run(300);
@@ -287,7 +286,7 @@ describe('a watch over partitions on several nodes', () => {
   function spread(): { world: World; asked: string; holderOf: (partition: number) => string } {
     const world = new World({ nodeCount: 4, partitionCount: 3, replication: 1 });
     const holders = (partition: number): string[] =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.hasState);
+      world.names.filter((name) => world.core(name).replicasForTests[partition]!.hasState);
     world.until(() => holders(1).length === 1 && holders(2).length === 1, 60_000);
     world.run(1_500);
     const [, one, two] = [0, 1, 2].map((partition) => holders(partition)[0]!);

@@ -62,7 +62,7 @@ export class SaveSchedule {
     this.#checkedMs = nowMs;
   }
 
-  shouldSave(nowMs: number, unsaved: UnsavedState, partitions: readonly PartitionProgress[]): boolean {
+  shouldSave(nowMs: number, unsaved: UnsavedState, replicas: readonly PartitionProgress[]): boolean {
     const { deferredCount, deferredBytes, changedBytes, earlyBytes = 0 } = unsaved;
     if (deferredCount === 0) return false;
     const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
@@ -73,16 +73,16 @@ export class SaveSchedule {
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;
     const isOld = nowMs - this.#savedMs >= this.#scale * ageMsMax;
-    if (isOld || partitions.some(({ log, appliedDurable }) => log.compactionTarget(this.#limits) > appliedDurable))
+    if (isOld || replicas.some(({ log, appliedDurable }) => log.compactionTarget(this.#limits) > appliedDurable))
       return true;
-    if (hasOnlyUnsavedRenewals(partitions)) return false;
+    if (hasOnlyUnsavedRenewals(replicas)) return false;
     if (wasIdle) return true;
     const checked = this.#appliedAtCheck;
-    const isBusy = partitions.some(({ state }, id) => state.applied !== checked[id]);
-    const isReplayable = partitions.every(
+    const isBusy = replicas.some(({ state }, id) => state.applied !== checked[id]);
+    const isReplayable = replicas.every(
       ({ log, appliedDurable }, id) => Math.max(log.storedCommit, appliedDurable) >= (checked[id] ?? 0),
     );
-    this.#recordCheck(nowMs, partitions);
+    this.#recordCheck(nowMs, replicas);
     return !isBusy || !isReplayable;
   }
 
@@ -91,16 +91,16 @@ export class SaveSchedule {
     this.#recordCheck(nowMs, []);
   }
 
-  #recordCheck(nowMs: number, partitions: readonly PartitionProgress[]): void {
+  #recordCheck(nowMs: number, replicas: readonly PartitionProgress[]): void {
     this.#checkedMs = nowMs;
-    this.#appliedAtCheck = partitions.map(({ state }) => state.applied);
+    this.#appliedAtCheck = replicas.map(({ state }) => state.applied);
   }
 }
 
 /** A restart need not restore renewals at once, because they change no key. A save after each would double a fleet's syncs. */
-function hasOnlyUnsavedRenewals(partitions: readonly PartitionProgress[]): boolean {
+function hasOnlyUnsavedRenewals(replicas: readonly PartitionProgress[]): boolean {
   return (
-    partitions.some(({ state, appliedDurable }) => state.applied > appliedDurable) &&
-    partitions.every(({ state, appliedDurable }) => state.changedIndex <= appliedDurable)
+    replicas.some(({ state, appliedDurable }) => state.applied > appliedDurable) &&
+    replicas.every(({ state, appliedDurable }) => state.changedIndex <= appliedDurable)
   );
 }

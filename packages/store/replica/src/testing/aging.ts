@@ -10,7 +10,7 @@ export const hourMs = 3_600_000;
 export const dayMs: number = 24 * hourMs;
 
 export function stateOf(world: World, partition = 0, node = 'n1'): StateMachine {
-  const found = world.replica(node).partitionsForTests[partition];
+  const found = world.core(node).replicasForTests[partition];
   if (found === undefined) throw new Error(`${node} has no partition ${partition}`);
   return found.state;
 }
@@ -23,7 +23,7 @@ export function recordCount(state: StateMachine, kind: string): number {
 /** The ID that a client gets if it connects to `node` now. */
 export function newClientAt(world: World, node: string): ClientId {
   let regionMs = 0;
-  world.linkEvent(node, (replica, now) => (regionMs = replica.clusterNowMs(now)));
+  world.linkEvent(node, (core, now) => (regionMs = core.clusterNowMs(now)));
   return clientId(hex(regionMs, 12) + hex(world.nowMs, 20));
 }
 

@@ -35,7 +35,7 @@ export function rebuild(world: RegionsWorld, region: string): void {
 
 /** A node that calls `called` from `region`, and has known it before. */
 export function rememberingCaller(world: RegionsWorld, region: string, called: string): RegionCaller {
-  const introduction = world.world(region).replica('n1').introduce(regionId(called));
+  const introduction = world.world(region).core('n1').introduce(regionId(called));
   return { region: regionId(region), introduction, address: '', remembersUs: true };
 }
 

@@ -18,13 +18,13 @@ export const addElement = (key: string, element: string): Operation =>
 
 /** True if the region stores a value or a tombstone for the key. */
 export function hasRecord(world: RegionsWorld, region: string, key: string): boolean {
-  return [...world.world(region).replica('n1').partitionsForTests].some(({ state }) => state.read(key) !== null);
+  return [...world.world(region).core('n1').replicasForTests].some(({ state }) => state.read(key) !== null);
 }
 
 export function header(world: RegionsWorld, region: string): StateHeader {
-  const [partition] = world.world(region).replica('n1').partitionsForTests;
-  if (partition === undefined) throw new Error(`${region} has no partition`);
-  return partition.state.header;
+  const [replica] = world.world(region).core('n1').replicasForTests;
+  if (replica === undefined) throw new Error(`${region} has no partition`);
+  return replica.state.header;
 }
 
 /** Cuts all links between regions except `pairs`, which have the form `r1r2`. */

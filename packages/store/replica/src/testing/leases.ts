@@ -48,9 +48,9 @@ export function failureOf(answer: Answer): string | null {
 }
 
 export function stateAt(world: World, node = 'n1'): StateMachine {
-  const [partition] = world.replica(node).partitionsForTests;
-  if (partition === undefined) throw new Error(`${node} has no partition`);
-  return partition.state;
+  const [replica] = world.core(node).replicasForTests;
+  if (replica === undefined) throw new Error(`${node} has no partition`);
+  return replica.state;
 }
 
 export function keyNames(count: number): string[] {

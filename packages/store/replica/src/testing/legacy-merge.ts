@@ -17,6 +17,6 @@ export function withholdSwitch(): () => void {
 /** Marks the region's data as written under the merge rule of 0.1. The mark is stored with the next applied entry. */
 export function markAsLegacy(world: World): void {
   for (const name of world.names)
-    for (const { state } of world.replica(name).partitionsForTests)
+    for (const { state } of world.core(name).replicasForTests)
       state.header.features = new Set([...state.header.features].filter((feature) => feature !== causalMergeFeature));
 }

@@ -1,7 +1,7 @@
 import { nodeId, randomChance, randomShuffle, regionId, SeededRandom, type NodeId, type RegionId } from '@skerry/base';
 import type { LinkEvents } from '../ports/link.ts';
-import type { Replica } from '../replica.ts';
-import type { Now } from '../replica-api.ts';
+import type { NodeCore } from '../node-core.ts';
+import type { Now } from '../core-api.ts';
 import type { Answer, Operation } from '@skerry/api';
 import type { LinkEndpoint, LinkHarness } from './link-harness.ts';
 import { nextTurn } from './link-endpoints.ts';
@@ -188,31 +188,31 @@ export class LinkedRegions {
     { world, name, region: own }: { readonly world: World; readonly name: NodeId; readonly region: RegionId },
     onChange: (region: RegionId, isUp: boolean) => void,
   ): LinkEvents {
-    const tell = (event: (replica: Replica, now: Now) => void): void => {
+    const tell = (event: (core: NodeCore, now: Now) => void): void => {
       if (!this.#ended) world.linkEvent(name, event);
     };
     return {
       receive: (from, frame) => {
         const copy = Uint8Array.from(frame);
-        this.#distort(() => tell((replica, now) => replica.receiveFrame(from, copy, now)));
+        this.#distort(() => tell((core, now) => core.receiveFrame(from, copy, now)));
       },
       entries: (batch) => {
         const copy = { ...batch, bytes: Uint8Array.from(batch.bytes) };
-        this.#distort(() => tell((replica, now) => replica.receiveEntries(copy, now)));
+        this.#distort(() => tell((core, now) => core.receiveEntries(copy, now)));
       },
       published: (partition, origin, last) => {
         this.logged.add(own);
-        tell((replica, now) => replica.published(partition, origin, last, now));
+        tell((core, now) => core.published(partition, origin, last, now));
       },
       introduce: () => Uint8Array.of(0),
       admit: () => ({ pairing: 'any' }),
       regionUp: (region) => {
         onChange(region, true);
-        tell((replica, now) => replica.regionUp(region, now));
+        tell((core, now) => core.regionUp(region, now));
       },
       regionDown: (region) => {
         onChange(region, false);
-        tell((replica, now) => replica.regionDown(region, now));
+        tell((core, now) => core.regionDown(region, now));
       },
     };
   }

@@ -1,6 +1,6 @@
 import { regionId, SeededRandom, type NodeId, type RegionId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
-import type { LinkEffects, ReplicaLimits, ReplicaTiming } from '../replica-api.ts';
+import type { LinkEffects, NodeLimits, NodeTiming } from '../core-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
 import { currentRelease, unversionedRelease, type Release } from '../state/cluster-version.ts';
@@ -12,11 +12,11 @@ export interface RegionsOptions {
   /** The number of nodes in each region. */
   readonly nodes?: readonly number[];
   readonly partitionCount?: number;
-  /** See `ReplicaOptions`. */
+  /** See `CoreOptions`. */
   readonly replication?: number;
   readonly seed?: number;
-  readonly timing?: Partial<ReplicaTiming>;
-  readonly limits?: Partial<ReplicaLimits>;
+  readonly timing?: Partial<NodeTiming>;
+  readonly limits?: Partial<NodeLimits>;
   /** If true, the link has a log, as with NATS. Otherwise it carries only frames. */
   readonly linkHasLog?: boolean;
   /** The number of frames lost per 1,000. */
@@ -36,7 +36,7 @@ export interface RegionsOptions {
    * release.
    */
   readonly featuresOf?: (region: RegionId, node: NodeId) => readonly string[];
-  /** See `ReplicaOptions`. */
+  /** See `CoreOptions`. */
   readonly history?: boolean;
   /**
    * How many regions, counted from r1, know each other at the start. The rest know no other region. The default is all.
@@ -176,7 +176,7 @@ export class RegionsWorld {
       [a, b],
       [b, a],
     ] as const)
-      this.#tell(one, (replica, now) => replica.regionDown(regionId(other), now));
+      this.#tell(one, (core, now) => core.regionDown(regionId(other), now));
   }
 
   setLine(a: string, b: string, line: SlowLine): void {
@@ -202,7 +202,7 @@ export class RegionsWorld {
     this.#cuts.clear();
     for (const cut of cuts) {
       const [one, other] = cut.split('|') as [string, string];
-      this.#tell(one, (replica, now) => replica.regionUp(regionId(other), now));
+      this.#tell(one, (core, now) => core.regionUp(regionId(other), now));
     }
   }
 
@@ -245,7 +245,7 @@ export class RegionsWorld {
       const names = world.names.filter((name) => world.isUp(name));
       if (names.length === 0) continue;
       const name = names[this.#random.uint32() % names.length] as NodeId;
-      world.linkEvent(name, (replica, now) => replica.receiveFrame(from, frame, now));
+      world.linkEvent(name, (core, now) => core.receiveFrame(from, frame, now));
     }
     if (!this.logsStall) this.#deliverLogs();
     for (const world of this.#worlds.values()) world.step();
@@ -311,9 +311,7 @@ export class RegionsWorld {
     for (const batch of batches) {
       const log = this.logs.get(nameOf(batch)) ?? [];
       this.logs.set(nameOf(batch), [...log, batch]);
-      this.world(from).linkEvent(node, (replica, now) =>
-        replica.published(batch.partition, batch.origin, batch.last, now),
-      );
+      this.world(from).linkEvent(node, (core, now) => core.published(batch.partition, batch.origin, batch.last, now));
     }
     for (const { partition, origin, from: position } of subscriptions) {
       const log = nameOf({ partition, origin: origin.origin });
@@ -344,9 +342,7 @@ export class RegionsWorld {
       const batch = this.logs.get(subscription.log)?.[subscription.at];
       if (batch === undefined || this.isCut(subscription.region, batch.region)) continue;
       subscription.at++;
-      this.world(subscription.region).linkEvent(subscription.node, (replica, now) =>
-        replica.receiveEntries(batch, now),
-      );
+      this.world(subscription.region).linkEvent(subscription.node, (core, now) => core.receiveEntries(batch, now));
     }
   }
 }
@@ -356,7 +352,7 @@ function nameOf({ partition, origin }: { readonly partition: number; readonly or
 }
 
 export function positionsOf(world: World, name: NodeId): string {
-  const { partitions } = world.replica(name).status.seen();
+  const { partitions } = world.core(name).status.seen();
   return partitions
     .map(({ positions }) =>
       positions
@@ -378,7 +374,7 @@ export function stateOf(world: World, name: NodeId): string {
       // Without time to wait, a quiet partition responds at once too.
       { client: 'lister', timeoutMs: 0 },
     );
-    world.linkEvent(name, (replica, now) => world.deliver(name, replica.flush(now)));
+    world.linkEvent(name, (core, now) => world.deliver(name, core.flush(now)));
     const answer = call.answer;
     if (answer?.kind !== 'list') throw new Error('a list is answered at once');
     for (const { key, value, view, version } of answer.entries)

@@ -28,8 +28,8 @@ export function split(world: World, count: number, at = 'n1'): Answer {
 export function isSplit(world: World, count: number): boolean {
   return world.names.every((name) => {
     if (!world.isUp(name)) return true;
-    const partitions = world.replica(name).partitionsForTests;
-    return partitions.length === count && partitions.every((one) => one.slice.modulus === count && !one.split.hasWork);
+    const replicas = world.core(name).replicasForTests;
+    return replicas.length === count && replicas.every((one) => one.slice.modulus === count && !one.split.hasWork);
   });
 }
 

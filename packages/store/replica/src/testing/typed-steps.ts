@@ -63,8 +63,8 @@ export function shownBy(answer: Answer): (string | null)[] {
 export function contentsAt(world: World, keys: readonly string[], node = 'n1'): (string | null)[] {
   return keys.map((key) => {
     const { state } = world
-      .replica(node)
-      .partitionsForTests.find((one) => one.state.owns(key) && one.id % 2 === partitionOf(key, 2))!;
+      .core(node)
+      .replicasForTests.find((one) => one.state.owns(key) && one.id % 2 === partitionOf(key, 2))!;
     const view = viewOf(valueAt(state, key));
     return view && textOf({ value: null, view });
   });
@@ -98,7 +98,7 @@ export function delayDecisions(): () => void {
 }
 
 export function hasVoted(world: World, node = 'n1'): boolean {
-  return world.replica(node).partitionsForTests.every(({ state }) => state.crossPartition.prepared.size > 0);
+  return world.core(node).replicasForTests.every(({ state }) => state.crossPartition.prepared.size > 0);
 }
 
 export function blockLog(world: RegionsWorld, partition: number): void {

@@ -16,14 +16,14 @@ export function started(options: RegionsOptions = {}): RegionsWorld {
 export function versionsIn(world: RegionsWorld, regions: readonly string[] = world.regions): number[] {
   const releases = regions.flatMap((name) => {
     const region = world.world(name);
-    const replicas = region.names.flatMap((node) => (region.isUp(node) ? region.replica(node).partitionsForTests : []));
+    const replicas = region.names.flatMap((node) => (region.isUp(node) ? region.core(node).replicasForTests : []));
     return replicas.map(({ state }) => state.header.clusterVersion.release);
   });
   return [...new Set(releases)].toSorted((a, b) => a - b);
 }
 
 export function statusOf(world: RegionsWorld, region: string): UpgradeStatus {
-  return world.world(region).replica('n1').status.upgradeStatus();
+  return world.world(region).core('n1').status.upgradeStatus();
 }
 
 export function untilFinalized(world: RegionsWorld): void {

@@ -21,12 +21,12 @@ import {
   type Effects,
   type LinkEffects,
   type Now,
-  type ReplicaLimits,
-  type ReplicaOptions,
-  type ReplicaTiming,
-} from '../replica-api.ts';
+  type NodeLimits,
+  type CoreOptions,
+  type NodeTiming,
+} from '../core-api.ts';
 import { awaitsReady } from '../reads/watcher.ts';
-import { Replica } from '../replica.ts';
+import { NodeCore } from '../node-core.ts';
 import { isStreamed } from '@skerry/api';
 import type { After, Idempotency, Answer, Causality, ControlOperation, Operation, RegionCount } from '@skerry/api';
 
@@ -34,7 +34,7 @@ interface Machine {
   readonly name: NodeId;
   readonly replicaNumber: number;
   readonly storage: MemoryStorage;
-  replica: Replica | null;
+  core: NodeCore | null;
   /** The IDs of the batches that were submitted to storage and are not yet durable. */
   batches: number[];
   /** If true, the disk completes no batches. */
@@ -68,8 +68,8 @@ export interface WorldOptions {
   readonly nodeCount?: number;
   readonly partitionCount?: number;
   readonly seed?: number;
-  readonly timing?: Partial<ReplicaTiming>;
-  readonly limits?: Partial<ReplicaLimits>;
+  readonly timing?: Partial<NodeTiming>;
+  readonly limits?: Partial<NodeLimits>;
   /**
    * Nodes after the first `votersAtStart` start without a Raft configuration and wait to be added. Default: all vote.
    */
@@ -82,10 +82,10 @@ export interface WorldOptions {
   readonly replicaBase?: number;
   /** The features in a node's handshake. Default: those of this release. */
   readonly featuresOf?: (name: NodeId) => readonly string[];
-  /** See `ReplicaOptions`. Default: every node hosts every partition. */
+  /** See `CoreOptions`. Default: every node hosts every partition. */
   readonly replication?: number | null;
-  readonly traitsOf?: (name: NodeId) => Pick<ReplicaOptions, 'zone' | 'weight' | 'replication'>;
-  /** See `ReplicaOptions`. */
+  readonly traitsOf?: (name: NodeId) => Pick<CoreOptions, 'zone' | 'weight' | 'replication'>;
+  /** See `CoreOptions`. */
   readonly history?: boolean;
   readonly initialRelease?: Release;
   readonly voting?: boolean;
@@ -158,7 +158,7 @@ export class World {
         name,
         replicaNumber: (options.replicaBase ?? 0) + i,
         storage: new MemoryStorage(),
-        replica: null,
+        core: null,
         batches: [],
         hangs: false,
         sync: null,
@@ -182,20 +182,20 @@ export class World {
   }
 
   /** An idle node notices a direct change only at the next tick that it needs. Use {@link linkEvent} for an event. */
-  replica(name: string): Replica {
-    const { replica } = this.#machine(name);
-    if (replica === null) throw new Error(`${name} is down`);
-    return replica;
+  core(name: string): NodeCore {
+    const { core } = this.#machine(name);
+    if (core === null) throw new Error(`${name} is down`);
+    return core;
   }
 
   isUp(name: string): boolean {
-    return this.#machine(name).replica !== null;
+    return this.#machine(name).core !== null;
   }
 
   start(name: string, { join = false, alone = false, restoredAs, hasFrontEnd = false }: StartOptions = {}): void {
     const machine = this.#machine(name);
     const voters = this.names.slice(0, this.#options.votersAtStart ?? this.names.length);
-    machine.replica = new Replica(
+    machine.core = new NodeCore(
       {
         node: machine.name,
         region: regionId(this.#options.region ?? 'r'),
@@ -222,7 +222,7 @@ export class World {
       this.#now(machine),
     );
     for (const other of this.#machines.values()) {
-      if (other.replica === null || other === machine || this.#isCut(machine.name, other.name)) continue;
+      if (other.core === null || other === machine || this.#isCut(machine.name, other.name)) continue;
       this.#connect(other, machine);
       this.#connect(machine, other);
     }
@@ -230,23 +230,19 @@ export class World {
 
   /** Notifies `one` that it is connected to `other`. */
   #connect(one: Machine, other: Machine): void {
-    one.replica?.peerUp(
-      other.name,
-      this.#now(one),
-      new Set(this.#options.featuresOf?.(other.name) ?? handshakeFeatures),
-    );
+    one.core?.peerUp(other.name, this.#now(one), new Set(this.#options.featuresOf?.(other.name) ?? handshakeFeatures));
   }
 
   /** Kills the node's process, which loses all writes that are not durable. */
   crash(name: string): void {
     const machine = this.#machine(name);
-    machine.replica = null;
+    machine.core = null;
     machine.owedTicks = 0;
     machine.storage.crash();
     machine.batches = [];
     machine.sync = null;
     this.#frames = this.#frames.filter((frame) => frame.to !== name && frame.from !== name);
-    for (const other of this.#machines.values()) other.replica?.peerDown(machine.name, true, this.#now(other));
+    for (const other of this.#machines.values()) other.core?.peerDown(machine.name, true, this.#now(other));
   }
 
   /** Returns a copy of the node's durable records. */
@@ -290,7 +286,7 @@ export class World {
   }
 
   setStorageFull(name: string, isFull: boolean): void {
-    this.replica(name).setStorageFull(isFull, this.#now(this.#machine(name)));
+    this.core(name).setStorageFull(isFull, this.#now(this.#machine(name)));
   }
 
   setClock(name: string, offsetMs: number): void {
@@ -314,7 +310,7 @@ export class World {
       [a, b],
       [b, a],
     ] as const)
-      this.#machine(one).replica?.peerDown(nodeId(other), false, this.#now(this.#machine(one)));
+      this.#machine(one).core?.peerDown(nodeId(other), false, this.#now(this.#machine(one)));
   }
 
   heal(): void {
@@ -369,7 +365,7 @@ export class World {
     this.#sequences.set(client, Math.max(next, this.#sequences.get(client) ?? 0));
     const machine = this.#machine(name);
     const wasIdle = machine.isIdle && machine.owedTicks === 0;
-    const needsFlush = this.replica(name).request(
+    const needsFlush = this.core(name).request(
       handle,
       {
         operation,
@@ -395,13 +391,13 @@ export class World {
     const handle = this.#nextHandle++;
     const call = new Call(handle);
     this.#calls.set(handle, call);
-    this.replica(name).request(handle, { operation, timeoutMs, after }, this.#now(this.#machine(name)));
+    this.core(name).request(handle, { operation, timeoutMs, after }, this.#now(this.#machine(name)));
     return call;
   }
 
   /** Cancels a call, as if its client had disconnected. */
   cancel(name: string, call: Call): void {
-    this.replica(name).cancel(call.handle);
+    this.core(name).cancel(call.handle);
     this.#machine(name).isIdle = false;
   }
 
@@ -437,8 +433,8 @@ export class World {
   }
 
   leader(partition = 0): NodeId | null {
-    for (const { name, replica } of this.#machines.values()) {
-      const status = replica?.status.node().partitions[partition];
+    for (const { name, core } of this.#machines.values()) {
+      const status = core?.status.node().partitions[partition];
       if (status?.role === 'leader' && status.quorum) return name;
     }
     return null;
@@ -450,9 +446,9 @@ export class World {
   }
 
   /** Delivers an event, such as a link's, to a node, if it is running. */
-  linkEvent(name: string, event: (replica: Replica, now: Now) => void): void {
+  linkEvent(name: string, event: (core: NodeCore, now: Now) => void): void {
     const machine = this.#machine(name);
-    if (machine.replica !== null) event(machine.replica, this.#now(machine));
+    if (machine.core !== null) event(machine.core, this.#now(machine));
   }
 
   /** Simulates one millisecond. */
@@ -462,7 +458,7 @@ export class World {
     for (const machine of this.#machines.values()) {
       // The timer that ends a rest keeps running while the node is frozen.
       if (this.isThrottled(machine.name)) machine.restTicks = 0;
-      else if (machine.replica !== null && !machine.paused) this.#turn(machine, machine.replica);
+      else if (machine.core !== null && !machine.paused) this.#turn(machine, machine.core);
     }
   }
 
@@ -490,12 +486,12 @@ export class World {
     if (due.length > 0) this.#frames = this.#frames.filter((frame) => !isDue(frame));
     for (const { from, to, bytes } of due) {
       const machine = this.#machine(to);
-      for (const message of decodePeerFrame(bytes)) machine.replica?.receive(from, message, this.#now(machine));
+      for (const message of decodePeerFrame(bytes)) machine.core?.receive(from, message, this.#now(machine));
     }
   }
 
   /** Like the server's event loop, this does not flush an idle node between its ticks, and batches the ticks that it does not need. */
-  #turn(machine: Machine, replica: Replica): void {
+  #turn(machine: Machine, core: NodeCore): void {
     const syncedCount = this.#syncedCount(machine);
     const isSyncDue = syncedCount > 0;
     const isTickDue = this.#nowMs % defaultTiming.tickMs === 0;
@@ -505,19 +501,19 @@ export class World {
     if (isSyncDue) {
       for (const id of machine.batches.splice(0, syncedCount)) {
         machine.storage.flushOne();
-        replica.onDurable(id, now);
+        core.onDurable(id, now);
       }
     }
     const used = { log: 0, listings: 0, watches: 0 };
-    const effects = replica.flush(now, (slice) => ++used[slice] < this.piecesPerTurn);
-    replica.assertNoMissedWakeUp();
-    for (const { id, outOfService } of replica.partitionsForTests)
+    const effects = core.flush(now, (slice) => ++used[slice] < this.piecesPerTurn);
+    core.assertNoMissedWakeUp();
+    for (const { id, outOfService } of core.replicasForTests)
       if (outOfService?.kind === 'halted' && this.#options.allowsHalts !== true)
         throw new Error(`partition ${id} of ${machine.name} has halted: ${outOfService.cause}`);
-    if (replica.status.outdatedBy !== null && machine.isRestored !== true)
-      throw new Error(`${replica.status.outdatedBy} shows that ${machine.name} has lost committed entries`);
-    machine.isIdle = effects === null && !replica.isBehind;
-    machine.restTicks = machine.isIdle && this.#options.ticksIdleNodes !== true ? replica.idleTicks() : 0;
+    if (core.status.outdatedBy !== null && machine.isRestored !== true)
+      throw new Error(`${core.status.outdatedBy} shows that ${machine.name} has lost committed entries`);
+    machine.isIdle = effects === null && !core.isBehind;
+    machine.restTicks = machine.isIdle && this.#options.ticksIdleNodes !== true ? core.idleTicks() : 0;
     this.deliver(machine.name, effects);
   }
 
@@ -540,7 +536,7 @@ export class World {
     if (effects.link !== null) this.#options.onLink?.(machine.name, effects.link);
     for (const { handle, answer } of effects.answers) {
       this.#calls.get(handle)?.answers.push(answer);
-      if (this.watchersRead && isStreamed(answer) && awaitsReady(answer)) machine.replica?.watchReady(handle, now);
+      if (this.watchersRead && isStreamed(answer) && awaitsReady(answer)) machine.core?.watchReady(handle, now);
     }
   }
 
@@ -555,7 +551,7 @@ export class World {
     const now = { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs: monoMs + machine.monoOffsetMs };
     const count = machine.owedTicks;
     machine.owedTicks = 0;
-    if (count > 0) machine.replica?.tick(now, count);
+    if (count > 0) machine.core?.tick(now, count);
     return now;
   }
 

@@ -15,9 +15,9 @@ describe('the clocks of a region', () => {
       const leader = world.awaitLeader();
       world.run(1_500);
       world.setClock(leader, offsetMs);
-      world.linkEvent(leader, (replica, now) => replica.observeAt(now));
-      expect(world.replica(leader).status.metrics()).toMatchObject({ clock_skewed: 1 });
-      expect(world.replica(leader).status.metrics()['clock_offset_seconds']).toBeCloseTo(offsetMs / 1_000, 0);
+      world.linkEvent(leader, (core, now) => core.observeAt(now));
+      expect(world.core(leader).status.metrics()).toMatchObject({ clock_skewed: 1 });
+      expect(world.core(leader).status.metrics()['clock_offset_seconds']).toBeCloseTo(offsetMs / 1_000, 0);
       const written = world.settle(world.call(leader, set('k', '1')));
       expect(Math.abs(wallOf(written) - startWallMs - world.nowMs)).toBeLessThan(100);
       const quorumless = world.settle(world.call(leader, set('q', '1', false)));
@@ -30,8 +30,8 @@ describe('the clocks of a region', () => {
     const leader = world.awaitLeader();
     world.run(1_500);
     world.setClock(leader, 30_000);
-    world.linkEvent(leader, (replica, now) => replica.observeAt(now));
-    expect(world.replica(leader).status.metrics()).toMatchObject({ clock_skewed: 0, clock_offset_seconds: 0 });
+    world.linkEvent(leader, (core, now) => core.observeAt(now));
+    expect(world.core(leader).status.metrics()).toMatchObject({ clock_skewed: 0, clock_offset_seconds: 0 });
   });
 
   it('a node follows a jump of its clock as soon as the median confirms it', () => {
@@ -42,7 +42,7 @@ describe('the clocks of a region', () => {
     world.run(1_500);
     world.setClock('n1', 0);
     world.run(1_100);
-    expect(world.replica('n1').status.clockStatus().jump).toBeNull();
+    expect(world.core('n1').status.clockStatus().jump).toBeNull();
   });
 
   it('a small offset is measured, but not reported as clock skew', () => {
@@ -50,7 +50,7 @@ describe('the clocks of a region', () => {
     const leader = world.awaitLeader();
     world.setClock(leader, 200);
     world.run(2_500);
-    expect(world.replica(leader).status.metrics()).toMatchObject({ clock_skewed: 0 });
-    expect(world.replica(leader).status.metrics()['clock_offset_seconds']).toBeCloseTo(0.2, 1);
+    expect(world.core(leader).status.metrics()).toMatchObject({ clock_skewed: 0 });
+    expect(world.core(leader).status.metrics()['clock_offset_seconds']).toBeCloseTo(0.2, 1);
   });
 });

@@ -1,9 +1,9 @@
 import type { NodeId } from '@skerry/base';
-import type { Now } from '../replica-api.ts';
+import type { Now } from '../core-api.ts';
 import { SteadyClock, type ClockJump } from './steady-clock.ts';
 
-/** The parts of `Turn`, the context of the current event-loop iteration, that `Clocks` uses. */
-export interface ClockTurn {
+/** The parts of `NodeContext`, the context of the current event-loop iteration, that `Clocks` uses. */
+export interface ClockContext {
   readonly options: { readonly timing: { readonly maxClockSkewMs: number; readonly clockJumpMsMax: number } };
   readonly now: Now;
   readonly connected: Iterable<NodeId>;
@@ -39,7 +39,7 @@ const forgetAfterMs = 3_600_000;
  * The median is no help if all clocks of a region jump together, so each node contributes its {@link SteadyClock}.
  */
 export class Clocks {
-  readonly #turn: ClockTurn;
+  readonly #nodeContext: ClockContext;
   readonly #samples: Map<NodeId, Sample> = new Map();
   readonly #steady: SteadyClock = new SteadyClock();
   #probedMs = Number.NEGATIVE_INFINITY;
@@ -48,59 +48,59 @@ export class Clocks {
    */
   #cachedMedian: { readonly now: Now; readonly middleMs: number } | null = null;
 
-  constructor(turn: ClockTurn) {
-    this.#turn = turn;
+  constructor(nodeContext: ClockContext) {
+    this.#nodeContext = nodeContext;
   }
 
   /** This node's wall clock minus the median. With fewer than three known clocks, it is the size of an ignored jump, or 0. */
   offsetMs(): number {
-    const { now } = this.#turn;
+    const { now } = this.#nodeContext;
     return now.wallMs - now.monoMs - this.#median();
   }
 
   /** True if this node's clock differs from the median by more than `maxClockSkewMs`. */
   get isSkewed(): boolean {
-    return Math.abs(this.offsetMs()) > this.#turn.options.timing.maxClockSkewMs;
+    return Math.abs(this.offsetMs()) > this.#nodeContext.options.timing.maxClockSkewMs;
   }
 
   /** The wall-clock time to use for timestamps. */
   wallMs(): number {
-    const { now } = this.#turn;
+    const { now } = this.#nodeContext;
     return this.isSkewed ? now.monoMs + this.#median() : now.wallMs;
   }
 
   /** The forward jump of this node's clock that it does not follow yet, or null. */
   get jump(): ClockJump | null {
     this.#steadyMs();
-    return this.#steady.jumpAt(this.#turn.now.monoMs);
+    return this.#steady.jumpAt(this.#nodeContext.now.monoMs);
   }
 
   /** Takes the time that another region has just reported, which can confirm a jump of this node's clock. */
   onRegionTime(wallMs: number): void {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     this.#steady.confirm(wallMs - now.monoMs, options.timing.clockJumpMsMax);
     this.#cachedMedian = null;
   }
 
   /** With `mayPause`, probes are rare while the clocks agree, because each wakes two nodes. */
   tick({ mayPause }: { readonly mayPause: boolean }): void {
-    const { now, connected, options } = this.#turn;
+    const { now, connected, options } = this.#nodeContext;
     this.#steadyMs();
     if (now.monoMs - this.#probedMs < probeEveryMs) return;
     if (mayPause && now.monoMs - this.#probedMs < quietProbeEveryMs && !this.isSkewed && this.jump === null) return;
     this.#probedMs = now.monoMs;
     this.#steady.confirm(this.#median(), options.timing.clockJumpMsMax);
-    for (const peer of connected) this.#turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });
+    for (const peer of connected) this.#nodeContext.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });
     for (const [peer, { atMs }] of this.#samples) if (now.monoMs - atMs > forgetAfterMs) this.#samples.delete(peer);
     this.#cachedMedian = null;
   }
 
   onRequest(from: NodeId, sentMs: number): void {
-    this.#turn.send(from, { kind: 'clock', sentMs, wallMs: Math.max(0, Math.floor(this.#steadyMs())) });
+    this.#nodeContext.send(from, { kind: 'clock', sentMs, wallMs: Math.max(0, Math.floor(this.#steadyMs())) });
   }
 
   onResponse(from: NodeId, { sentMs, wallMs }: { readonly sentMs: number; readonly wallMs: number }): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const roundTripMs = monoMs - sentMs;
     // Ignore a response to a request from before this process restarted, or one with an invented `sentMs`.
     if (roundTripMs < 0 || roundTripMs > bestForMs) return;
@@ -119,12 +119,12 @@ export class Clocks {
   }
 
   #steadyMs(): number {
-    return this.#steady.read(this.#turn.now, this.#turn.options.timing.clockJumpMsMax);
+    return this.#steady.read(this.#nodeContext.now, this.#nodeContext.options.timing.clockJumpMsMax);
   }
 
   /** Computes the median once per clock reading, so that all writes of a turn share it. */
   #median(): number {
-    const { now } = this.#turn;
+    const { now } = this.#nodeContext;
     if (this.#cachedMedian?.now !== now) this.#cachedMedian = { now, middleMs: this.#medianAt(now) };
     return this.#cachedMedian.middleMs;
   }

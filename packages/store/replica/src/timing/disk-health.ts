@@ -1,10 +1,10 @@
 import type { NodeId } from '@skerry/base';
 import type { Notice } from '../messages/notice.ts';
-import type { Now, ReplicaTiming } from '../replica-api.ts';
+import type { Now, NodeTiming } from '../core-api.ts';
 
-/** The parts of `Turn` that `DiskHealth` uses. */
-interface DiskTurn {
-  readonly options: { readonly node: NodeId; readonly timing: ReplicaTiming };
+/** The parts of `NodeContext` that `DiskHealth` uses. */
+interface DiskContext {
+  readonly options: { readonly node: NodeId; readonly timing: NodeTiming };
   readonly now: Now;
   readonly runningTime: { readonly ms: number };
   readonly connected: Iterable<NodeId>;
@@ -31,7 +31,7 @@ const runningShareMin = 2 / 3;
 export class DiskHealth {
   /** The number of storage batches that have become durable. It tells one stall from the next. */
   completedCount = 0;
-  readonly #turn: DiskTurn;
+  readonly #nodeContext: DiskContext;
   /** The storage batches that are not durable yet, oldest first. `sinceMs` and `#completedAtMs` are running time. */
   readonly #batches: { readonly id: number; readonly sinceMs: number }[] = [];
   readonly #reports: Map<NodeId, { readonly syncMs: number; readonly atMs: number }> = new Map();
@@ -41,8 +41,8 @@ export class DiskHealth {
   #lastSyncMs = 0;
   #reportedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: DiskTurn) {
-    this.#turn = turn;
+  constructor(nodeContext: DiskContext) {
+    this.#nodeContext = nodeContext;
   }
 
   get isWriting(): boolean {
@@ -53,7 +53,7 @@ export class DiskHealth {
   get stalledMs(): number {
     const oldest = this.#batches[0];
     if (oldest === undefined) return 0;
-    const { now, runningTime } = this.#turn;
+    const { now, runningTime } = this.#nodeContext;
     const runningMs = runningTime.ms - Math.max(oldest.sinceMs, this.#completedAtMs);
     return Math.min(now.monoMs - this.#stalledAtMs, runningMs / runningShareMin);
   }
@@ -61,7 +61,7 @@ export class DiskHealth {
   /** The duration of the current or the last write if this node's disk is slow, and otherwise 0. */
   get slowSyncMs(): number {
     const syncMs = Math.max(this.stalledMs, this.#lastSyncMs);
-    return syncMs > this.#turn.options.timing.storageStallMs ? syncMs : 0;
+    return syncMs > this.#nodeContext.options.timing.storageStallMs ? syncMs : 0;
   }
 
   isSlow(node: NodeId): boolean {
@@ -74,13 +74,13 @@ export class DiskHealth {
   }
 
   onSubmitted(id: number): void {
-    if (!this.isWriting) this.#stalledAtMs = this.#turn.now.monoMs;
-    this.#batches.push({ id, sinceMs: this.#turn.runningTime.ms });
+    if (!this.isWriting) this.#stalledAtMs = this.#nodeContext.now.monoMs;
+    this.#batches.push({ id, sinceMs: this.#nodeContext.runningTime.ms });
   }
 
   /** Batch `id` and all before it are durable. */
   onDurable(id: number): void {
-    const { now, options, runningTime } = this.#turn;
+    const { now, options, runningTime } = this.#nodeContext;
     const { stalledMs } = this;
     // The batches of one sync are reported one by one, and only the first of them shows its duration.
     const isSameSync = (this.#batches[0]?.sinceMs ?? 0) < this.#completedAtMs && stalledMs < options.timing.tickMs;
@@ -92,15 +92,15 @@ export class DiskHealth {
   }
 
   tick(): void {
-    const { now, connected } = this.#turn;
+    const { now, connected } = this.#nodeContext;
     const slowSyncMs = Math.ceil(this.slowSyncMs);
     if (slowSyncMs === 0 || now.monoMs - this.#reportedAtMs < reportEveryMs) return;
     this.#reportedAtMs = now.monoMs;
-    for (const peer of connected) this.#turn.send(peer, { kind: 'slowDisk', syncMs: slowSyncMs });
+    for (const peer of connected) this.#nodeContext.send(peer, { kind: 'slowDisk', syncMs: slowSyncMs });
   }
 
   recordSlowPeer(node: NodeId, syncMs: number): void {
-    this.#reports.set(node, { syncMs, atMs: this.#turn.now.monoMs });
+    this.#reports.set(node, { syncMs, atMs: this.#nodeContext.now.monoMs });
   }
 
   peerDown(node: NodeId): void {
@@ -108,7 +108,7 @@ export class DiskHealth {
   }
 
   #slowSyncMsOf(node: NodeId): number {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     if (node === options.node) return this.slowSyncMs;
     const report = this.#reports.get(node);
     return report !== undefined && now.monoMs - report.atMs < reportTtlMs ? report.syncMs : 0;

@@ -9,7 +9,7 @@ test('a node notices the consistent writes of other nodes, by partition, but not
   world.settle(world.call('n1', set(first!, 'v')));
   world.settle(world.call('n1', set(second!, 'v', false)));
   world.run(100);
-  const noticed = (node: string) => [0, 1, null].map((id) => world.replica(node).status.msSinceOtherWriter(id) < 1_000);
+  const noticed = (node: string) => [0, 1, null].map((id) => world.core(node).status.msSinceOtherWriter(id) < 1_000);
   expect(noticed('n1')).toEqual([false, false, false]);
   expect(noticed('n2')).toEqual([true, false, true]);
   world.run(1_000);

@@ -1,4 +1,4 @@
-import type { ReplicaTiming } from '../replica-api.ts';
+import type { NodeTiming } from '../core-api.ts';
 
 /** The heartbeat interval of a quiet partition. It equals the default interval of idle beats between regions, so they share a wake-up. */
 export const quietHeartbeatMs = 500;
@@ -6,12 +6,12 @@ export const quietHeartbeatMs = 500;
 const electionMsMax = 1_250;
 
 /** False if the settings leave nothing to save, or no time to spare. */
-export function allowsQuiet(timing: ReplicaTiming): boolean {
+export function allowsQuiet(timing: NodeTiming): boolean {
   const { tickMs, heartbeatTicks, electionTicksMax } = timing;
   return quietHeartbeatTicks(timing) > heartbeatTicks && electionTicksMax * tickMs <= electionMsMax;
 }
 
-export function quietHeartbeatTicks({ tickMs, heartbeatTicks }: ReplicaTiming): number {
+export function quietHeartbeatTicks({ tickMs, heartbeatTicks }: NodeTiming): number {
   return Math.max(heartbeatTicks, Math.ceil(quietHeartbeatMs / tickMs));
 }
 

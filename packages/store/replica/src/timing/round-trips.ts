@@ -1,10 +1,10 @@
 import type { NodeId } from '@skerry/base';
 import type { ConfigState } from '@skerry/raft';
-import type { Now, ReplicaTiming } from '../replica-api.ts';
+import type { Now, NodeTiming } from '../core-api.ts';
 
-/** The parts of `Turn` that `RoundTrips` uses. */
-interface RoundTripTurn {
-  readonly options: { readonly node: NodeId; readonly timing: ReplicaTiming };
+/** The parts of `NodeContext` that `RoundTrips` uses. */
+interface RoundTripContext {
+  readonly options: { readonly node: NodeId; readonly timing: NodeTiming };
   readonly now: Now;
 }
 
@@ -25,17 +25,17 @@ const roundTripsPerAttempt = 6;
  * flight.
  */
 export class RoundTrips {
-  readonly #turn: RoundTripTurn;
+  readonly #nodeContext: RoundTripContext;
   readonly #peers: Map<NodeId, PeerRoundTrip> = new Map();
   #slowestMs = 0;
 
-  constructor(turn: RoundTripTurn) {
-    this.#turn = turn;
+  constructor(nodeContext: RoundTripContext) {
+    this.#nodeContext = nodeContext;
   }
 
   /** `peer` has responded to a message that this node sent at `sentMs`. */
   recordSample(peer: NodeId, sentMs: number): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const known = this.#peers.get(peer);
     // Messages that waited together for the end of one pause are one sample.
     if (sentMs > monoMs || (known !== undefined && sentMs < known.atMs)) return;
@@ -60,7 +60,7 @@ export class RoundTrips {
 
   /** True if the latest round trips lengthen no timeout, so that it does no harm if their samples expire. */
   get areNegligible(): boolean {
-    const { tickMs, heartbeatTicks } = this.#turn.options.timing;
+    const { tickMs, heartbeatTicks } = this.#nodeContext.options.timing;
     for (const { lastMs } of this.#peers.values()) if (2 * lastMs > heartbeatTicks * tickMs) return false;
     return true;
   }
@@ -76,7 +76,7 @@ export class RoundTrips {
   }
 
   #toMajorityOf(voters: readonly NodeId[]): number {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const times: number[] = [];
     for (const voter of voters) {
       const known = this.#peers.get(voter);

@@ -1,8 +1,8 @@
-import type { Now, ReplicaTiming } from '../replica-api.ts';
+import type { Now, NodeTiming } from '../core-api.ts';
 
-/** The parts of `Turn` that `RunningTime` uses. */
-interface RunningTurn {
-  readonly options: { readonly timing: ReplicaTiming };
+/** The parts of `NodeContext` that `RunningTime` uses. */
+interface RunningContext {
+  readonly options: { readonly timing: NodeTiming };
   readonly now: Now;
 }
 
@@ -21,7 +21,7 @@ const latenessWeight = 1 / 16;
  * a disk or a peer use it, because neither could have been heard during a pause.
  */
 export class RunningTime {
-  readonly #turn: RunningTurn;
+  readonly #nodeContext: RunningContext;
   #tickedAtMs: number;
   /** The reading at the last tick. */
   #baseMs = 0;
@@ -30,9 +30,9 @@ export class RunningTime {
   #ticksSinceHeartbeat = 0;
   #lateness = 0;
 
-  constructor(turn: RunningTurn) {
-    this.#turn = turn;
-    this.#tickedAtMs = turn.now.monoMs;
+  constructor(nodeContext: RunningContext) {
+    this.#nodeContext = nodeContext;
+    this.#tickedAtMs = nodeContext.now.monoMs;
   }
 
   get ms(): number {
@@ -46,7 +46,7 @@ export class RunningTime {
 
   /** Records `count` ticks. Returns true if so many ticks were dropped that a whole heartbeat interval is missing. */
   tick(count: number): boolean {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const { tickMs, heartbeatTicks } = options.timing;
     const lateMs = now.monoMs - this.#tickedAtMs - count * tickMs;
     this.#lostMs += lateMs;
@@ -61,7 +61,7 @@ export class RunningTime {
 
   /** The current reading, if `ticks` were expected to pass since the last tick. */
   #msWithin(ticks: number): number {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     return this.#baseMs + Math.min(now.monoMs - this.#tickedAtMs, (ticks + lateTicksMax) * options.timing.tickMs);
   }
 }

@@ -1,4 +1,4 @@
-import type { Now } from '../replica-api.ts';
+import type { Now } from '../core-api.ts';
 
 /** A forward jump of the wall clock that the node does not follow yet. */
 export interface ClockJump {

@@ -3,7 +3,7 @@ import type { LogBatch } from '../ports/link.ts';
 import { encodeParcels, type Parcel } from '../messages/parcel.ts';
 import type { RegionRoutes } from './region-routes.ts';
 import { idleBeatMs } from './region-timing.ts';
-import type { LinkEffects, Now, ReplicaOptions } from '../replica-api.ts';
+import type { LinkEffects, Now, CoreOptions } from '../core-api.ts';
 import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { CongestionWindow } from './congestion-window.ts';
 
@@ -11,7 +11,7 @@ type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][numbe
 
 interface OutboxContext {
   readonly now: Now;
-  readonly options: ReplicaOptions;
+  readonly options: CoreOptions;
   readonly routes: RegionRoutes;
 }
 
@@ -23,7 +23,7 @@ const parcelsBytesMax = 64 * 1_024;
  * direct link is broken becomes a parcel for the first region on its path.
  */
 export class LinkOutbox {
-  readonly #turn: OutboxContext;
+  readonly #nodeContext: OutboxContext;
   #effects: Collected | null = null;
   /** This turn's parcels, by the region that gets them next. */
   readonly #parcels: Map<RegionId, Parcel[]> = new Map();
@@ -33,8 +33,8 @@ export class LinkOutbox {
   /** One congestion window per region, because all partitions of a node share the connection to it. */
   readonly #windows: Map<RegionId, CongestionWindow> = new Map();
 
-  constructor(turn: OutboxContext) {
-    this.#turn = turn;
+  constructor(nodeContext: OutboxContext) {
+    this.#nodeContext = nodeContext;
   }
 
   windowOf(region: RegionId): CongestionWindow {
@@ -52,9 +52,9 @@ export class LinkOutbox {
 
   /** See {@link Parcel} for `mayWait`. */
   send(region: RegionId, frame: Uint8Array, mayWait = false): void {
-    const relays = this.#turn.routes.relaysTo(region);
+    const relays = this.#nodeContext.routes.relaysTo(region);
     if (relays.length === 0) this.sendDirectly(region, frame);
-    else this.#queue({ from: this.#turn.options.region, path: [...relays, region], mayWait, frame });
+    else this.#queue({ from: this.#nodeContext.options.region, path: [...relays, region], mayWait, frame });
   }
 
   sendDirectly(region: RegionId, frame: Uint8Array): void {
@@ -64,7 +64,7 @@ export class LinkOutbox {
   /** Passes another region's parcel on to the first region of its path. */
   forward(parcel: Parcel): void {
     if (!parcel.mayWait) return this.#queue(parcel);
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const intervalMs = idleBeatMs(options.timing);
     if (this.#held.length === 0) this.#releaseMs = (Math.floor(now.monoMs / intervalMs) + 1) * intervalMs;
     // Copy the frame, because it is a view into a received one.
@@ -73,7 +73,7 @@ export class LinkOutbox {
 
   /** The ticks until the held beats leave. */
   get ticksToRelease(): number {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     if (this.#held.length === 0) return Number.POSITIVE_INFINITY;
     return ticksToMultiple(idleBeatMs(options.timing), now.monoMs, options.timing.tickMs);
   }
@@ -88,7 +88,7 @@ export class LinkOutbox {
 
   /** Returns and clears the collected effects, or null if there are none. With `isMuted`, nothing leaves the region. */
   take({ isMuted }: { readonly isMuted: boolean }): LinkEffects | null {
-    if (this.#held.length > 0 && this.#turn.now.monoMs >= this.#releaseMs)
+    if (this.#held.length > 0 && this.#nodeContext.now.monoMs >= this.#releaseMs)
       for (const parcel of this.#held.splice(0)) this.#queue(parcel);
     if (this.#parcels.size > 0) this.#sendParcels();
     const effects = this.#effects;

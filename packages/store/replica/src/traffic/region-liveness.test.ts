@@ -1,14 +1,14 @@
 import { regionId, roundTripSampleCount } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { RegionLiveness } from './region-liveness.ts';
-import type { ReplicaOptions } from '../replica-api.ts';
+import type { CoreOptions } from '../core-api.ts';
 
 const far = regionId('r0');
 
 /** A region that has just reported 40 links with a round trip of 150 ms. */
 function reported() {
   const now = { monoMs: 0, wallMs: 0 };
-  const liveness = new RegionLiveness({ now, options: { region: regionId('own') } as ReplicaOptions });
+  const liveness = new RegionLiveness({ now, options: { region: regionId('own') } as CoreOptions });
   const measure = (roundTripMs: number, region = far) => {
     for (let sample = 0; sample < roundTripSampleCount; sample++) {
       now.monoMs += roundTripMs;

@@ -1,6 +1,6 @@
 import { RoundTripEstimate, type RegionId } from '@skerry/base';
 import { idleBeatMs, linkSilenceMs, regionDownAfterMs } from './region-timing.ts';
-import type { Now, ReplicaOptions } from '../replica-api.ts';
+import type { Now, CoreOptions } from '../core-api.ts';
 
 /** By neighbor, the allowance of a region's direct link to it (see `RoundTripEstimate`). Fast links are omitted. */
 export type SlowLinks = Map<RegionId, number>;
@@ -19,7 +19,7 @@ export const congestedMs = 1_000;
  * to it, and counts data as a sign of life while the region's beats wait behind that data.
  */
 export class RegionLiveness {
-  readonly #turn: { readonly now: Now; readonly options: ReplicaOptions };
+  readonly #nodeContext: { readonly now: Now; readonly options: CoreOptions };
   /** Only the leader of partition 0 measures. Its followers learn the same delays from the beats of the other end. */
   readonly #measured: Map<RegionId, { readonly estimate: RoundTripEstimate; atMs: number }> = new Map();
   /** The slow links that each region, including this one, has measured. A change replaces the inner map. */
@@ -30,14 +30,14 @@ export class RegionLiveness {
   readonly #dataMs: Map<RegionId, number> = new Map();
   #report: { readonly links: SlowLinks; readonly untilMs: number } | null = null;
 
-  constructor(turn: { readonly now: Now; readonly options: ReplicaOptions }) {
-    this.#turn = turn;
+  constructor(nodeContext: { readonly now: Now; readonly options: CoreOptions }) {
+    this.#nodeContext = nodeContext;
     this.clearMeasurements();
   }
 
   /** The region has responded, over the direct link, to a beat that left at `sentMs`. */
   recordRoundTrip(region: RegionId, sentMs: number): void {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const measured = this.#measured.get(region) ?? { estimate: new RoundTripEstimate(), atMs: -Infinity };
     // Beats that waited together for the end of one stall are one sample.
     if (sentMs < measured.atMs) return;
@@ -61,7 +61,7 @@ export class RegionLiveness {
   clearMeasurements(): void {
     this.#measured.clear();
     this.#report = null;
-    this.#slowLinks.set(this.#turn.options.region, new Map());
+    this.#slowLinks.set(this.#nodeContext.options.region, new Map());
   }
 
   /**
@@ -69,7 +69,7 @@ export class RegionLiveness {
    * therefore carried the whole list, that work on busy nodes would make the round trips vary even more.
    */
   report(): SlowLinks {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const links = this.#ownSlowLinks;
     if (this.#report === null || (this.#report.links !== links && monoMs >= this.#report.untilMs))
       this.#report = { links, untilMs: monoMs + links.size * reportPauseMsPerLink };
@@ -77,7 +77,7 @@ export class RegionLiveness {
   }
 
   get #ownSlowLinks(): SlowLinks {
-    return this.#slowLinks.get(this.#turn.options.region) as SlowLinks;
+    return this.#slowLinks.get(this.#nodeContext.options.region) as SlowLinks;
   }
 
   recordSlowLinks(region: RegionId, links: SlowLinks | undefined): void {
@@ -96,17 +96,17 @@ export class RegionLiveness {
   }
 
   recordData(region: RegionId): void {
-    this.#dataMs.set(region, this.#turn.now.monoMs);
+    this.#dataMs.set(region, this.#nodeContext.now.monoMs);
   }
 
   /** True while data arrives on the path from the region, and its beats wait behind that data. */
   isCongested(region: RegionId): boolean {
-    return this.#turn.now.monoMs - (this.#dataMs.get(region) ?? -Infinity) <= congestedMs;
+    return this.#nodeContext.now.monoMs - (this.#dataMs.get(region) ?? -Infinity) <= congestedMs;
   }
 
   /** How much later than expected a message from the region may arrive. It is 0 if all links on its path are fast. */
   allowanceMs(region: RegionId): number {
-    let [near, sumMs] = [this.#turn.options.region, 0];
+    let [near, sumMs] = [this.#nodeContext.options.region, 0];
     for (const relay of this.#relays.get(region) ?? []) {
       sumMs += this.#allowanceBetween(near, relay);
       near = relay;
@@ -116,25 +116,25 @@ export class RegionLiveness {
 
   /** The time after which a request to the region is repeated: `linkRetryMs`, plus about three round trips on a slow path. */
   retryMs(region: RegionId): number {
-    return this.#turn.options.timing.linkRetryMs + this.allowanceMs(region) / 4;
+    return this.#nodeContext.options.timing.linkRetryMs + this.allowanceMs(region) / 4;
   }
 
   /** The time without a beat after which the region's beats are missing. `minMs` applies to a fast path. */
   silenceMs(region: RegionId, minMs: number = regionDownAfterMs): number {
     const allowanceMs = this.allowanceMs(region);
-    return allowanceMs === 0 ? minMs : Math.max(minMs, idleBeatMs(this.#turn.options.timing) + allowanceMs);
+    return allowanceMs === 0 ? minMs : Math.max(minMs, idleBeatMs(this.#nodeContext.options.timing) + allowanceMs);
   }
 
   /** The time without a beat after which the direct link to the region is broken. */
   directSilenceMs(region: RegionId): number {
-    const { region: own, timing } = this.#turn.options;
+    const { region: own, timing } = this.#nodeContext.options;
     return Math.max(linkSilenceMs(timing), idleBeatMs(timing) + this.#allowanceBetween(own, region));
   }
 
   /** True if a region whose last beat arrived at `beatMs` counts as up. */
   isAlive(region: RegionId, beatMs: number, minMs: number = regionDownAfterMs): boolean {
     const heardMs = Math.max(beatMs, this.#dataMs.get(region) ?? -Infinity);
-    const silentMs = this.#turn.now.monoMs - heardMs;
+    const silentMs = this.#nodeContext.now.monoMs - heardMs;
     return silentMs <= minMs || silentMs <= this.silenceMs(region, minMs);
   }
 

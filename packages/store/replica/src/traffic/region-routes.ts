@@ -1,15 +1,15 @@
 import { compareText, type RegionId } from '@skerry/base';
 import { congestedMs, type RegionLiveness } from './region-liveness.ts';
-import type { Now, ReplicaOptions } from '../replica-api.ts';
+import type { Now, CoreOptions } from '../core-api.ts';
 
 /** Paths are computed again after this time, because the reports behind them expire. */
 const pathsValidMs = 50;
 const direct: readonly RegionId[] = [];
 
-/** The parts of `Turn` that `RegionRoutes` uses. */
-interface RoutesTurn {
+/** The parts of `NodeContext` that `RegionRoutes` uses. */
+interface RoutesContext {
   readonly now: Now;
-  readonly options: ReplicaOptions;
+  readonly options: CoreOptions;
   readonly liveness: RegionLiveness;
 }
 
@@ -29,7 +29,7 @@ interface NeighborReport {
  * stored, so the links of a lost region expire everywhere.
  */
 export class RegionRoutes {
-  readonly #turn: RoutesTurn;
+  readonly #nodeContext: RoutesContext;
   /** When each region's latest beat came over its direct link. */
   readonly #heardMs: Map<RegionId, number> = new Map();
   /** When this region last received data from each region whose beats were overdue. */
@@ -39,20 +39,20 @@ export class RegionRoutes {
   readonly #reports: Map<RegionId, NeighborReport> = new Map();
   #paths: { readonly relays: ReadonlyMap<RegionId, readonly RegionId[]>; readonly atMs: number } | null = null;
 
-  constructor(turn: RoutesTurn) {
-    this.#turn = turn;
+  constructor(nodeContext: RoutesContext) {
+    this.#nodeContext = nodeContext;
   }
 
   recordDirectBeat(region: RegionId): void {
     if (!this.#isNeighbor(region)) this.#paths = null;
-    this.#heardMs.set(region, this.#turn.now.monoMs);
+    this.#heardMs.set(region, this.#nodeContext.now.monoMs);
   }
 
   recordNeighbors(region: RegionId, list: readonly RegionId[], oneWay?: readonly RegionId[]): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const known = this.#reports.get(region);
     // A region that was down has no known path.
-    if (this.#currentReport(region) === null) this.#turn.liveness.recordRelays(region, direct);
+    if (this.#currentReport(region) === null) this.#nodeContext.liveness.recordRelays(region, direct);
     if (known?.list === list && known.oneWay === oneWay) return void (known.atMs = monoMs);
     this.#reports.set(region, { list, neighbors: new Set(list), oneWay, atMs: monoMs });
     this.#paths = null;
@@ -60,7 +60,7 @@ export class RegionRoutes {
 
   /** Data of the region has arrived ahead of its overdue beats. It shows that the region, and a working link to it, still work. */
   recordData(region: RegionId): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     if (this.#isNeighbor(region) || this.#hasLinkResumed(region)) this.recordDirectBeat(region);
     this.#dataMs.set(region, monoMs);
     this.#excuse(region);
@@ -71,7 +71,7 @@ export class RegionRoutes {
    * behind that data for seconds, and the regions that depend on this link would have no path meanwhile (I29).
    */
   #hasLinkResumed(region: RegionId): boolean {
-    const isSustained = this.#turn.now.monoMs - (this.#dataMs.get(region) ?? -Infinity) <= congestedMs;
+    const isSustained = this.#nodeContext.now.monoMs - (this.#dataMs.get(region) ?? -Infinity) <= congestedMs;
     return isSustained && this.#heardMs.has(region) && this.lastRelaysTo(region).length === 0;
   }
 
@@ -82,7 +82,7 @@ export class RegionRoutes {
 
   /** The beats of the regions behind `sender` wait in the same queue as its own. */
   #excuse(sender: RegionId): void {
-    const { liveness } = this.#turn;
+    const { liveness } = this.#nodeContext;
     liveness.recordData(sender);
     for (const region of this.#reports.keys())
       if (this.#currentReport(region) !== null && this.relaysTo(region).includes(sender)) liveness.recordData(region);
@@ -104,7 +104,7 @@ export class RegionRoutes {
    * path yet: two regions would then send their beats into such links forever, and never learn better.
    */
   report(): Readonly<Record<'neighbors' | 'oneWay' | 'congested', readonly RegionId[]>> {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     const neighbors = this.neighbors();
     return {
       neighbors,
@@ -116,18 +116,18 @@ export class RegionRoutes {
   /** The regions between this one and `region`, nearest first. It is empty if the direct link works, or no path is known. */
   relaysTo(region: RegionId): readonly RegionId[] {
     const relays = this.#isNeighbor(region) && this.#hearsUs(region) ? direct : this.#currentPaths().get(region);
-    if (relays !== undefined) this.#turn.liveness.recordRelays(region, relays);
+    if (relays !== undefined) this.#nodeContext.liveness.recordRelays(region, relays);
     return relays ?? direct;
   }
 
   /** Like {@link relaysTo}, but a region that has lost its last path keeps that path. It has not regained its direct link. */
   lastRelaysTo(region: RegionId): readonly RegionId[] {
     this.relaysTo(region);
-    return this.#turn.liveness.lastRelaysTo(region);
+    return this.#nodeContext.liveness.lastRelaysTo(region);
   }
 
   #currentPaths(): ReadonlyMap<RegionId, readonly RegionId[]> {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     if (this.#paths === null || monoMs - this.#paths.atMs > pathsValidMs)
       this.#paths = { relays: this.#shortestPaths(), atMs: monoMs };
     return this.#paths.relays;
@@ -135,7 +135,7 @@ export class RegionRoutes {
 
   /** A breadth-first search. */
   #shortestPaths(): Map<RegionId, readonly RegionId[]> {
-    const own = this.#turn.options.region;
+    const own = this.#nodeContext.options.region;
     const relays: Map<RegionId, readonly RegionId[]> = new Map();
     for (const region of this.neighbors()) if (this.#hearsUs(region)) relays.set(region, direct);
     // The iteration includes the regions that it adds.
@@ -149,7 +149,7 @@ export class RegionRoutes {
   }
 
   #isNeighbor(region: RegionId): boolean {
-    const { now, liveness } = this.#turn;
+    const { now, liveness } = this.#nodeContext;
     const silentMs = now.monoMs - (this.#heardMs.get(region) ?? Number.NEGATIVE_INFINITY);
     return silentMs <= liveness.directSilenceMs(region) && !this.#disconnected.has(region);
   }
@@ -159,7 +159,7 @@ export class RegionRoutes {
    * read them until its acknowledgement has reached their sender, and that may need a relay.
    */
   #hearsUs(region: RegionId): boolean {
-    return this.#currentReport(region)?.neighbors.has(this.#turn.options.region) === true;
+    return this.#currentReport(region)?.neighbors.has(this.#nodeContext.options.region) === true;
   }
 
   /** False if `region` currently reports that it does not hear `other`. */
@@ -169,6 +169,6 @@ export class RegionRoutes {
 
   #currentReport(region: RegionId): NeighborReport | null {
     const report = this.#reports.get(region);
-    return report !== undefined && this.#turn.liveness.isAlive(region, report.atMs) ? report : null;
+    return report !== undefined && this.#nodeContext.liveness.isAlive(region, report.atMs) ? report : null;
   }
 }

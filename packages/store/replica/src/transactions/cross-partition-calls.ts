@@ -3,7 +3,7 @@ import type { PartitionId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
 import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
 import type { RegionHeartbeats } from '../regions/region-heartbeats.ts';
-import type { OfflineCore } from '../offline/core.ts';
+import type { OfflineContext } from '../offline/offline-context.ts';
 import {
   idAt,
   participantsOf,
@@ -18,7 +18,7 @@ import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts'
 import { currentAttempt, promptRestartsMax } from '../state/transactions/one-time.ts';
 
 /** The parts of a partition that a transaction needs. */
-export interface Participant extends OfflineCore {
+export interface Participant extends OfflineContext {
   readonly writes: Writes;
   readonly links: { readonly heartbeats: RegionHeartbeats };
 }
@@ -63,12 +63,14 @@ interface WithheldResult {
  * True if other regions exist and the transaction may write to several partitions, so that those regions must apply it
  * atomically.
  */
-export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: readonly Participant[]): boolean {
+export function needsAtomicReplication(txn: CrossPartitionTxn, replicas: readonly Participant[]): boolean {
   // Check the options too, because the configured regions may not be recorded in every partition yet.
-  const isSingleRegion = ({ state, turn }: Participant): boolean =>
+  const isSingleRegion = ({ state, nodeContext }: Participant): boolean =>
     state.header.regions.size === 0 &&
-    turn.options.regions.every(({ region }) => region === turn.options.region || state.regions.isEvicted(region));
-  if (partitions.every(isSingleRegion)) return false;
+    nodeContext.options.regions.every(
+      ({ region }) => region === nodeContext.options.region || state.regions.isEvicted(region),
+    );
+  if (replicas.every(isSingleRegion)) return false;
   return participantsOf(txn).filter((id) => locksOfTxn(partOf(txn, id)).writes.length > 0).length > 1;
 }
 
@@ -79,7 +81,7 @@ export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: reado
  * write, the client gets it only when all of its writes are visible through this node.
  */
 export class CrossPartitionCalls {
-  readonly #partitions: readonly Participant[];
+  readonly #replicas: readonly Participant[];
   readonly #relay: TransactionRelay;
   readonly #places: PartitionLocator;
   #calls: Call[] = [];
@@ -87,16 +89,16 @@ export class CrossPartitionCalls {
   /** When the command that enables atomic replication (`txnAbroad`) was last sent to each home partition. */
   readonly #featureRequestedMs: Map<PartitionId, number> = new Map();
 
-  constructor(partitions: readonly Participant[], relay: TransactionRelay, places: PartitionLocator) {
-    this.#partitions = partitions;
+  constructor(replicas: readonly Participant[], relay: TransactionRelay, places: PartitionLocator) {
+    this.#replicas = replicas;
     this.#relay = relay;
     this.#places = places;
   }
 
   submit(txn: CrossPartitionTxn, { retry, timeoutMs, waiter, skipsVisibilityWait }: Submission): void {
-    const home = this.#partitions[txn.home] as Participant;
-    const { turn } = home;
-    const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs;
+    const home = this.#replicas[txn.home] as Participant;
+    const { nodeContext } = home;
+    const deadlineMs = timeoutMs === null ? null : nodeContext.now.monoMs + timeoutMs;
     const call: Call = {
       txn,
       checkedIndex: -1,
@@ -116,7 +118,7 @@ export class CrossPartitionCalls {
     // Another node may already have put the transaction into a log.
     if (retry) this.#begin(call);
     for (const id of [...call.awaitingPromotion]) {
-      const { pending, pendingWriteBarriers } = this.#partitions[id] as Participant;
+      const { pending, pendingWriteBarriers } = this.#replicas[id] as Participant;
       const { writes, reads } = locksOfTxn(partOf(txn, id));
       pendingWriteBarriers.wait(
         [...writes, ...reads].flatMap((key) => pending.ofKey(key)),
@@ -125,7 +127,7 @@ export class CrossPartitionCalls {
       );
     }
     if (deadlineMs === null) return;
-    turn.atDeadline(
+    nodeContext.atDeadline(
       deadlineMs,
       () => waiter.open,
       () => {
@@ -142,7 +144,7 @@ export class CrossPartitionCalls {
       return homeWaiter.open;
     });
     for (const call of this.#calls) {
-      const { now, options } = call.home.turn;
+      const { now, options } = call.home.nodeContext;
       followRestarts(call);
       if (now.monoMs - call.sentMs < options.timing.forwardRetryMs || this.#awaitsPromotion(call)) continue;
       if (!participantsOf(call.txn).every((id) => this.#relay.canReach(id)) || !this.#ensureReplicationFeature(call))
@@ -162,8 +164,8 @@ export class CrossPartitionCalls {
    * requests the feature, which the home needs before it decides and then keeps permanently.
    */
   #ensureReplicationFeature({ txn, home }: Call): boolean {
-    if (home.state.header.features.has(remoteTxnFeature) || !needsAtomicReplication(txn, this.#partitions)) return true;
-    const { now, options } = home.turn;
+    if (home.state.header.features.has(remoteTxnFeature) || !needsAtomicReplication(txn, this.#replicas)) return true;
+    const { now, options } = home.nodeContext;
     const requestedMs = this.#featureRequestedMs.get(txn.home) ?? Number.NEGATIVE_INFINITY;
     if (now.monoMs - requestedMs < options.timing.forwardRetryMs) return false;
     this.#featureRequestedMs.set(txn.home, now.monoMs);
@@ -187,13 +189,18 @@ export class CrossPartitionCalls {
     const { waiter, home, deadlineMs } = call;
     if (outcome.kind !== 'txn') return tell(waiter, outcome);
     followRestarts(call);
-    const withheld: WithheldResult = { call, outcome, sinceMs: home.turn.now.monoMs, confirmingReads: new Map() };
+    const withheld: WithheldResult = {
+      call,
+      outcome,
+      sinceMs: home.nodeContext.now.monoMs,
+      confirmingReads: new Map(),
+    };
     if (this.#isVisible(withheld)) return tell(waiter, outcome);
     this.#withheld.push(withheld);
-    const { turn } = home;
+    const { nodeContext } = home;
     if (deadlineMs !== null)
-      turn.atDeadline(
-        deadlineMs + turn.options.timing.fenceGraceMs,
+      nodeContext.atDeadline(
+        deadlineMs + nodeContext.options.timing.fenceGraceMs,
         () => waiter.open,
         () => tell(waiter, { kind: 'undecided' }),
       );
@@ -204,7 +211,7 @@ export class CrossPartitionCalls {
    */
   #isVisible(withheld: WithheldResult): boolean {
     const { txn, home } = withheld.call;
-    const { now, options } = home.turn;
+    const { now, options } = home.nodeContext;
     const branch = withheld.outcome.succeeded ? 'then' : 'otherwise';
     const others = participantsOf(txn).filter((id) => id !== txn.home);
     // `filter` does not stop early, so the reads of all partitions on other nodes start concurrently.
@@ -212,7 +219,7 @@ export class CrossPartitionCalls {
       others.filter((id) => this.#places.isRemote(id) && !this.#isConfirmedByRead(withheld, id)).length === 0;
     return others.every((id) => {
       if (this.#places.isRemote(id)) return areAllConfirmed;
-      const { sessions, crossPartition } = (this.#partitions[id] as Participant).state;
+      const { sessions, crossPartition } = (this.#replicas[id] as Participant).state;
       const { client, sequence } = idAt(txn, id);
       if (sessions.find(client)?.done.has(sequence) === true) return true;
       if (crossPartition.prepared.has(attemptKey(txn))) return partOf(txn, id)[branch].every(isReadStep);
@@ -248,9 +255,9 @@ export class CrossPartitionCalls {
   #begin(call: Call): void {
     const { txn, homeWaiter, home, deadlineMs } = call;
     call.isStarted = true;
-    if (this.#partitions[0]?.state.header.features.has(crossPartitionTxnFeature) === false)
+    if (this.#replicas[0]?.state.header.features.has(crossPartitionTxnFeature) === false)
       this.#relay.send(0 as PartitionId, { kind: 'txnInUse' });
-    const { monoMs } = home.turn.now;
+    const { monoMs } = home.nodeContext.now;
     const id: CommandId = txn.id;
     home.writes.submit({
       command: { kind: 'txnAsk', id, holders: [] },

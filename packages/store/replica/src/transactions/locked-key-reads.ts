@@ -1,7 +1,7 @@
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { WaitingRead } from '../group/reads.ts';
 
-type Source = Pick<PartitionCore, 'state'> & { linearize(read: WaitingRead): void };
+type Source = Pick<ReplicaContext, 'state'> & { linearize(read: WaitingRead): void };
 
 interface BlockedRead {
   /** The names of the transactions that must still end, because they may write the keys being read. */
@@ -16,11 +16,11 @@ interface BlockedRead {
  * transaction has ended in this partition.
  */
 export class LockedKeyReads {
-  readonly #partition: Source;
+  readonly #replica: Source;
   #waits: BlockedRead[] = [];
 
-  constructor(partition: Source) {
-    this.#partition = partition;
+  constructor(replica: Source) {
+    this.#replica = replica;
   }
 
   /**
@@ -28,12 +28,12 @@ export class LockedKeyReads {
    * and no transaction locks them.
    */
   whenReadable(matchesKey: (key: string) => boolean, wait: Omit<BlockedRead, 'left'>): void {
-    this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenUnlocked(matchesKey, wait) });
+    this.#replica.linearize({ isOpen: wait.isOpen, serve: () => this.#whenUnlocked(matchesKey, wait) });
   }
 
   /** Later transactions do not matter, because the read can be ordered before them. */
   #whenUnlocked(matchesKey: (key: string) => boolean, { run, isOpen }: Omit<BlockedRead, 'left'>): void {
-    const { crossPartition } = this.#partition.state;
+    const { crossPartition } = this.#replica.state;
     const left = crossPartition.prepared.size === 0 ? [] : crossPartition.writersOf(matchesKey);
     if (left.length === 0) run();
     else this.#waits.push({ left, run, isOpen });
@@ -42,7 +42,7 @@ export class LockedKeyReads {
   /** Runs the reads whose transactions have all ended. Called after the partition has applied entries. */
   onApplied(): void {
     if (this.#waits.length === 0) return;
-    const { prepared } = this.#partition.state.crossPartition;
+    const { prepared } = this.#replica.state.crossPartition;
     const done: BlockedRead[] = [];
     this.#waits = this.#waits.filter((wait) => {
       wait.left = wait.left.filter((name) => prepared.has(name));

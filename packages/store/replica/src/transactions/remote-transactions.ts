@@ -1,6 +1,6 @@
 import type { PartitionId, RegionId } from '@skerry/base';
 import { stampWallMsMax } from '@skerry/crdt';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { remoteTxnFeature } from '../state/features.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
 import { idAt, planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
@@ -55,7 +55,7 @@ interface HeldTransaction {
  * add its backoff to the delay of the next.
  */
 export class RemoteTransactions {
-  readonly #partitions: readonly Participant[];
+  readonly #replicas: readonly Participant[];
   readonly #relay: TransactionRelay;
   readonly #places: PartitionLocator;
   /** Keyed by a partition that this node leads, and then by the transaction's name. */
@@ -69,36 +69,36 @@ export class RemoteTransactions {
   #sequence = 0;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partitions: readonly Participant[], relay: TransactionRelay, places: PartitionLocator) {
-    this.#partitions = partitions;
+  constructor(replicas: readonly Participant[], relay: TransactionRelay, places: PartitionLocator) {
+    this.#replicas = replicas;
     this.#relay = relay;
     this.#places = places;
-    this.#ids = new InternalCommandIds(partitions[0] as Participant);
+    this.#ids = new InternalCommandIds(replicas[0] as Participant);
   }
 
   /** Records the attempts that the partition has refused because its part was not ready. */
-  onApplied({ id, isLeader, state, turn }: PartitionCore): void {
+  onApplied({ id, isLeader, state, nodeContext }: ReplicaContext): void {
     if (!isLeader || state.crossPartition.prepared.size === 0) return;
     for (const { preparation } of state.crossPartition.prepared.values()) {
       const [first] = preparation.txn.then;
       if (first?.kind !== 'letIn' || preparation.votes.find(({ holds }) => !holds)?.partition !== id) continue;
       const key = refusalKey(id, first.name);
       if (!this.#refusedMs.has(key)) this.#newlyRefused.push({ partition: id, name: first.name });
-      this.#refusedMs.set(key, turn.now.monoMs);
+      this.#refusedMs.set(key, nodeContext.now.monoMs);
     }
   }
 
   flush(): void {
-    const { schedule, now } = (this.#partitions[0] as Participant).turn;
+    const { schedule, now } = (this.#replicas[0] as Participant).nodeContext;
     const { monoMs } = now;
     // A partition stays awake while it holds back a part.
     for (const id of schedule.active) {
       if (!schedule.isAwake(id)) continue;
-      for (const writeSet of (this.#partitions[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
+      for (const writeSet of (this.#replicas[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
         this.#onPartReady(writeSet);
     }
     for (const { partition, name } of this.#newlyRefused.splice(0)) {
-      const writeSet = this.#partitions[partition]?.state.regions.arrivals.writeSetOf(name);
+      const writeSet = this.#replicas[partition]?.state.regions.arrivals.writeSetOf(name);
       if (writeSet !== undefined) this.#onPartReady(writeSet);
     }
     if (monoMs - this.#checkedMs < checkEveryMs && this.#waiting.size === 0) return;
@@ -110,21 +110,21 @@ export class RemoteTransactions {
     for (const id of this.#waiting.keys()) if (!this.#leadsWithHeldParts(id)) this.#waiting.delete(id);
     for (const id of schedule.active) {
       if (!schedule.isAwake(id) || !this.#leadsWithHeldParts(id)) continue;
-      const partition = this.#partitions[id] as Participant;
+      const replica = this.#replicas[id] as Participant;
       if (isFullCheck)
-        for (const writeSet of partition.state.regions.arrivals.unblockedTransactions())
-          this.#tryApply(partition, writeSet);
-      else this.#retryDue(partition);
+        for (const writeSet of replica.state.regions.arrivals.unblockedTransactions())
+          this.#tryApply(replica, writeSet);
+      else this.#retryDue(replica);
     }
   }
 
   #leadsWithHeldParts(id: PartitionId): boolean {
-    const { isLeader, state } = this.#partitions[id] as Participant;
+    const { isLeader, state } = this.#replicas[id] as Participant;
     return isLeader && !state.regions.arrivals.isEmpty;
   }
 
   get #slices(): HashRanges {
-    return (this.#partitions[0] as Participant).turn.slices;
+    return (this.#replicas[0] as Participant).nodeContext.slices;
   }
 
   /** Called when a part has arrived, or is no longer blocked by earlier entries. */
@@ -132,36 +132,39 @@ export class RemoteTransactions {
     const initiator = this.#initiatorOf(writeSet);
     for (const id of new Set(this.#partitionsOf(writeSet))) {
       if (id !== initiator && !this.#refusedMs.has(refusalKey(id, writeSet.name))) continue;
-      const partition = this.#partitions[id];
-      if (partition?.isLeader === true && partition.state.regions.arrivals.isHeldBack(writeSet.name))
-        this.#tryApply(partition, writeSet);
+      const replica = this.#replicas[id];
+      if (replica?.isLeader === true && replica.state.regions.arrivals.isHeldBack(writeSet.name))
+        this.#tryApply(replica, writeSet);
     }
   }
 
-  #retryDue(partition: Participant): void {
-    const { monoMs } = partition.turn.now;
-    for (const [name, { writeSet, attempt }] of this.#waiting.get(partition.id) ?? []) {
-      if (!partition.state.regions.arrivals.isHeldBack(name)) this.#waiting.get(partition.id)?.delete(name);
-      else if (attempt !== null && attempt.retryAtMs <= monoMs) this.#tryApply(partition, writeSet);
+  #retryDue(replica: Participant): void {
+    const { monoMs } = replica.nodeContext.now;
+    for (const [name, { writeSet, attempt }] of this.#waiting.get(replica.id) ?? []) {
+      if (!replica.state.regions.arrivals.isHeldBack(name)) this.#waiting.get(replica.id)?.delete(name);
+      else if (attempt !== null && attempt.retryAtMs <= monoMs) this.#tryApply(replica, writeSet);
     }
   }
 
-  #tryApply(partition: Participant, received: TxnWriteSet): void {
-    const writeSet = mayLackParts(partition, received) ? withAllPartsRequired(received) : received;
-    const { monoMs } = partition.turn.now;
-    const all = this.#waiting.get(partition.id) ?? new Map<string, HeldTransaction>();
-    this.#waiting.set(partition.id, all);
+  #tryApply(replica: Participant, received: TxnWriteSet): void {
+    const writeSet = mayLackParts(replica, received) ? withAllPartsRequired(received) : received;
+    const { monoMs } = replica.nodeContext.now;
+    const all = this.#waiting.get(replica.id) ?? new Map<string, HeldTransaction>();
+    this.#waiting.set(replica.id, all);
     const waiting = all.get(writeSet.name) ?? { writeSet: received, sinceMs: monoMs, attempt: null, hasMadeUp: false };
     all.set(writeSet.name, waiting);
     const places = this.#partitionsOf(writeSet);
-    const makesUp = !waiting.hasMadeUp && this.#refusedMs.has(refusalKey(partition.id, writeSet.name));
-    const isItsTurn = this.#initiatorOf(writeSet) === partition.id || monoMs - waiting.sinceMs >= fallbackAfterMs;
+    const makesUp = !waiting.hasMadeUp && this.#refusedMs.has(refusalKey(replica.id, writeSet.name));
+    const isItsTurn = this.#initiatorOf(writeSet) === replica.id || monoMs - waiting.sinceMs >= fallbackAfterMs;
     if (!makesUp && (!isItsTurn || monoMs < (waiting.attempt?.retryAtMs ?? 0))) return;
     const isLate = monoMs - waiting.sinceMs > lateAfterMs;
     if (!writeSet.writes.every((written) => this.#mayHaveArrived(writeSet.name, written, isLate))) return;
-    const { forwardRetryMs } = partition.turn.options.timing;
+    const { forwardRetryMs } = replica.nodeContext.options.timing;
     // A new attempt supersedes the previous one, so allow that one a commit and a network hop for each partition.
-    const backoffMsMax = Math.max(retryMsMax, new Set(places).size * partition.turn.roundTrips.attemptTimeoutMs(0));
+    const backoffMsMax = Math.max(
+      retryMsMax,
+      new Set(places).size * replica.nodeContext.roundTrips.attemptTimeoutMs(0),
+    );
     const backoffMs = Math.min(backoffMsMax, 2 * (waiting.attempt?.backoffMs ?? forwardRetryMs));
     waiting.attempt = { sequence: ++this.#sequence, backoffMs, retryAtMs: monoMs + backoffMs };
     waiting.hasMadeUp ||= makesUp;
@@ -170,7 +173,7 @@ export class RemoteTransactions {
 
   #mayHaveArrived(name: string, written: TxnWriteSet['writes'][number], isLate: boolean): boolean {
     const id = this.#slices.partitionOf(written.key);
-    const { state } = this.#partitions[id] as Participant;
+    const { state } = this.#replicas[id] as Participant;
     return this.#places.isRemote(id) || state.regions.arrivals.hasWrite(name, written, isLate);
   }
 
@@ -190,7 +193,7 @@ export class RemoteTransactions {
       places: sorted.map(({ place }) => place),
       readBytesMax: 0,
     };
-    if (this.#partitions[0]?.state.header.features.has(remoteTxnFeature) === false)
+    if (this.#replicas[0]?.state.header.features.has(remoteTxnFeature) === false)
       this.#relay.send(0 as PartitionId, { kind: 'txnAbroad' });
     this.#relay.send(home, { kind: 'txnPrepare', id: idAt(txn, home), txn, votes: [] });
   }
@@ -209,7 +212,7 @@ export class RemoteTransactions {
    */
   #initiatorOf(writeSet: TxnWriteSet): PartitionId | undefined {
     const mayWait = (id: PartitionId): boolean =>
-      this.#places.isRemote(id) || this.#partitions[id]?.state.regions.arrivals.isHeldBack(writeSet.name) === true;
+      this.#places.isRemote(id) || this.#replicas[id]?.state.regions.arrivals.isHeldBack(writeSet.name) === true;
     return this.#partitionsOf(writeSet)
       .filter(mayWait)
       .sort((a, b) => a - b)[0];

@@ -35,21 +35,17 @@ interface WithheldResult {
  * this node see all of the writes.
  */
 export class TicketResolver {
-  readonly #partitions: readonly ReadParticipant[];
+  readonly #replicas: readonly ReadParticipant[];
   readonly #places: PartitionLocator;
   #withheld: WithheldResult[] = [];
 
-  constructor(partitions: readonly ReadParticipant[], places: PartitionLocator) {
-    this.#partitions = partitions;
+  constructor(replicas: readonly ReadParticipant[], places: PartitionLocator) {
+    this.#replicas = replicas;
     this.#places = places;
   }
 
   resolve(id: CommandId, home: PartitionId, waiter: WriteWaiter, timeoutMs: number | null): void {
-    (this.#partitions[home] as ReadParticipant).writes.resolve(
-      id,
-      this.afterVisible(waiter, home, timeoutMs),
-      timeoutMs,
-    );
+    (this.#replicas[home] as ReadParticipant).writes.resolve(id, this.afterVisible(waiter, home, timeoutMs), timeoutMs);
   }
 
   /**
@@ -57,8 +53,9 @@ export class TicketResolver {
    * this node.
    */
   afterVisible(waiter: WriteWaiter, home: PartitionId, timeoutMs: number | null): WriteWaiter {
-    const { turn } = this.#partitions[home] as ReadParticipant;
-    const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs + turn.options.timing.fenceGraceMs;
+    const { nodeContext } = this.#replicas[home] as ReadParticipant;
+    const deadlineMs =
+      timeoutMs === null ? null : nodeContext.now.monoMs + timeoutMs + nodeContext.options.timing.fenceGraceMs;
     return new ProxyWaiter(
       () => waiter.open,
       (outcome) => this.#onOutcome(outcome, { home, waiter, deadlineMs }),
@@ -78,10 +75,10 @@ export class TicketResolver {
     outcome: WriteOutcome,
     { home, waiter, deadlineMs }: { home: PartitionId; waiter: WriteWaiter; deadlineMs: number | null },
   ): void {
-    const { turn } = this.#partitions[home] as ReadParticipant;
+    const { nodeContext } = this.#replicas[home] as ReadParticipant;
     const keysByPartition: Map<PartitionId, Set<string>> = new Map();
     for (const { key } of outcome.kind === 'txn' ? outcome.results : []) {
-      const id = turn.slices.partitionOf(key);
+      const id = nodeContext.slices.partitionOf(key);
       if (id !== home) keysByPartition.set(id, (keysByPartition.get(id) ?? new Set()).add(key));
     }
     const parts = Array.from(keysByPartition, ([id, keys]): Part => ({ id, keys, readFrom: 'here' }));
@@ -89,7 +86,7 @@ export class TicketResolver {
     if (parts.length === 0) return tell(waiter, outcome);
     this.#withheld.push(withheld);
     if (deadlineMs !== null)
-      turn.atDeadline(
+      nodeContext.atDeadline(
         deadlineMs,
         () => waiter.open,
         () => tell(waiter, { kind: 'undecided' }),
@@ -100,10 +97,10 @@ export class TicketResolver {
   }
 
   #readLocally(withheld: WithheldResult, part: Part): void {
-    const partition = this.#partitions[part.id] as ReadParticipant;
+    const replica = this.#replicas[part.id] as ReadParticipant;
     const isOpen = (): boolean => withheld.waiter.open && part.readFrom === 'here';
     const run = (): void => this.#markVisible(withheld, part);
-    partition.lockedKeyReads.whenReadable((key) => part.keys.has(key), { run, isOpen });
+    replica.lockedKeyReads.whenReadable((key) => part.keys.has(key), { run, isOpen });
   }
 
   #readRemotely(withheld: WithheldResult, part: Part): void {

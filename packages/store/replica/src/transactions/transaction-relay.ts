@@ -1,5 +1,5 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Responder } from '../turn/responder.ts';
 import { commandBytes, type Command } from '../state/command.ts';
 import { idAt, participantsOf } from '../state/transactions/cross-partition-txn.ts';
@@ -32,14 +32,14 @@ interface RetransmitState {
  * effect.
  */
 export class TransactionRelay {
-  readonly #partitions: readonly PartitionCore[];
+  readonly #replicas: readonly ReplicaContext[];
   readonly #places: PartitionLocator;
   readonly #retransmits: RetransmitState[] = [];
   /** The partitions that this node leads and that have received a command since the last flush. */
-  #withNewCommands: Set<PartitionCore> = new Set();
+  #withNewCommands: Set<ReplicaContext> = new Set();
 
-  constructor(partitions: readonly PartitionCore[], places: PartitionLocator) {
-    this.#partitions = partitions;
+  constructor(replicas: readonly ReplicaContext[], places: PartitionLocator) {
+    this.#replicas = replicas;
     this.#places = places;
   }
 
@@ -49,61 +49,61 @@ export class TransactionRelay {
    * sent can still be lost.
    */
   send(to: PartitionId, command: Command): boolean {
-    const partition = this.#partitions[to];
-    if (partition === undefined) return false;
-    const { isLeader, proposals, turn } = partition;
+    const replica = this.#replicas[to];
+    if (replica === undefined) return false;
+    const { isLeader, proposals, nodeContext } = replica;
     const bytes = commandBytes(command);
     if (isLeader) {
-      this.#withNewCommands.add(partition);
+      this.#withNewCommands.add(replica);
       return proposals.add(bytes, null);
     }
     const leader = this.#connectedLeader(to);
-    for (const peer of leader === null ? turn.connected : [leader])
-      turn.send(peer, { kind: 'forward', partition: to, number: 0, commands: [bytes] });
-    return leader !== null || turn.connected.size > 0;
+    for (const peer of leader === null ? nodeContext.connected : [leader])
+      nodeContext.send(peer, { kind: 'forward', partition: to, number: 0, commands: [bytes] });
+    return leader !== null || nodeContext.connected.size > 0;
   }
 
   /** False if a command sent to the partition at this time is unlikely to reach its log. */
   canReach(to: PartitionId): boolean {
-    const partition = this.#partitions[to];
-    if (partition === undefined) return false;
-    return this.#places.isRemote(to) ? this.#connectedLeader(to) !== null : partition.canPropose;
+    const replica = this.#replicas[to];
+    if (replica === undefined) return false;
+    return this.#places.isRemote(to) ? this.#connectedLeader(to) !== null : replica.canPropose;
   }
 
   /** The leader, if it is this node or connected to it. */
   #connectedLeader(id: PartitionId): NodeId | null {
-    const partition = this.#partitions[id];
-    if (partition === undefined) return null;
-    const leader = this.#places.isRemote(id) ? this.#places.leaderOf(id) : partition.leader;
-    return partition.isLeader || (leader !== null && partition.turn.connected.has(leader)) ? leader : null;
+    const replica = this.#replicas[id];
+    if (replica === undefined) return null;
+    const leader = this.#places.isRemote(id) ? this.#places.leaderOf(id) : replica.leader;
+    return replica.isLeader || (leader !== null && replica.nodeContext.connected.has(leader)) ? leader : null;
   }
 
   /**
    * Confirms each transaction that has ended in this partition to its home partition, which may then drop the decision.
    */
-  onApplied({ id, isLeader }: PartitionCore, { ended }: AppliedBatch): void {
+  onApplied({ id, isLeader }: ReplicaContext, { ended }: AppliedBatch): void {
     if (ended.length === 0 || !isLeader) return;
     for (const name of ended) this.send(name.home, { kind: 'txnEnded', id: idAt(name, id), name, partition: id });
   }
 
   /** Sends the messages that are due. Returns the local partitions that have new commands to propose as a result. */
-  flush(): Iterable<PartitionCore> {
-    const { schedule } = (this.#partitions[0] as PartitionCore).turn;
-    for (const id of schedule.active) if (schedule.isAwake(id)) this.#sendDue(this.#partitions[id] as PartitionCore);
+  flush(): Iterable<ReplicaContext> {
+    const { schedule } = (this.#replicas[0] as ReplicaContext).nodeContext;
+    for (const id of schedule.active) if (schedule.isAwake(id)) this.#sendDue(this.#replicas[id] as ReplicaContext);
     const toFlush = this.#withNewCommands;
     if (toFlush.size > 0) this.#withNewCommands = new Set();
     return toFlush;
   }
 
-  #sendDue(partition: PartitionCore): void {
-    const retransmit = (this.#retransmits[partition.id] ??= { sentMs: new Map(), changes: -1, nextCheckMs: 0 });
-    const { crossPartition } = partition.state;
-    if (!partition.isLeader || (crossPartition.prepared.size === 0 && crossPartition.decisions.size === 0)) {
+  #sendDue(replica: ReplicaContext): void {
+    const retransmit = (this.#retransmits[replica.id] ??= { sentMs: new Map(), changes: -1, nextCheckMs: 0 });
+    const { crossPartition } = replica.state;
+    if (!replica.isLeader || (crossPartition.prepared.size === 0 && crossPartition.decisions.size === 0)) {
       retransmit.changes = -1;
       if (retransmit.sentMs.size > 0) retransmit.sentMs = new Map();
       return;
     }
-    const { now, options } = partition.turn;
+    const { now, options } = replica.nodeContext;
     if (retransmit.changes === crossPartition.changeCount && now.monoMs < retransmit.nextCheckMs) return;
     const before = retransmit.sentMs;
     const retryMs = options.timing.forwardRetryMs;

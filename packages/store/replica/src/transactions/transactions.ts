@@ -1,6 +1,6 @@
 import type { PartitionId } from '@skerry/base';
 import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import type { CommandId } from '../state/command.ts';
 import { planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
@@ -16,18 +16,18 @@ import { CrossPartitionCalls } from './cross-partition-calls.ts';
  * and transactions from other regions.
  */
 export class Transactions {
-  readonly #partitions: readonly ReadParticipant[];
+  readonly #replicas: readonly ReadParticipant[];
   readonly #relay: TransactionRelay;
   readonly #calls: CrossPartitionCalls;
   readonly #resolver: TicketResolver;
   readonly #remote: RemoteTransactions;
 
-  constructor(partitions: readonly ReadParticipant[], places: PartitionLocator) {
-    this.#partitions = partitions;
-    this.#relay = new TransactionRelay(partitions, places);
-    this.#calls = new CrossPartitionCalls(partitions, this.#relay, places);
-    this.#resolver = new TicketResolver(partitions, places);
-    this.#remote = new RemoteTransactions(partitions, this.#relay, places);
+  constructor(replicas: readonly ReadParticipant[], places: PartitionLocator) {
+    this.#replicas = replicas;
+    this.#relay = new TransactionRelay(replicas, places);
+    this.#calls = new CrossPartitionCalls(replicas, this.#relay, places);
+    this.#resolver = new TicketResolver(replicas, places);
+    this.#remote = new RemoteTransactions(replicas, this.#relay, places);
   }
 
   /**
@@ -49,7 +49,7 @@ export class Transactions {
   ): boolean {
     const txn = this.#toCrossPartition(operation, id);
     if (txn === null) return false;
-    if (id.retry && this.#partitions[0]?.turn.slices.isSplit === true) {
+    if (id.retry && this.#replicas[0]?.nodeContext.slices.isSplit === true) {
       // The first attempt may have been decided before a split, with different participants. The current ones would
       // never learn of it.
       const visibleWaiter = this.#resolver.afterVisible(waiter, txn.home, timeoutMs);
@@ -58,9 +58,9 @@ export class Transactions {
     return true;
   }
 
-  onApplied(partition: PartitionCore, batch: AppliedBatch): void {
-    this.#relay.onApplied(partition, batch);
-    this.#remote.onApplied(partition);
+  onApplied(replica: ReplicaContext, batch: AppliedBatch): void {
+    this.#relay.onApplied(replica, batch);
+    this.#remote.onApplied(replica);
   }
 
   /** Called in each turn before the partitions do their work. */
@@ -74,7 +74,7 @@ export class Transactions {
    * Called in each turn after the partitions have done their work. Returns the partitions that have new commands to
    * propose.
    */
-  finishTurn(): Iterable<PartitionCore> {
+  finishTurn(): Iterable<ReplicaContext> {
     this.#calls.reportVisible();
     return this.#relay.flush();
   }
@@ -83,7 +83,7 @@ export class Transactions {
   #toCrossPartition(operation: ClientRequest['operation'], id: WriteId): CrossPartitionTxn | null {
     if (operation.kind !== 'txn') return null;
     const { compares, then, otherwise } = operation;
-    const { slices, options } = (this.#partitions[0] as ReadParticipant).turn;
+    const { slices, options } = (this.#replicas[0] as ReadParticipant).nodeContext;
     const places = [...compares, ...then, ...otherwise].map(({ key }) => slices.partitionOf(key));
     const home = places[0] as PartitionId;
     if (places.every((place) => place === home)) return null;

@@ -1,4 +1,4 @@
-import type { Effects } from '../replica-api.ts';
+import type { Effects } from '../core-api.ts';
 
 /** True if a turn produced no effects. */
 export function hasNoEffects({ batch, messages, answers, parked, directory, link, regions, lives }: Effects): boolean {

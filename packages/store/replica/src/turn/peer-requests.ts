@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import { firstRequestNumber } from './responder.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import type { Turn } from './turn.ts';
+import type { NodeContext } from './node-context.ts';
 
 export type PeerResponse = Extract<PeerMessage, { kind: 'told' | 'replicaView' | 'repaired' | 'read' }>;
 
@@ -20,12 +20,12 @@ const resendMs = 200;
  */
 export class PeerRequests {
   readonly open: Map<number, PeerRequest> = new Map();
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   #next: number;
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
-    this.#next = firstRequestNumber(turn);
+  constructor(nodeContext: NodeContext) {
+    this.#nodeContext = nodeContext;
+    this.#next = firstRequestNumber(nodeContext);
   }
 
   /** Returns the request's number. */
@@ -42,7 +42,7 @@ export class PeerRequests {
     if (!isWanted()) this.open.delete(ask);
     if (!this.open.has(ask)) return;
     send();
-    this.#turn.at(this.#turn.now.monoMs + resendMs, () => this.repeat(ask, isWanted, send));
+    this.#nodeContext.at(this.#nodeContext.now.monoMs + resendMs, () => this.repeat(ask, isWanted, send));
   }
 
   receive(from: NodeId, response: PeerResponse): void {

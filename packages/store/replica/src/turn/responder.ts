@@ -1,5 +1,5 @@
 import type { Answer } from '@skerry/api';
-import type { Turn } from './turn.ts';
+import type { NodeContext } from './node-context.ts';
 
 /** A handle through which a component responds to a client's open request. */
 export interface Responder {
@@ -13,6 +13,6 @@ export interface Responder {
  * The number of the first request that this node sends to a peer. It exceeds the numbers used before a restart, whose
  * responses may still be in flight (etcd #20418), unless the wall clock was set back across the restart.
  */
-export function firstRequestNumber({ clocks }: Turn): number {
+export function firstRequestNumber({ clocks }: NodeContext): number {
   return Math.max(0, Math.floor(clocks.wallMs())) * 1_000 + 1;
 }

@@ -11,7 +11,7 @@ type Activity = 'idle' | 'touched' | 'awake';
  *
  * Code that gives a partition work calls {@link wake}. The partition then takes part in every flush and tick until it
  * is idle again. Every partition also wakes for its periodic checks, the *upkeep*, so a missing call delays work but
- * cannot lose it. The simulator and the scenario tests fail on such a delay (`Replica.assertNoMissedWakeUp`).
+ * cannot lose it. The simulator and the scenario tests fail on such a delay (`NodeCore.assertNoMissedWakeUp`).
  *
  * The state is kept in arrays indexed by partition, because a node that was idle pays a cache miss for each object that
  * it reads.

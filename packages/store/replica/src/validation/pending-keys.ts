@@ -1,8 +1,8 @@
 import { pendingKeysMax } from '@skerry/api';
-import type { ReplicaLimits } from '../replica-api.ts';
+import type { NodeLimits } from '../core-api.ts';
 import { badRequest, refusalOfKey, type Refusal } from './refusals.ts';
 
-export function refusalOfPendingKeys(keys: readonly string[], limits: ReplicaLimits): Refusal | null {
+export function refusalOfPendingKeys(keys: readonly string[], limits: NodeLimits): Refusal | null {
   if (keys.length > pendingKeysMax)
     return badRequest(`a watch lists at most ${pendingKeysMax} pending keys; request the current state instead`);
   return keys.reduce<Refusal | null>((refusal, key) => refusal ?? refusalOfKey(key, limits), null);

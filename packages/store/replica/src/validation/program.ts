@@ -15,7 +15,7 @@ import {
 import { isWellFormed, utf8Length } from '@skerry/base';
 import { hasHistory } from '../state/history/history.ts';
 import { badRequest, refusalOfKey, refusalOfLease, refusalOfValue, type Refusal } from './refusals.ts';
-import type { ReplicaLimits } from '../replica-api.ts';
+import type { NodeLimits } from '../core-api.ts';
 import { refusalOfBound } from './intervals.ts';
 
 const { stepsMax, depthMax, requestBytesMax } = programLimits;
@@ -24,18 +24,18 @@ const { stepsMax, depthMax, requestBytesMax } = programLimits;
  * Returns why a program is invalid, or null if it is valid. A program is a transaction of nested steps, as the etcd and
  * Consul APIs use. Every replica must be able to encode and apply a program that passes (I18).
  */
-export function refusalOfProgram({ steps, consistent }: ProgramOperation, limits: ReplicaLimits): Refusal | null {
+export function refusalOfProgram({ steps, consistent }: ProgramOperation, limits: NodeLimits): Refusal | null {
   const refusal = new ProgramCheck(limits).checkSteps(steps, 0);
   if (refusal !== null || consistent || !programWrites(steps)) return refusal;
   return badRequest('a program that can write must be consistent');
 }
 
 class ProgramCheck {
-  readonly #limits: ReplicaLimits;
+  readonly #limits: NodeLimits;
   #count = 0;
   #bytes = 0;
 
-  constructor(limits: ReplicaLimits) {
+  constructor(limits: NodeLimits) {
     this.#limits = limits;
   }
 

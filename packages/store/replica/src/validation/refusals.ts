@@ -1,6 +1,6 @@
 import { isWellFormed, utf8Length } from '@skerry/base';
 import type { ErrorDetails, ReplicaErrorCode } from '@skerry/api';
-import type { ReplicaLimits } from '../replica-api.ts';
+import type { NodeLimits } from '../core-api.ts';
 
 /** The error with which validation rejects a request. */
 export interface Refusal {
@@ -13,7 +13,7 @@ export function badRequest(detail: string | null): Refusal | null {
   return detail === null ? null : { code: 'BAD_REQUEST', detail };
 }
 
-export function refusalOfKey(key: string, limits: ReplicaLimits): Refusal | null {
+export function refusalOfKey(key: string, limits: NodeLimits): Refusal | null {
   if (key.length === 0) return { code: 'KEY_EMPTY', detail: 'a key must have at least 1 byte' };
   const bytes = key.length * 3 <= limits.keyBytesMax ? key.length : utf8Length(key);
   if (bytes > limits.keyBytesMax)
@@ -21,31 +21,27 @@ export function refusalOfKey(key: string, limits: ReplicaLimits): Refusal | null
   return isWellFormed(key) ? null : { code: 'KEY_NOT_UTF8', detail: 'the key contains a lone surrogate' };
 }
 
-export function refusalOfValue(value: Uint8Array | null, limits: ReplicaLimits): Refusal | null {
+export function refusalOfValue(value: Uint8Array | null, limits: NodeLimits): Refusal | null {
   if (value === null || value.length <= limits.valueBytesMax) return null;
   return { code: 'VALUE_TOO_LARGE', ...sizeExceeded(`the value has ${value.length} bytes`, 'valueBytesMax', limits) };
 }
 
-function sizeExceeded(
-  what: string,
-  limit: 'keyBytesMax' | 'valueBytesMax',
-  limits: ReplicaLimits,
-): Omit<Refusal, 'code'> {
+function sizeExceeded(what: string, limit: 'keyBytesMax' | 'valueBytesMax', limits: NodeLimits): Omit<Refusal, 'code'> {
   const details = { bytesMax: limits[limit], setting: `limits.${limit}` };
   return { detail: limitExceededMessage(what, limit, limits), details };
 }
 
 /** Formats the message for an exceeded limit: the actual value, the limit, and the node setting that raises it. */
-export function limitExceededMessage<Limit extends keyof ReplicaLimits>(
+export function limitExceededMessage<Limit extends keyof NodeLimits>(
   what: string,
   limit: Limit,
-  limits: Pick<ReplicaLimits, Limit>,
+  limits: Pick<NodeLimits, Limit>,
 ): string {
   return `${what}, the limit is ${limits[limit]}; to allow more, raise limits.${limit} on the nodes`;
 }
 
 /** `count` includes the conditions and the steps of both branches. */
-export function refusalOfTxnSize(count: number, limits: Pick<ReplicaLimits, 'txnOperationsMax'>): Refusal | null {
+export function refusalOfTxnSize(count: number, limits: Pick<NodeLimits, 'txnOperationsMax'>): Refusal | null {
   if (count <= limits.txnOperationsMax) return null;
   const detail = limitExceededMessage(`the transaction has ${count} operations`, 'txnOperationsMax', limits);
   return { code: 'TXN_TOO_LARGE', detail };

@@ -1,12 +1,12 @@
 import { restoreLimits, type RestoreOperation, type ValueChange } from '@skerry/api';
-import type { ReplicaLimits } from '../replica-api.ts';
+import type { NodeLimits } from '../core-api.ts';
 import { badRequest, refusalOfKey, type Refusal } from './refusals.ts';
 
 /** `refusalOfChange` validates one change, as for an update. */
 export function refusalOfRestore(
   { key, changes, mode, upload, limited }: RestoreOperation,
-  limits: ReplicaLimits,
-  refusalOfChange: (change: ValueChange, limits: ReplicaLimits) => Refusal | null,
+  limits: NodeLimits,
+  refusalOfChange: (change: ValueChange, limits: NodeLimits) => Refusal | null,
 ): Refusal | null {
   if (mode === 'stage' && upload === undefined) return badRequest('a staged part needs an upload');
   if (upload !== undefined && upload.part >= restoreLimits.partsMax)

@@ -11,7 +11,7 @@ import {
   refusalOfValue,
   type Refusal,
 } from './refusals.ts';
-import type { ReplicaLimits } from '../replica-api.ts';
+import type { NodeLimits } from '../core-api.ts';
 import { refusalOfPendingKeys } from './pending-keys.ts';
 import { refusalOfUpdateSteps } from './txn-steps.ts';
 import { refusalOfProgram } from './program.ts';
@@ -38,7 +38,7 @@ import { isVersion } from '../state/transactions/txn-layout.ts';
 export { limitExceededMessage, refusalOfLease, type Refusal };
 
 /** Validates an operation's fields against the limits. Returns the error, or null if the operation is valid. */
-export function refusalOf(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
+export function refusalOf(operation: Operation | ControlOperation, limits: NodeLimits): Refusal | null {
   return (
     ('message' in operation ? refusalOfMessage(operation.message) : null) ??
     refusalOfQuorumless(operation) ??
@@ -56,7 +56,7 @@ function refusalOfQuorumless(operation: Operation | ControlOperation): Refusal |
   return null;
 }
 
-function refusalOfFields(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
+function refusalOfFields(operation: Operation | ControlOperation, limits: NodeLimits): Refusal | null {
   switch (operation.kind) {
     case 'get':
     case 'purge':
@@ -113,10 +113,7 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
   }
 }
 
-function refusalOfWatch(
-  operation: Extract<ControlOperation, { kind: 'watch' }>,
-  limits: ReplicaLimits,
-): Refusal | null {
+function refusalOfWatch(operation: Extract<ControlOperation, { kind: 'watch' }>, limits: NodeLimits): Refusal | null {
   if (operation.whole !== undefined && !arePartsOf(operation, operation.whole.prefixes))
     return { code: 'BAD_REQUEST', detail: `a watch takes at most ${wholePrefixesMax} prefixes, all under its own` };
   if (operation.prefix)
@@ -128,7 +125,7 @@ function refusalOfWatch(
 
 function refusalOfRenewals(
   operation: Extract<ControlOperation, { kind: 'renewLeases' }>,
-  limits: ReplicaLimits,
+  limits: NodeLimits,
 ): Refusal | null {
   if (operation.leases.length > leasesPerRequestMax)
     return {
@@ -140,11 +137,11 @@ function refusalOfRenewals(
   );
 }
 
-function refusalOfLeaseUse({ key, lease }: { key: string; lease: string }, limits: ReplicaLimits): Refusal | null {
+function refusalOfLeaseUse({ key, lease }: { key: string; lease: string }, limits: NodeLimits): Refusal | null {
   return refusalOfLeaseKey(key, limits) ?? refusalOfLease(lease);
 }
 
-function refusalOfLeaseKey(key: string, limits: ReplicaLimits): Refusal | null {
+function refusalOfLeaseKey(key: string, limits: NodeLimits): Refusal | null {
   return key === noKey ? null : refusalOfKey(key, limits);
 }
 
@@ -159,7 +156,7 @@ const timeMsMax = 8.64e15;
 
 function refusalOfHistory(
   operation: Extract<Operation | ControlOperation, { kind: 'history' | 'range' | 'changes' }>,
-  limits: ReplicaLimits,
+  limits: NodeLimits,
 ): Refusal | null {
   if (operation.kind === 'changes' || (operation.kind === 'range' && operation.select !== undefined)) {
     const isKey = operation.end === undefined && !('prefix' in operation && operation.prefix);
@@ -184,7 +181,7 @@ function refusalOfHistory(
 
 function refusalOfList(
   operation: { readonly prefix: string; readonly after: string; readonly limit: number },
-  limits: ReplicaLimits,
+  limits: NodeLimits,
 ): Refusal | null {
   if (!isWellFormed(operation.prefix) || !isWellFormed(operation.after))
     return { code: 'KEY_NOT_UTF8', detail: 'prefix or after contains a lone surrogate' };
@@ -219,7 +216,7 @@ function regionProblem({
   return urls.map((url) => addressProblem('peerUrl', url, `region ${region}`)).find((one) => one !== null) ?? null;
 }
 
-function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: ReplicaLimits): Refusal | null {
+function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: NodeLimits): Refusal | null {
   const all: (TxnOperation | (typeof operation.compares)[number])[] = [
     ...operation.compares,
     ...operation.then,
@@ -243,7 +240,7 @@ function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: Re
   return refusalOfUpdateSteps(operation, (change) => refusalOfChange(change, limits));
 }
 
-function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | null {
+function refusalOfChange(change: ValueChange, limits: NodeLimits): Refusal | null {
   for (const [name, kind] of fieldsOf(change)) {
     const value: unknown = (change as unknown as Readonly<Record<string, unknown>>)[name];
     const min = minimums[kind];

@@ -13,7 +13,7 @@ import { decoded, encoded } from '../state/record.ts';
 import { raftKeys, versionKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { announcementLayout } from '../messages/announcement.ts';
-import type { ReplicaOptions } from '../replica-api.ts';
+import type { CoreOptions } from '../core-api.ts';
 
 /**
  * Tracks the versions of this node's region. It stores the cluster version and the lineage outside the
@@ -38,7 +38,7 @@ export class Versions {
   /** The lineages that the connected peers have reported. */
   readonly #peerLineages: Map<NodeId, Release> = new Map();
 
-  constructor({ node, bootstrap, initialRelease = currentRelease }: ReplicaOptions, store: StagedStore) {
+  constructor({ node, bootstrap, initialRelease = currentRelease }: CoreOptions, store: StagedStore) {
     this.#store = store;
     this.#ownNode = node;
     const stored = decoded(announcementLayout, store.get(versionKey));

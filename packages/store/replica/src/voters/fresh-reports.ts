@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { CatchUpWait, MissingRegions, RegionReports } from '../admin/region-reports.ts';
 import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import { covers, positionsOf } from './position-reports.ts';
 import type { PositionRounds } from './rounds.ts';
@@ -25,13 +25,13 @@ interface FreshReportsParts {
  * read.
  */
 export class FreshReports implements RegionReports {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: FreshReportsParts;
   /** By the number of their request. A report with that number was made after the wait began. */
   readonly #polls: Map<number, Poll> = new Map();
 
-  constructor(turn: Turn, parts: FreshReportsParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: FreshReportsParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -42,7 +42,7 @@ export class FreshReports implements RegionReports {
   /** The other regions that are not evicted here, including those that only the settings or another region name. */
   get regions(): RegionId[] {
     const { regionState } = this.#parts.view.firstPartition;
-    const { regionVersions, options } = this.#turn;
+    const { regionVersions, options } = this.#nodeContext;
     const known = regionState.otherRegions({ withEvicted: false });
     const named = known.flatMap((region) => regionVersions.of(region)?.roster?.regions ?? []);
     return [...new Set([...known, ...named])].filter(
@@ -51,7 +51,7 @@ export class FreshReports implements RegionReports {
   }
 
   begin(wait: CatchUpWait): void {
-    const untilMs = this.#turn.now.monoMs + wait.timeoutMs;
+    const untilMs = this.#nodeContext.now.monoMs + wait.timeoutMs;
     this.#polls.set(this.#parts.rounds.takeNumber(), { ...wait, untilMs, reports: new Map(), askedMs: -Infinity });
   }
 
@@ -67,7 +67,7 @@ export class FreshReports implements RegionReports {
   }
 
   tick(): void {
-    const { now, options, slices } = this.#turn;
+    const { now, options, slices } = this.#nodeContext;
     const { view, messenger } = this.#parts;
     for (const [round, poll] of this.#polls) {
       const missing = this.#missingIn(poll);
@@ -88,7 +88,7 @@ export class FreshReports implements RegionReports {
   }
 
   #missingIn({ reports }: Poll): MissingRegions {
-    const regions = [this.#turn.options.region, ...this.regions];
+    const regions = [this.#nodeContext.options.region, ...this.regions];
     const applied = positionsOf(this.#parts.view.firstPartition);
     return {
       silent: regions.filter((region) => !reports.has(region)),

@@ -1,7 +1,7 @@
 import { partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame, partitionOfFrame, tryDecodeLinkFrame, type VoterMessage } from '../regions/link-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 
 /** A message with its sender, and the number of the hash range that it is about (see `numberOf`). */
 export interface Delivery<Message extends VoterMessage = VoterMessage> {
@@ -15,13 +15,13 @@ export interface Delivery<Message extends VoterMessage = VoterMessage> {
  * report to the node that requested it, and a voter record to every node. Messages may be lost.
  */
 export class VoterMessenger {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #places: Places;
   readonly #deliver: (delivery: Delivery) => void;
   #malformedCount = 0;
 
-  constructor(turn: Turn, places: Places, deliver: (delivery: Delivery) => void) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, places: Places, deliver: (delivery: Delivery) => void) {
+    this.#nodeContext = nodeContext;
     this.#places = places;
     this.#deliver = deliver;
   }
@@ -31,8 +31,9 @@ export class VoterMessenger {
   }
 
   send(to: RegionId, slice: PartitionId, message: VoterMessage): void {
-    if (to === this.#turn.options.region) this.#route({ from: to, slice, message });
-    else if (this.#turn.regionVersions.isLinked(to)) this.#turn.link.send(to, encodeLinkFrame(slice, message));
+    if (to === this.#nodeContext.options.region) this.#route({ from: to, slice, message });
+    else if (this.#nodeContext.regionVersions.isLinked(to))
+      this.#nodeContext.link.send(to, encodeLinkFrame(slice, message));
   }
 
   /**
@@ -40,7 +41,7 @@ export class VoterMessenger {
    * as the recipient.
    */
   receive(from: RegionId, frame: Uint8Array, isRelayed: boolean): void {
-    if (!this.#turn.regionVersions.isLinked(from)) return;
+    if (!this.#nodeContext.regionVersions.isLinked(from)) return;
     const message = tryDecodeLinkFrame(frame) as VoterMessage | null;
     if (message === null) return void this.#malformedCount++;
     const delivery = { from, slice: partitionOfFrame(frame) as PartitionId, message };
@@ -49,18 +50,24 @@ export class VoterMessenger {
   }
 
   #route(delivery: Delivery): void {
-    const { options, connected } = this.#turn;
+    const { options, connected } = this.#nodeContext;
     for (const node of this.#recipients(delivery)) {
       if (node === options.node) this.#deliver(delivery);
       else if (connected.has(node)) {
         const frame = encodeLinkFrame(delivery.slice, delivery.message);
-        this.#turn.send(node, { kind: 'relay', partition: partitionId(0), region: delivery.from, frame, note: true });
+        this.#nodeContext.send(node, {
+          kind: 'relay',
+          partition: partitionId(0),
+          region: delivery.from,
+          frame,
+          note: true,
+        });
       }
     }
   }
 
   #recipients({ slice, message }: Delivery): readonly NodeId[] {
-    const { slices, options, connected } = this.#turn;
+    const { slices, options, connected } = this.#nodeContext;
     if (message.kind === 'voters') return [options.node, ...connected];
     if (message.kind === 'positions') return [message.node];
     const id = slices.idOf(slice);

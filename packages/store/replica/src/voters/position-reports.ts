@@ -1,8 +1,8 @@
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { countsAsVoter, voterIn } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import type { VoterView } from './voter-view.ts';
@@ -22,12 +22,12 @@ const waitMsMax = 1_000;
 const confirmMsMax = 10_000;
 
 interface PositionReportsParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly view: VoterView;
   readonly messenger: VoterMessenger;
 }
 
-export function positionsOf({ state }: Partition): LogPosition[] {
+export function positionsOf({ state }: Replica): LogPosition[] {
   return Array.from(state.header.origins, ([origin, { region, applied: received }]) => ({
     origin,
     region,
@@ -49,14 +49,14 @@ export function covers(positions: readonly LogPosition[], wanted: readonly LogPo
  * them.
  */
 export class PositionReports {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: PositionReportsParts;
   #waiting: { readonly ask: PositionsRequest; readonly untilMs: number }[] = [];
   /** True if a read was queued, so that a partition must be flushed to start it. */
   isBehind = false;
 
-  constructor(turn: Turn, parts: PositionReportsParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: PositionReportsParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -65,27 +65,28 @@ export class PositionReports {
   }
 
   receive(ask: PositionsRequest): void {
-    const partition = this.#partitionOf(ask);
-    if (partition === null) return;
-    partition.links.hurry();
-    if (this.#hasReached(partition, ask)) this.#report(partition, ask);
-    else if (this.#waiting.length < waitingMax) this.#waiting.push({ ask, untilMs: this.#turn.now.monoMs + waitMsMax });
+    const replica = this.#partitionOf(ask);
+    if (replica === null) return;
+    replica.links.hurry();
+    if (this.#hasReached(replica, ask)) this.#report(replica, ask);
+    else if (this.#waiting.length < waitingMax)
+      this.#waiting.push({ ask, untilMs: this.#nodeContext.now.monoMs + waitMsMax });
   }
 
   /** Runs after the partitions have applied the turn's entries. */
   flush(): void {
     if (this.#waiting.length === 0) return;
     for (const waiting of this.#waiting.splice(0)) {
-      const partition = this.#partitionOf(waiting.ask);
-      if (partition === null) continue;
-      if (this.#hasReached(partition, waiting.ask) || this.#turn.now.monoMs >= waiting.untilMs)
-        this.#report(partition, waiting.ask);
+      const replica = this.#partitionOf(waiting.ask);
+      if (replica === null) continue;
+      if (this.#hasReached(replica, waiting.ask) || this.#nodeContext.now.monoMs >= waiting.untilMs)
+        this.#report(replica, waiting.ask);
       else this.#waiting.push(waiting);
     }
   }
 
-  #hasReached(partition: Partition, { message }: PositionsRequest): boolean {
-    return this.#parts.view.set.version >= message.version && covers(positionsOf(partition), message.after);
+  #hasReached(replica: Replica, { message }: PositionsRequest): boolean {
+    return this.#parts.view.set.version >= message.version && covers(positionsOf(replica), message.after);
   }
 
   /**
@@ -93,22 +94,21 @@ export class PositionReports {
    * positions, or a new voter could report positions from before it caught up. The region confirms its set version
    * afterwards, so a write that it acknowledges under one version is in every report that it makes under the next.
    */
-  #report(partition: Partition, ask: PositionsRequest): void {
+  #report(replica: Replica, ask: PositionsRequest): void {
     const { view, messenger } = this.#parts;
     const { from, slice, message } = ask;
-    const { region } = this.#turn.options;
+    const { region } = this.#nodeContext.options;
     const { own } = view;
     // A non-voter has nothing to catch up with. Only a wait that includes non-voters uses its report.
     const isReady = voterIn(own.set, region) === undefined || countsAsVoter(region, own);
-    const counts = own.set.version === message.version && isReady && !partition.proposals.isLogRestored;
-    const untilMs = this.#turn.now.monoMs + confirmMsMax;
-    const isOpen = (): boolean => this.#turn.now.monoMs < untilMs && linkNumberOf(partition) === slice;
+    const counts = own.set.version === message.version && isReady && !replica.proposals.isLogRestored;
+    const untilMs = this.#nodeContext.now.monoMs + confirmMsMax;
+    const isOpen = (): boolean => this.#nodeContext.now.monoMs < untilMs && linkNumberOf(replica) === slice;
     const run = (): void => {
       const { node, round, purpose } = message;
       // A retired log is reported only to a region that asks for it.
-      const positions = positionsOf(partition).filter(
-        ({ origin }) =>
-          !isRetired(partition.state.header, origin) || message.after.some((one) => one.origin === origin),
+      const positions = positionsOf(replica).filter(
+        ({ origin }) => !isRetired(replica.state.header, origin) || message.after.some((one) => one.origin === origin),
       );
       const report = { kind: 'positions', node, round, purpose, counts, positions } as const;
       const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });
@@ -121,12 +121,12 @@ export class PositionReports {
     // The caller of a transaction receives its response before all partitions have logged their parts, so wait for
     // those parts.
     const awaitsTransactions = message.purpose === 'transaction' || message.purpose === 'everything';
-    partition.lockedKeyReads.whenReadable(() => awaitsTransactions, { run, isOpen });
+    replica.lockedKeyReads.whenReadable(() => awaitsTransactions, { run, isOpen });
     this.isBehind = true;
   }
 
-  #partitionOf({ slice }: PositionsRequest): Partition | null {
-    const partition = this.#parts.partitions[this.#turn.slices.idOf(slice) ?? -1];
-    return partition?.isLeader === true && linkNumberOf(partition) === slice ? partition : null;
+  #partitionOf({ slice }: PositionsRequest): Replica | null {
+    const replica = this.#parts.replicas[this.#nodeContext.slices.idOf(slice) ?? -1];
+    return replica?.isLeader === true && linkNumberOf(replica) === slice ? replica : null;
   }
 }

@@ -1,10 +1,10 @@
 import type { PartitionId, RegionId } from '@skerry/base';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { LogPosition, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
 import { firstRequestNumber } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { compareSets } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import { covers, positionsOf } from './position-reports.ts';
@@ -54,7 +54,7 @@ interface RoundGroup {
 }
 
 interface RoundsParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
   readonly view: VoterView;
   readonly messenger: VoterMessenger;
@@ -66,7 +66,7 @@ interface RoundsParts {
  * partition.
  */
 export class PositionRounds {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: RoundsParts;
   readonly #waits: Map<RegionWait, readonly Round[]> = new Map();
   readonly #groups: Map<string, RoundGroup> = new Map();
@@ -79,8 +79,8 @@ export class PositionRounds {
   /** True if `flush` has work to do. */
   isBehind = false;
 
-  constructor(turn: Turn, parts: RoundsParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: RoundsParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -95,8 +95,8 @@ export class PositionRounds {
 
   /** Starts a wait. `onDone` is called at most once, and never synchronously. */
   begin(wait: RegionWait): void {
-    const { slices } = this.#turn;
-    if (this.#nextNumber === 0) this.#nextNumber = firstRequestNumber(this.#turn);
+    const { slices } = this.#nodeContext;
+    if (this.#nextNumber === 0) this.#nextNumber = firstRequestNumber(this.#nodeContext);
     const partitions = wait.keys === null ? slices.all() : new Set(wait.keys.map((key) => slices.partitionOf(key)));
     const rounds = Array.from(partitions, (partition) => this.#nextRound(partition, wait.kind));
     for (const round of rounds) round.waits.add(wait);
@@ -106,7 +106,7 @@ export class PositionRounds {
 
   /** Reserves a number for a position request that belongs to no round. */
   takeNumber(): number {
-    if (this.#nextNumber === 0) this.#nextNumber = firstRequestNumber(this.#turn);
+    if (this.#nextNumber === 0) this.#nextNumber = firstRequestNumber(this.#nodeContext);
     return this.#nextNumber++;
   }
 
@@ -122,7 +122,7 @@ export class PositionRounds {
     if (group === undefined || message.round < group.firstNumber || message.round >= this.#nextNumber) return;
     // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
-    const isOwn = from === this.#turn.options.region;
+    const isOwn = from === this.#nodeContext.options.region;
     // `counts` means that the sender is not a voter that must still catch up. It confirms a write by reaching `target`,
     // and a read by reporting positions that this region then applies.
     for (const round of group.rounds) {
@@ -159,7 +159,7 @@ export class PositionRounds {
   tick(): void {
     if (this.#groups.size === 0) return;
     this.#restartIfChanged();
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     for (const [name, group] of this.#groups) {
       if (now.monoMs - group.retriedMs >= options.timing.linkHeartbeatMs) {
         group.retriedMs = now.monoMs;
@@ -174,7 +174,7 @@ export class PositionRounds {
   }
 
   #nextRound(partition: PartitionId, purpose: RoundPurpose): Round {
-    const slice = this.#turn.slices.numberOf(partition);
+    const slice = this.#nodeContext.slices.numberOf(partition);
     const name = `${slice} ${purpose}`;
     const group = this.#groups.get(name) ?? {
       partition,
@@ -184,7 +184,7 @@ export class PositionRounds {
       rounds: [],
       mustAskOwn: true,
       mustAskOthers: false,
-      retriedMs: this.#turn.now.monoMs,
+      retriedMs: this.#nodeContext.now.monoMs,
     };
     this.#groups.set(name, group);
     group.mustAskOwn = true;
@@ -206,7 +206,7 @@ export class PositionRounds {
   /** Confirmations count under one voter set only, and a split changes which partitions must confirm. */
   #restartIfChanged(): void {
     const { set } = this.#parts.view;
-    const { slices } = this.#turn;
+    const { slices } = this.#nodeContext;
     const partitionCount = slices.isSplit ? slices.all().length : slices.count;
     const before = this.#basis;
     if (before?.partitionCount === partitionCount && (before.set === set || compareSets(before.set, set) === 0)) return;
@@ -219,7 +219,7 @@ export class PositionRounds {
 
   #ask(group: RoundGroup): void {
     const { view, messenger } = this.#parts;
-    const { region: own, node } = this.#turn.options;
+    const { region: own, node } = this.#nodeContext.options;
     const { slice, purpose, mustAskOwn, mustAskOthers } = group;
     group.mustAskOwn = group.mustAskOthers = false;
     const { version } = view.set;
@@ -244,7 +244,7 @@ export class PositionRounds {
   }
 
   #onOwnReport(group: RoundGroup, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
-    const { region } = this.#turn.options;
+    const { region } = this.#nodeContext.options;
     if (group.purpose !== 'read' && round.target === null) {
       round.target = report.positions.filter((one) => group.purpose === 'everything' || one.region === region);
       group.mustAskOthers = this.isBehind = true;
@@ -255,9 +255,9 @@ export class PositionRounds {
   }
 
   #confirmAppliedHere(group: RoundGroup): void {
-    const partition = this.#parts.partitions[group.partition];
-    if (partition === undefined || this.#parts.places.isRemote(group.partition)) return;
-    if (group.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(group, positionsOf(partition));
+    const replica = this.#parts.replicas[group.partition];
+    if (replica === undefined || this.#parts.places.isRemote(group.partition)) return;
+    if (group.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(group, positionsOf(replica));
   }
 
   /**

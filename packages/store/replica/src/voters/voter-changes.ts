@@ -1,7 +1,7 @@
 import { equalBytes, partitionId, type RegionId } from '@skerry/base';
 import { stampZero } from '@skerry/crdt';
 import { noVoterRecord, voterRecordLayout, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
 import type { VoterMessenger } from './messenger.ts';
 import type { PositionRounds } from './rounds.ts';
@@ -48,13 +48,13 @@ interface LeaderState {
  * regions. The record is the region's Paxos state for the set of voting regions; see `agreement.ts`.
  */
 export class VoterChanges {
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #parts: VoterChangesParts;
   #leader: LeaderState | null = null;
   #steppedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: Turn, parts: VoterChangesParts) {
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, parts: VoterChangesParts) {
+    this.#nodeContext = nodeContext;
     this.#parts = parts;
   }
 
@@ -67,7 +67,7 @@ export class VoterChanges {
   }
 
   tick(): void {
-    const { monoMs } = this.#turn.now;
+    const { monoMs } = this.#nodeContext.now;
     if (monoMs - this.#steppedMs < stepEveryMs) return;
     this.#steppedMs = monoMs;
     const { view } = this.#parts;
@@ -90,13 +90,13 @@ export class VoterChanges {
   #isResting({ rest, imposed, rememberedBy }: LeaderState): boolean {
     const { view } = this.#parts;
     if (view.takeHasNews() || rest === null || imposed !== null || rememberedBy !== null) return false;
-    return rest.applied === view.firstPartition.state.applied && this.#turn.now.monoMs < rest.untilMs;
+    return rest.applied === view.firstPartition.state.applied && this.#nodeContext.now.monoMs < rest.untilMs;
   }
 
   /** A step compares the records of all regions, which is too costly for an idle node. Only ballots and catching up need a timer. */
   #restIfSettled(own: VoterRecord, leader: LeaderState): void {
     const { view } = this.#parts;
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const isVoter = voterIn(own.set, options.region) !== undefined;
     if (isVoter && (own.aged < own.set.version || view.wantedVoters() !== null)) return;
     const sinceMs = view.otherRegions.length === 0 ? now.monoMs : leader.sentMs;
@@ -106,7 +106,7 @@ export class VoterChanges {
   /** Returns true while roles wait for their commit. No step may act on the outdated ones. */
   #proposeRoles(leader: LeaderState): boolean {
     const { firstPartition, roles } = this.#parts.view;
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const uncommitted = roles.uncommitted();
     if (uncommitted.size === 0) return false;
     const { applied } = firstPartition.state;
@@ -126,7 +126,7 @@ export class VoterChanges {
     const { rememberedBy: region } = leader;
     leader.rememberedBy = null;
     const { own, otherRegions } = view;
-    if (region === null || region === this.#turn.options.region || otherRegions.includes(region)) return false;
+    if (region === null || region === this.#nodeContext.options.region || otherRegions.includes(region)) return false;
     // With the zero timestamp, any entry for that region that arrives from another region wins over this one.
     const added = { kind: 'regionSet', region, urls: [], nodes: null, evicted: false, changedAt: stampZero } as const;
     const withdrawn = { ...noVoterRecord, origin: own.origin, incarnation: own.incarnation };
@@ -165,7 +165,7 @@ export class VoterChanges {
 
   #nextRecord(own: VoterRecord, leader: LeaderState): VoterRecord {
     const { view } = this.#parts;
-    const { now, options, liveness } = this.#turn;
+    const { now, options, liveness } = this.#nodeContext;
     const { region } = options;
     const imposedSet = this.#setWithoutBallot(own, leader);
     if (imposedSet !== null) return adopt(own, imposedSet);
@@ -201,7 +201,7 @@ export class VoterChanges {
       const founders = isSoleRegion ? null : view.founders();
       return founders !== null && view.dissenters(founders).length === 0 ? { version: 1, voters: founders } : null;
     }
-    const self = voterIn(own.set, this.#turn.options.region);
+    const self = voterIn(own.set, this.#nodeContext.options.region);
     if (!isSoleRegion || voters.length > 1 || self === undefined || self.incarnation === own.incarnation) return null;
     const successor = { ...self, incarnation: own.incarnation, since: version + 1, isRebuilt: true };
     return { version: version + 1, voters: [successor] };
@@ -223,7 +223,7 @@ export class VoterChanges {
    * Under each new set, a voter first reads all partitions from a majority, and then waits for the longest lock TTL.
    */
   #catchUp(own: VoterRecord, leader: LeaderState): VoterRecord {
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const { set } = own;
     if (voterIn(set, options.region)?.incarnation !== own.incarnation || own.aged >= set.version) return own;
     if (leader.catchUp === null || compareSets(leader.catchUp.set, set) !== 0) {
@@ -238,7 +238,7 @@ export class VoterChanges {
         keys: null,
         quorum: () => quorum,
         isOpen: () => catchUp.doneMs === null && isCurrent(),
-        onDone: () => (catchUp.doneMs = this.#turn.now.monoMs),
+        onDone: () => (catchUp.doneMs = this.#nodeContext.now.monoMs),
       });
     }
     const { doneMs } = leader.catchUp;
@@ -249,7 +249,7 @@ export class VoterChanges {
 
   #broadcast(own: VoterRecord, leader: LeaderState): void {
     const { view, messenger } = this.#parts;
-    const { now, options } = this.#turn;
+    const { now, options } = this.#nodeContext;
     const recipients = view.otherRegions;
     if (recipients.length === 0) return;
     const record = own.set.version > 0 ? own : { ...own, set: { version: 0, voters: own.accepted?.voters ?? [] } };

@@ -1,10 +1,10 @@
 import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { RegionCount, VotersAnswer } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
 import { electorateOf, quorumOf, type Electorate, type Quorum } from './quorums.ts';
 import { Roles } from './roles.ts';
@@ -36,8 +36,8 @@ interface ReceivedRecord {
  */
 export class VoterView {
   readonly roles: Roles;
-  readonly #turn: Turn;
-  readonly #partitions: readonly Partition[];
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
   readonly #received: Map<RegionId, ReceivedRecord> = new Map();
   #announced: { readonly value: VoterView['announced']; readonly set: VoterSet; readonly isAlone: boolean } | null =
     null;
@@ -46,15 +46,15 @@ export class VoterView {
   readonly #noticed: Map<RegionId, { readonly record: VoterRecord | undefined; readonly roles: object | undefined }> =
     new Map();
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
-    this.#turn = turn;
-    this.#partitions = partitions;
-    this.roles = new Roles(partitions);
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
+    this.roles = new Roles(replicas);
   }
 
   /** Partition 0, which every node hosts. */
-  get firstPartition(): Partition {
-    return this.#partitions[0] as Partition;
+  get firstPartition(): Replica {
+    return this.#replicas[0] as Replica;
   }
 
   get stored(): VoterRecord {
@@ -68,7 +68,7 @@ export class VoterView {
   get own(): VoterRecord {
     const { stored } = this;
     const current = this.firstPartition.state.header.origin;
-    const origin = this.#turn.restored.isRestoredLog(current) ? unknownIncarnation : current;
+    const origin = this.#nodeContext.restored.isRestoredLog(current) ? unknownIncarnation : current;
     return stored.origin === origin ? stored : { ...noVoterRecord, origin, incarnation: origin, set: stored.set };
   }
 
@@ -89,7 +89,7 @@ export class VoterView {
 
   quorumOf(regions: RegionCount): Quorum {
     const { heartbeats } = this.firstPartition.links;
-    const isUp = (region: RegionId): boolean => region === this.#turn.options.region || heartbeats.isUp(region);
+    const isUp = (region: RegionId): boolean => region === this.#nodeContext.options.region || heartbeats.isUp(region);
     return quorumOf(regions, this.electorate, isUp);
   }
 
@@ -107,7 +107,7 @@ export class VoterView {
     const isAlone = this.#isAlone;
     const known = this.#announced;
     if (known?.set === set && known.isAlone === isAlone) return known.value;
-    const regions = isAlone ? [this.#turn.options.region] : set.voters.map(({ region }) => region);
+    const regions = isAlone ? [this.#nodeContext.options.region] : set.voters.map(({ region }) => region);
     const isSame = known?.value.version === set.version && known.value.regions.join() === regions.join();
     this.#announced = { value: isSame ? known.value : { version: set.version, regions }, set, isAlone };
     return this.#announced.value;
@@ -115,7 +115,7 @@ export class VoterView {
 
   receive(from: RegionId, record: VoterRecord): void {
     if (this.firstPartition.state.header.regions.has(from))
-      this.#received.set(from, { record, atMs: this.#turn.now.monoMs });
+      this.#received.set(from, { record, atMs: this.#nodeContext.now.monoMs });
   }
 
   /** The records that other regions have sent recently. */
@@ -144,10 +144,10 @@ export class VoterView {
   }
 
   #recentOf(region: RegionId): VoterRecord | undefined {
-    const { liveness, options } = this.#turn;
+    const { liveness, options } = this.#nodeContext;
     const latest = this.#latestOf(region);
     const ageMsMax = liveness.silenceMs(region, missedRecordsMax * options.timing.linkRetryMs);
-    return latest !== undefined && this.#turn.now.monoMs - latest.atMs <= ageMsMax ? latest.record : undefined;
+    return latest !== undefined && this.#nodeContext.now.monoMs - latest.atMs <= ageMsMax ? latest.record : undefined;
   }
 
   /** The record that arrived last from the region, in a message of its own or with a beat. */
@@ -156,12 +156,12 @@ export class VoterView {
     const copy = this.firstPartition.links.beats.copies.of(region);
     const record = copy?.items.voters;
     if (copy === null || record === undefined || copy.atMs <= (sent?.atMs ?? -Infinity)) return sent;
-    return this.#turn.regionVersions.isLinked(region) ? { record, atMs: copy.atMs } : sent;
+    return this.#nodeContext.regionVersions.isLinked(region) ? { record, atMs: copy.atMs } : sent;
   }
 
   /** The incarnation of a reachable region, or null if it is unknown. */
   incarnationOf(region: RegionId): ReplicaId | null {
-    const record = region === this.#turn.options.region ? this.own : this.#recentOf(region);
+    const record = region === this.#nodeContext.options.region ? this.own : this.#recentOf(region);
     const incarnation = record?.incarnation ?? unknownIncarnation;
     return incarnation === unknownIncarnation ? null : incarnation;
   }
@@ -172,7 +172,7 @@ export class VoterView {
    */
   founders(): Voter[] | null {
     const isKnown = (region: RegionId): boolean => this.incarnationOf(region) !== null;
-    if (this.roles.isOwnUnrecorded || !isKnown(this.#turn.options.region) || !this.otherRegions.every(isKnown))
+    if (this.roles.isOwnUnrecorded || !isKnown(this.#nodeContext.options.region) || !this.otherRegions.every(isKnown))
       return null;
     const founders = this.#asFounders(this.#intendedFounders(), []);
     return founders.length === 0 ? null : founders;
@@ -224,7 +224,7 @@ export class VoterView {
    */
   forcedSet(region: RegionId, isVoting: boolean): VoterSet {
     const { set } = this;
-    const self = this.#turn.options.region;
+    const self = this.#nodeContext.options.region;
     const intended = this.#activeRegions().filter((one) => this.roles.shouldVote(one));
     const regions = new Set([...(set.version > 0 ? this.electorate.voters : intended), region]);
     if (!isVoting) regions.delete(region);
@@ -239,7 +239,7 @@ export class VoterView {
 
   status(): VotersAnswer {
     const { own, set } = this;
-    const { region: self, timing } = this.#turn.options;
+    const { region: self, timing } = this.#nodeContext.options;
     const voters = set.voters.map((voter) => ({ region: voter.region, counts: this.#counts(voter) }));
     const isAlone = this.#isAlone;
     return {
@@ -281,7 +281,7 @@ export class VoterView {
       });
     for (const region of this.#activeRegions()) {
       if (voterIn(set, region) !== undefined || !this.roles.shouldVote(region)) continue;
-      const isConnected = region === this.#turn.options.region || this.#recentOf(region) !== undefined;
+      const isConnected = region === this.#nodeContext.options.region || this.#recentOf(region) !== undefined;
       const obstacle = noMajority ?? (lagging === undefined ? interval : `${lagging} must catch up first`);
       reasons.push({ region, text: 'does not vote yet: ', obstacle: isConnected ? obstacle : 'it is not connected' });
     }
@@ -291,7 +291,7 @@ export class VoterView {
 
   /** True if the voter is known to have caught up. It need not be reachable. */
   #counts({ region, since }: Voter): boolean {
-    const record = region === this.#turn.options.region ? this.own : this.#latestOf(region)?.record;
+    const record = region === this.#nodeContext.options.region ? this.own : this.#latestOf(region)?.record;
     return record === undefined ? since === 0 : countsAsVoter(region, record, this.set);
   }
 
@@ -304,7 +304,7 @@ export class VoterView {
 
   /** How many of these voters are reachable and count. */
   #workingCount(voters: readonly Voter[]): number {
-    const records = this.recentRecords().set(this.#turn.options.region, this.own);
+    const records = this.recentRecords().set(this.#nodeContext.options.region, this.own);
     return [...records].filter(([region, record]) => countsAsVoter(region, record, { ...this.set, voters })).length;
   }
 
@@ -318,16 +318,20 @@ export class VoterView {
 
   /** True for a sole region that has recorded no set yet, and will be its only voter. */
   get #isAlone(): boolean {
-    return this.set.version === 0 && this.otherRegions.length === 0 && this.roles.shouldVote(this.#turn.options.region);
+    return (
+      this.set.version === 0 &&
+      this.otherRegions.length === 0 &&
+      this.roles.shouldVote(this.#nodeContext.options.region)
+    );
   }
 
   #intendedFounders(): RegionId[] {
-    return [this.#turn.options.region, ...this.otherRegions].filter((region) => this.roles.shouldVote(region));
+    return [this.#nodeContext.options.region, ...this.otherRegions].filter((region) => this.roles.shouldVote(region));
   }
 
   /** All regions that are not evicted, this one included. */
   #activeRegions(): RegionId[] {
-    return [this.#turn.options.region, ...this.otherRegions.filter((region) => !this.#isEvicted(region))];
+    return [this.#nodeContext.options.region, ...this.otherRegions.filter((region) => !this.#isEvicted(region))];
   }
 
   get #derived(): Derived {

@@ -1,11 +1,11 @@
 import { partitionId, type RegionId } from '@skerry/base';
 import type { ControlOperation, VotersAnswer } from '@skerry/api';
-import type { Partition } from '../partition.ts';
+import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import { changeTimedOut, errorAnswer } from '../writes/answers.ts';
 import { compareSets } from './agreement.ts';
 import { FreshReports } from './fresh-reports.ts';
@@ -22,7 +22,7 @@ type ForcedChange = Extract<VotersOperation, { kind: 'forceVoters' }>;
 const imposeEveryMs = 100;
 
 interface VotingRegionsParts {
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly places: Places;
 }
 
@@ -32,21 +32,21 @@ export class VotingRegions {
   readonly view: VoterView;
   readonly rounds: PositionRounds;
   readonly freshReports: FreshReports;
-  readonly #turn: Turn;
+  readonly #nodeContext: NodeContext;
   readonly #reports: PositionReports;
   readonly #changes: VoterChanges;
 
-  constructor(turn: Turn, { partitions, places }: VotingRegionsParts) {
-    const view = new VoterView(turn, partitions);
-    const messenger = new VoterMessenger(turn, places, (delivery) => this.#deliver(delivery));
-    const rounds = new PositionRounds(turn, { partitions, places, view, messenger });
-    this.#turn = turn;
+  constructor(nodeContext: NodeContext, { replicas, places }: VotingRegionsParts) {
+    const view = new VoterView(nodeContext, replicas);
+    const messenger = new VoterMessenger(nodeContext, places, (delivery) => this.#deliver(delivery));
+    const rounds = new PositionRounds(nodeContext, { replicas, places, view, messenger });
+    this.#nodeContext = nodeContext;
     this.view = view;
     this.messenger = messenger;
     this.rounds = rounds;
-    this.freshReports = new FreshReports(turn, { view, messenger, rounds });
-    this.#reports = new PositionReports(turn, { partitions, view, messenger });
-    this.#changes = new VoterChanges(turn, { view, rounds, messenger });
+    this.freshReports = new FreshReports(nodeContext, { view, messenger, rounds });
+    this.#reports = new PositionReports(nodeContext, { replicas, view, messenger });
+    this.#changes = new VoterChanges(nodeContext, { view, rounds, messenger });
   }
 
   get openCount(): number {
@@ -75,7 +75,7 @@ export class VotingRegions {
       this.#force(operation, responder);
     }
     if (timeoutMs !== null)
-      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
+      this.#nodeContext.atDeadline(this.#nodeContext.now.monoMs + timeoutMs, isOpen, () =>
         answer(operation.kind === 'voters' ? errorAnswer('NO_LEADER', 'partition 0 has no quorum') : changeTimedOut),
       );
     return null;
@@ -88,8 +88,8 @@ export class VotingRegions {
   rememberedBy(region: RegionId): void {
     const { isLeader, leader } = this.view.firstPartition;
     if (isLeader) this.rejoin(region);
-    else if (leader !== null && this.#turn.connected.has(leader))
-      this.#turn.send(leader, { kind: 'rememberedBy', region });
+    else if (leader !== null && this.#nodeContext.connected.has(leader))
+      this.#nodeContext.send(leader, { kind: 'rememberedBy', region });
   }
 
   rejoin(region: RegionId): void {
@@ -126,18 +126,18 @@ export class VotingRegions {
       this.freshReports.receive({ from, slice, message });
     }
     // A record from this region is a node's request to adopt a set without a ballot.
-    else if (from === this.#turn.options.region) this.#changes.impose(message.record.set);
+    else if (from === this.#nodeContext.options.region) this.#changes.impose(message.record.set);
     else this.view.receive(from, message.record);
   }
 
   #impose(set: VoterSet): void {
     const record = { ...noVoterRecord, set };
-    this.messenger.send(this.#turn.options.region, partitionId(0), { kind: 'voters', record });
+    this.messenger.send(this.#nodeContext.options.region, partitionId(0), { kind: 'voters', record });
   }
 
   #refusalOf({ region, voting }: ForcedChange): Refusal | null {
     const { view } = this;
-    const isOwn = region === this.#turn.options.region;
+    const isOwn = region === this.#nodeContext.options.region;
     if (!isOwn && !view.otherRegions.includes(region))
       return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
     if (isOwn && !voting && view.roles.shouldVote(region))
@@ -160,7 +160,7 @@ export class VotingRegions {
       if (set !== null && compareSets(view.set, set) === 0) return responder.answer({ kind: 'done' });
       if (set === null || view.set.version >= set.version) set = view.forcedSet(region, voting);
       this.#impose(set);
-      this.#turn.at(this.#turn.now.monoMs + imposeEveryMs, step);
+      this.#nodeContext.at(this.#nodeContext.now.monoMs + imposeEveryMs, step);
     };
     view.firstPartition.linearize({ isOpen: responder.isOpen, serve: step });
   }

@@ -14,7 +14,7 @@ import type {
 import { hasSmallView } from '@skerry/api';
 import { isTake } from '../state/transactions/takes.ts';
 import { resultKeyOf } from '../state/result.ts';
-import type { KeyedAnswer } from '../replica-api.ts';
+import type { KeyedAnswer } from '../core-api.ts';
 import { viewOf, deadlineField } from '../state/values/view.ts';
 import type { WriteOutcome } from './waiting-writes.ts';
 

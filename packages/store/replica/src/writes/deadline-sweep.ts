@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { ReportedTime } from '../regions/reports.ts';
 import type { Command } from '../state/command.ts';
 import { deadlineCommands } from '../state/commands/deadlines.ts';
@@ -16,7 +16,7 @@ const deferralMsMax = 10_000;
 
 /** Runs on the leader, and proposes the commands that publish expiries, and that later delete the expired values. */
 export class DeadlineSweep {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #reportedTime: (region: RegionId) => ReportedTime | null;
   /** The commands that this leader has proposed and not applied. */
   #inFlightCount = 0;
@@ -31,22 +31,22 @@ export class DeadlineSweep {
   /** A pause as long as the last round follows it, which leaves half of the time to clients. */
   #restUntilMs = 0;
 
-  constructor(partition: PartitionCore, reportedTime: (region: RegionId) => ReportedTime | null) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, reportedTime: (region: RegionId) => ReportedTime | null) {
+    this.#replica = replica;
     this.#reportedTime = reportedTime;
   }
 
   /** The time until the next expiry. It is negative by as much as expiry events lag. */
   get dueInMs(): number {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     if (state.header.expiry === undefined) return Number.POSITIVE_INFINITY;
-    const nowMs = turn.clocks.wallMs();
+    const nowMs = nodeContext.clocks.wallMs();
     return state.values.expiry.nextDeadlineMs(nowMs) - nowMs;
   }
 
   /** A resting node ticks only for its heartbeats, which is too rare to work off a backlog. */
   get hasBacklog(): boolean {
-    const { isLeader, state } = this.#partition;
+    const { isLeader, state } = this.#replica;
     return isLeader && (this.#deletion !== null || state.values.expiry.hasUnpublished);
   }
 
@@ -59,21 +59,21 @@ export class DeadlineSweep {
   onApplied([command]: readonly Command[]): void {
     if (command === undefined || this.#inFlightCount === 0 || !(command.kind in deadlineCommands)) return;
     this.#inFlightCount--;
-    const { monoMs } = this.#partition.turn.now;
+    const { monoMs } = this.#replica.nodeContext.now;
     this.#restUntilMs = monoMs + Math.min(restMsMax, monoMs - this.#roundStartMs);
     if (command.kind === 'correctTime') this.#isCorrecting = false;
   }
 
   /** Call it before writes are proposed, which would otherwise find values expired by the wrong time, and remove them. */
   correctTimeIfAhead(): void {
-    const { state, turn, isLeader } = this.#partition;
+    const { state, nodeContext, isLeader } = this.#replica;
     if (!isLeader || state.header.expiry === undefined || this.#isCorrecting) return;
-    if (state.values.expiry.needsCorrection(turn.clocks.wallMs()))
+    if (state.values.expiry.needsCorrection(nodeContext.clocks.wallMs()))
       this.#isCorrecting = this.#propose({ kind: 'correctTime' }, 1);
   }
 
   tick(): void {
-    const { state, turn, currentTerm } = this.#partition;
+    const { state, nodeContext, currentTerm } = this.#replica;
     if (state.header.expiry === undefined || state.header.term < currentTerm) return;
     this.correctTimeIfAhead();
     if (this.#inFlightCount > 0) return;
@@ -83,12 +83,13 @@ export class DeadlineSweep {
       commandsPerRoundMax,
       1 + Math.floor((2 * Math.max(0, expiry.addedCount - this.#addedCount)) / limits.countMax),
     );
-    if (count === 1 && turn.now.monoMs < this.#restUntilMs) return;
+    if (count === 1 && nodeContext.now.monoMs < this.#restUntilMs) return;
     this.#addedCount = expiry.addedCount;
     const { dueInMs } = this;
-    const isDue = (dueInMs <= 0 || expiry.hasUnpublished) && turn.now.monoMs - this.#publishedMs >= publishEveryMs;
+    const isDue =
+      (dueInMs <= 0 || expiry.hasUnpublished) && nodeContext.now.monoMs - this.#publishedMs >= publishEveryMs;
     if (isDue || dueInMs < -publishEveryMs || expiry.isReturning) {
-      this.#publishedMs = turn.now.monoMs;
+      this.#publishedMs = nodeContext.now.monoMs;
       this.#propose({ kind: 'publishExpiries', limits }, expiry.hasUnpublished ? count : 1);
     }
     // Watchers wait for the events, so a backlog of those goes first, unless new keys keep coming.
@@ -96,9 +97,9 @@ export class DeadlineSweep {
   }
 
   #deleteIfDue(count: number): void {
-    const { state, turn, proposals } = this.#partition;
-    if (turn.now.monoMs - this.#boundsMs >= deleteEveryMs) {
-      this.#boundsMs = turn.now.monoMs;
+    const { state, nodeContext, proposals } = this.#replica;
+    if (nodeContext.now.monoMs - this.#boundsMs >= deleteEveryMs) {
+      this.#boundsMs = nodeContext.now.monoMs;
       const bounds = proposals.isLogRestored ? null : this.#bounds();
       this.#deletion = bounds && { kind: 'deleteExpired', logs: state.regions.reportedLogs(), bounds, limits };
     }
@@ -112,24 +113,24 @@ export class DeadlineSweep {
    * that was corrected since, after which its region can have extended the value (I34).
    */
   #bounds(): DeletionBounds | null {
-    const { state, turn, proposals } = this.#partition;
-    const { tombstoneKeepMs } = turn.options.timing;
-    let [clusterMs, passedMs, deferralMs] = [proposals.clusterMs(), turn.clocks.wallMs(), 0];
+    const { state, nodeContext, proposals } = this.#replica;
+    const { tombstoneKeepMs } = nodeContext.options.timing;
+    let [clusterMs, passedMs, deferralMs] = [proposals.clusterMs(), nodeContext.clocks.wallMs(), 0];
     for (const { region } of state.regions.activeRegions()) {
       const reported = this.#reportedTime(region);
       if (reported === null) return null;
       clusterMs = Math.min(clusterMs, reported.clusterMs);
       passedMs = Math.min(passedMs, reported.wallMs);
-      if (region < turn.options.region) deferralMs = Math.min(deferralMsMax, tombstoneKeepMs + deleteEveryMs);
+      if (region < nodeContext.options.region) deferralMs = Math.min(deferralMsMax, tombstoneKeepMs + deleteEveryMs);
     }
     return { hiddenUntilMs: Math.floor(clusterMs - tombstoneKeepMs - deferralMs), passedMs: Math.floor(passedMs) };
   }
 
   /** Each command gets an entry of its own, because a node can end its turn only between entries. */
   #propose(command: Command, count: number): boolean {
-    this.#roundStartMs = this.#partition.turn.now.monoMs;
+    this.#roundStartMs = this.#replica.nodeContext.now.monoMs;
     for (let left = count; left > 0; left--) {
-      if (!this.#partition.proposals.proposeTogether([command])) return false;
+      if (!this.#replica.proposals.proposeTogether([command])) return false;
       this.#inFlightCount++;
     }
     return true;

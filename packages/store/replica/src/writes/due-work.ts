@@ -1,4 +1,4 @@
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { needsUpkeep } from '../state/history/trimming.ts';
 
 /** The kinds of records that the `expire` command collects. */
@@ -13,31 +13,31 @@ export const collectedKinds = [
 
 export type RetentionTask = (typeof collectedKinds)[number] | 'history' | 'regionLogs';
 
-type DueCheck = (partition: Pick<PartitionCore, 'state' | 'turn'>, clusterMs: number) => string | number | null;
+type DueCheck = (replica: Pick<ReplicaContext, 'state' | 'nodeContext'>, clusterMs: number) => string | number | null;
 
 /**
  * For each task, the first piece of work that is due at a cluster time, or null if there is none. The result has no
  * meaning, except that it changes when the task makes progress.
  */
 export const firstDue: Readonly<Record<RetentionTask, DueCheck>> = {
-  sessions({ state, turn }, clusterMs) {
-    const { sessionIdleMs, sessionIdleQuorumlessMs } = turn.options.timing;
+  sessions({ state, nodeContext }, clusterMs) {
+    const { sessionIdleMs, sessionIdleQuorumlessMs } = nodeContext.options.timing;
     return state.sessions.firstIdle(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs);
   },
   idempotencyKeys: ({ state }, clusterMs) => state.idempotency.firstExpired(clusterMs),
   lockDelays: ({ state }, clusterMs) => state.leases.lockDelays.firstExpired(clusterMs),
-  receipts: ({ state, turn }) =>
-    state.receipts.canTrim(turn.options.limits.receiptCountMax) ? state.header.receipts.first : null,
-  conflicts({ state, turn }, clusterMs) {
+  receipts: ({ state, nodeContext }) =>
+    state.receipts.canTrim(nodeContext.options.limits.receiptCountMax) ? state.header.receipts.first : null,
+  conflicts({ state, nodeContext }, clusterMs) {
     const { first, next } = state.header.conflicts;
-    const { ledgerCountMax, ledgerAgeMs } = turn.options.limits;
+    const { ledgerCountMax, ledgerAgeMs } = nodeContext.options.limits;
     return next - first > ledgerCountMax || state.oldestConflictMs() < clusterMs - ledgerAgeMs ? first : null;
   },
-  tombstones: ({ state, turn }, clusterMs) =>
-    state.regions.firstCollectable(clusterMs - turn.options.timing.tombstoneKeepMs),
-  history({ state, turn }, clusterMs) {
+  tombstones: ({ state, nodeContext }, clusterMs) =>
+    state.regions.firstCollectable(clusterMs - nodeContext.options.timing.tombstoneKeepMs),
+  history({ state, nodeContext }, clusterMs) {
     const meta = state.header.history;
-    if (!needsUpkeep(meta, clusterMs - turn.options.limits.historyAgeMs)) return null;
+    if (!needsUpkeep(meta, clusterMs - nodeContext.options.limits.historyAgeMs)) return null;
     return [meta.firstStored, meta.scrubsDone, meta.scrubbedTo].join();
   },
   regionLogs: ({ state }) => state.regions.firstTrimmable(),

@@ -15,16 +15,16 @@ import { InternalCommandIds, type IdSource } from './internal-client.ts';
  * good. A leader therefore uses one instance per term, and proposes its commands in order, so that their dots have no gaps.
  */
 export class ExactDeletes {
-  readonly #partition: IdSource;
+  readonly #replica: IdSource;
   readonly #ids: InternalCommandIds;
   readonly #writer: ReplicaId;
   /** The sequence number of the last dot. Decrease it to reuse the numbers of commands that were not proposed. */
   sequence = 0;
 
-  constructor(partition: IdSource) {
-    this.#partition = partition;
-    this.#ids = new InternalCommandIds(partition);
-    this.#writer = randomWriter(partition.turn.options.random);
+  constructor(replica: IdSource) {
+    this.#replica = replica;
+    this.#ids = new InternalCommandIds(replica);
+    this.#writer = randomWriter(replica.nodeContext.options.random);
   }
 
   /** The encoded command that deletes `value`, or null if there is nothing to delete. */
@@ -36,7 +36,7 @@ export class ExactDeletes {
     if (op === null) return null;
     this.sequence = sequence;
     const write = { key, op, base };
-    if (isAtLeast(this.#partition.state.header.clusterVersion, 5)) return commandBytes({ kind: 'exactDelete', write });
+    if (isAtLeast(this.#replica.state.header.clusterVersion, 5)) return commandBytes({ kind: 'exactDelete', write });
     return commandBytes({ kind: 'promote', id: this.#ids.next(), write });
   }
 }

@@ -1,10 +1,10 @@
 import type { KeyInterval } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { unpublishedKeysIn, type Period } from '../state/expired-values.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import type { Writes } from './writes.ts';
 
-type Source = PartitionCore & { readonly writes: Writes };
+type Source = ReplicaContext & { readonly writes: Writes };
 
 interface Wait {
   readonly run: () => void;
@@ -16,7 +16,7 @@ const recordsMax = { decided: 64, published: 1_024 };
 
 /** Delays a consistent call that meets a due key, until the partition has committed that key's expiry (I3, I34). */
 export class ExpiryBarrier {
-  readonly #partition: Source;
+  readonly #replica: Source;
   readonly #ids: InternalCommandIds;
   /** The calls that wait for the next entry that this node requests. */
   readonly #forEntry: Wait[] = [];
@@ -24,23 +24,23 @@ export class ExpiryBarrier {
   /** The calls that wait for the leader's sweep, each until a condition holds. */
   readonly #forSweep: (Wait & { readonly isReady: () => boolean })[] = [];
 
-  constructor(partition: Source) {
-    this.#partition = partition;
-    this.#ids = new InternalCommandIds(partition);
+  constructor(replica: Source) {
+    this.#replica = replica;
+    this.#ids = new InternalCommandIds(replica);
   }
 
   /** False if no call has to wait, which callers on hot paths check first. */
   get isNeeded(): boolean {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     if (state.header.expiry === undefined) return false;
-    const nowMs = turn.clocks.wallMs();
+    const nowMs = nodeContext.clocks.wallMs();
     const { expiry } = state.values;
     return expiry.nextDeadlineMs(nowMs) <= nowMs || expiry.hasUnpublished || expiry.needsCorrection(nowMs);
   }
 
   /** The time for a call that has passed. No clock may replace it, because a renewal from before the deadline can still commit. */
   get timeMs(): number {
-    return this.#partition.state.values.expiry.timeMs;
+    return this.#replica.state.values.expiry.timeMs;
   }
 
   /**
@@ -48,12 +48,12 @@ export class ExpiryBarrier {
    * waits for one new entry, and never for that clock to agree with this node's.
    */
   whenDecided(intervals: readonly KeyInterval[], wait: Wait): void {
-    const period = { afterMs: this.timeMs, untilMs: this.#partition.turn.clocks.wallMs() };
+    const period = { afterMs: this.timeMs, untilMs: this.#replica.nodeContext.clocks.wallMs() };
     if (!this.isNeeded) return wait.run();
-    const mayReturn = intervals.length > 0 && this.#partition.state.values.expiry.needsCorrection(period.untilMs);
+    const mayReturn = intervals.length > 0 && this.#replica.state.values.expiry.needsCorrection(period.untilMs);
     if (!mayReturn && !this.#meets(intervals, period, recordsMax.decided)) return wait.run();
     // A scan skips hidden values, so it would miss those whose return is not published yet.
-    const isReady = (): boolean => !this.#partition.state.values.expiry.isReturning;
+    const isReady = (): boolean => !this.#replica.state.values.expiry.isReturning;
     this.#forEntry.push({
       ...wait,
       run: () => (isReady() ? wait.run() : void this.#forSweep.push({ ...wait, isReady })),
@@ -68,9 +68,9 @@ export class ExpiryBarrier {
       if (!this.isNeeded || !this.#meets(intervals, { afterMs: 0, untilMs }, recordsMax.published)) return wait.run();
       // The time can advance faster than the sweep, so the call waits only for the keys that are due now.
       const isReady = (): boolean => {
-        const { expiry } = this.#partition.state.values;
+        const { expiry } = this.#replica.state.values;
         // A correction of the clock can have lowered the time meanwhile.
-        const dueMs = Math.min(untilMs, Math.max(expiry.timeMs, this.#partition.turn.clocks.wallMs()));
+        const dueMs = Math.min(untilMs, Math.max(expiry.timeMs, this.#replica.nodeContext.clocks.wallMs()));
         return !expiry.isReturning && expiry.nextDeadlineMs(dueMs) > dueMs;
       };
       this.#forSweep.push({ ...wait, isReady });
@@ -91,7 +91,7 @@ export class ExpiryBarrier {
   #meets(intervals: readonly KeyInterval[], period: Period, countMax: number): boolean {
     let left = countMax + intervals.length;
     for (const interval of intervals)
-      for (const key of unpublishedKeysIn(this.#partition.state, interval, period))
+      for (const key of unpublishedKeysIn(this.#replica.state, interval, period))
         if (key !== null || left-- === 0) return true;
     return false;
   }
@@ -106,6 +106,6 @@ export class ExpiryBarrier {
       this.#requestEntry();
     };
     // The fence of an unused ID changes no value.
-    this.#partition.writes.resolve(this.#ids.next(), { open: true, tell }, null);
+    this.#replica.writes.resolve(this.#ids.next(), { open: true, tell }, null);
   }
 }

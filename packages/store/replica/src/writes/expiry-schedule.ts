@@ -1,4 +1,4 @@
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
 import { collectedKinds, firstDue } from './due-work.ts';
@@ -18,7 +18,7 @@ const lookAheadMs = 60_000;
 
 /** Runs on the leader, and decides when to remove expired leases and records. */
 export class ExpirySchedule {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #leaseExpiry: LeaseExpiry;
   readonly #backoff = new StallBackoff();
   #lastCheckMs = 0;
@@ -29,8 +29,8 @@ export class ExpirySchedule {
   /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
   #unexpired = { applied: -1, untilMs: 0 };
 
-  constructor(partition: PartitionCore, leaseExpiry: LeaseExpiry) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, leaseExpiry: LeaseExpiry) {
+    this.#replica = replica;
     this.#leaseExpiry = leaseExpiry;
   }
 
@@ -40,8 +40,8 @@ export class ExpirySchedule {
 
   /** Called when an `expire` command was applied. */
   onApplied(): void {
-    const { state, turn } = this.#partition;
-    if (this.#isAnythingExpired(state.header.clusterMs)) this.#backlogAtMs = turn.now.monoMs + backlogPauseMs;
+    const { state, nodeContext } = this.#replica;
+    if (this.#isAnythingExpired(state.header.clusterMs)) this.#backlogAtMs = nodeContext.now.monoMs + backlogPauseMs;
   }
 
   stop(): void {
@@ -52,13 +52,13 @@ export class ExpirySchedule {
 
   tick(): void {
     if (this.#leaseExpiry.isBusy) return;
-    const { turn, state, proposals } = this.#partition;
+    const { nodeContext, state, proposals } = this.#replica;
     const clusterMs = proposals.clusterMs();
-    const sinceMs = turn.now.monoMs - this.#lastCheckMs;
+    const sinceMs = nodeContext.now.monoMs - this.#lastCheckMs;
     const isLeaseDue = sinceMs >= leasesEveryMs && state.leases.hasExpired(clusterMs);
-    const isBacklogDue = this.#backlogAtMs !== null && turn.now.monoMs >= this.#backlogAtMs;
+    const isBacklogDue = this.#backlogAtMs !== null && nodeContext.now.monoMs >= this.#backlogAtMs;
     if (!isLeaseDue && !isBacklogDue && sinceMs < expireEveryMs) return;
-    this.#lastCheckMs = turn.now.monoMs;
+    this.#lastCheckMs = nodeContext.now.monoMs;
     this.#backlogAtMs = null;
     if (!isLeaseDue && !this.isCollectionDue(clusterMs)) return this.#backoff.reset();
     if (state.header.regions.size > 0) return this.#expireReplicated(clusterMs);
@@ -72,7 +72,7 @@ export class ExpirySchedule {
    * partition rarely scans the storage.
    */
   isCollectionDue(clusterMs: number): boolean {
-    const { applied } = this.#partition.state;
+    const { applied } = this.#replica.state;
     if (applied !== this.#unexpired.applied) this.#unexpired = { applied, untilMs: Number.NEGATIVE_INFINITY };
     else if (clusterMs > this.#unexpired.untilMs && !this.#isAnythingExpired(clusterMs + lookAheadMs))
       this.#unexpired.untilMs = clusterMs + lookAheadMs;
@@ -85,10 +85,11 @@ export class ExpirySchedule {
    * still run occasionally for sessions and tombstones.
    */
   #expireReplicated(clusterMs: number): void {
-    const { state, turn, proposals } = this.#partition;
-    const isStarved = turn.now.monoMs - (this.#postponedSinceMs ?? turn.now.monoMs) > expirePostponedMsMax;
+    const { state, nodeContext, proposals } = this.#replica;
+    const isStarved =
+      nodeContext.now.monoMs - (this.#postponedSinceMs ?? nodeContext.now.monoMs) > expirePostponedMsMax;
     if (state.leases.hasExpired(clusterMs) && !isStarved) {
-      if (this.#isAnythingExpired(clusterMs)) this.#postponedSinceMs ??= turn.now.monoMs;
+      if (this.#isAnythingExpired(clusterMs)) this.#postponedSinceMs ??= nodeContext.now.monoMs;
       if (this.#leaseExpiry.begin(clusterMs)) this.#backlogAtMs = this.#postponedSinceMs;
       return;
     }
@@ -102,16 +103,16 @@ export class ExpirySchedule {
 
   /** The command that removes what is due. Null if nothing can be removed, or the last attempt at it had no effect. */
   #commandAt(clusterMs: number): Command | null {
-    const { state, turn, regionState } = this.#partition;
-    const records = collectedKinds.flatMap((kind) => firstDue[kind](this.#partition, clusterMs) ?? []);
+    const { state, nodeContext, regionState } = this.#replica;
+    const records = collectedKinds.flatMap((kind) => firstDue[kind](this.#replica, clusterMs) ?? []);
     // The expiry time distinguishes a lease from an earlier one of the same name.
     const leases = this.#leaseExpiry
       .removableLeases(clusterMs)
       .map((lease) => `${lease}@${state.leases.find(lease)?.expiresMs}`);
     const work = [...leases, ...records].join();
-    if (work === '' || !this.#backoff.tryAttempt(work, turn.now.monoMs)) return null;
-    const { sessionIdleMs, sessionIdleQuorumlessMs, tombstoneKeepMs } = turn.options.timing;
-    const { receiptCountMax, ledgerCountMax, ledgerAgeMs } = turn.options.limits;
+    if (work === '' || !this.#backoff.tryAttempt(work, nodeContext.now.monoMs)) return null;
+    const { sessionIdleMs, sessionIdleQuorumlessMs, tombstoneKeepMs } = nodeContext.options.timing;
+    const { receiptCountMax, ledgerCountMax, ledgerAgeMs } = nodeContext.options.limits;
     const retention = {
       sessionIdleMs,
       sessionIdleQuorumlessMs,
@@ -126,6 +127,6 @@ export class ExpirySchedule {
   }
 
   #isAnythingExpired(clusterMs: number): boolean {
-    return collectedKinds.some((kind) => firstDue[kind](this.#partition, clusterMs) !== null);
+    return collectedKinds.some((kind) => firstDue[kind](this.#replica, clusterMs) !== null);
   }
 }

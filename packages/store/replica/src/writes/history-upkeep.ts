@@ -1,4 +1,4 @@
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Command } from '../state/command.ts';
 import { firstDue } from './due-work.ts';
 import { StallBackoff } from './stall-backoff.ts';
@@ -8,7 +8,7 @@ const backlogPauseMs = 10;
 
 /** Runs on a partition's leader. Enables and disables history to match partition 0, and proposes trimming. */
 export class HistoryUpkeep {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #propose: (command: Command) => boolean;
   readonly #backoff = new StallBackoff();
   #nextMs = Number.NEGATIVE_INFINITY;
@@ -17,20 +17,20 @@ export class HistoryUpkeep {
   /** The limit in the last proposed command. A lower one does not wait either, because a full disk depends on it. */
   #proposedBytesMax = Number.POSITIVE_INFINITY;
 
-  constructor(partition: PartitionCore, propose: (command: Command) => boolean) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, propose: (command: Command) => boolean) {
+    this.#replica = replica;
     this.#propose = propose;
   }
 
   /** Runs before the leader proposes a turn's writes, so that a new region records the history of its first writes. */
   proposeIfDue(): void {
-    const { monoMs } = this.#partition.turn.now;
+    const { monoMs } = this.#replica.nodeContext.now;
     const command = this.#nextCommand();
     if (command === null) return this.#backoff.reset();
     const generation = command.kind === 'historySwitch' ? command.generation : this.#generation;
     const isUrgent = generation !== this.#generation || command.bytesMax < this.#proposedBytesMax;
     if (monoMs < this.#nextMs && !isUrgent) return;
-    const work = JSON.stringify([command, firstDue.history(this.#partition, this.#partition.proposals.clusterMs())]);
+    const work = JSON.stringify([command, firstDue.history(this.#replica, this.#replica.proposals.clusterMs())]);
     if (!this.#backoff.tryAttempt(work, monoMs) || !this.#propose(command)) return;
     this.#nextMs = monoMs + retryMs;
     this.#generation = generation;
@@ -42,9 +42,9 @@ export class HistoryUpkeep {
    * Chunks that expire in the meantime wait for the normal interval.
    */
   onApplied(): void {
-    const { state, turn } = this.#partition;
-    if (firstDue.history(this.#partition, state.header.clusterMs) !== null)
-      this.#nextMs = turn.now.monoMs + backlogPauseMs;
+    const { state, nodeContext } = this.#replica;
+    if (firstDue.history(this.#replica, state.header.clusterMs) !== null)
+      this.#nextMs = nodeContext.now.monoMs + backlogPauseMs;
   }
 
   /**
@@ -52,24 +52,26 @@ export class HistoryUpkeep {
    * full disk, the history stops growing, and drops its oldest changes instead.
    */
   #bytesMax(): number {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const { history, split } = state.header;
-    const configured = Math.floor(turn.options.limits.historyBytesMax / (split.modulus || turn.slices.roots));
-    if (!history.isEnabled || turn.store.durableSource.isReserveLow !== true) return configured;
+    const configured = Math.floor(
+      nodeContext.options.limits.historyBytesMax / (split.modulus || nodeContext.slices.roots),
+    );
+    if (!history.isEnabled || nodeContext.store.durableSource.isReserveLow !== true) return configured;
     return history.bytesMax < configured ? history.bytesMax : Math.min(configured, history.bytes);
   }
 
   #nextCommand(): Extract<Command, { kind: 'historySwitch' | 'historyUpkeep' }> | null {
-    const { state, turn, proposals, regionState } = this.#partition;
+    const { state, nodeContext, proposals, regionState } = this.#replica;
     const current = state.header.history;
     const wanted = regionState.history;
     if (current.generation === 0 && wanted.generation === 0 && !regionState.wantsHistory) return null;
-    const ageMs = turn.options.limits.historyAgeMs;
+    const ageMs = nodeContext.options.limits.historyAgeMs;
     const bytesMax = this.#bytesMax();
     if (wanted.generation > current.generation)
       return { kind: 'historySwitch', generation: wanted.generation, isEnabled: wanted.isEnabled, bytesMax };
     if (current.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };
-    const isDue = current.bytesMax !== bytesMax || firstDue.history(this.#partition, proposals.clusterMs()) !== null;
+    const isDue = current.bytesMax !== bytesMax || firstDue.history(this.#replica, proposals.clusterMs()) !== null;
     return isDue ? { kind: 'historyUpkeep', ageMs, bytesMax } : null;
   }
 }

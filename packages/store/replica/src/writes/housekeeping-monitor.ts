@@ -1,5 +1,5 @@
 import type { PartitionId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { collectedKinds, firstDue, type RetentionTask } from './due-work.ts';
 import { expirePostponedMsMax, type ExpirySchedule } from './expiry-schedule.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
@@ -28,7 +28,7 @@ const retentionStallMsMin = 1.5 * expirePostponedMsMax;
 export class HousekeepingMonitor {
   /** The result of the last check. */
   stalls: readonly HousekeepingStall[] = [];
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #leaseExpiry: LeaseExpiry;
   readonly #schedule: ExpirySchedule;
   /** The first due work of each task that has any, and the monotonic time since which that has not changed. */
@@ -37,22 +37,22 @@ export class HousekeepingMonitor {
   #wasLeaseOverdue = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, leaseExpiry: LeaseExpiry, schedule: ExpirySchedule) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, leaseExpiry: LeaseExpiry, schedule: ExpirySchedule) {
+    this.#replica = replica;
     this.#leaseExpiry = leaseExpiry;
     this.#schedule = schedule;
   }
 
   /** How long ago the oldest lease that still exists has expired. It is 0 if there is none, and on a follower. */
   get leaseOverdueMs(): number {
-    const { isLeader, state, proposals } = this.#partition;
+    const { isLeader, state, proposals } = this.#replica;
     const clusterMs = proposals.clusterMs();
     return isLeader && state.leases.hasExpired(clusterMs) ? clusterMs - state.leases.earliestExpiryMs : 0;
   }
 
   tick(): void {
-    const { id: partition, turn } = this.#partition;
-    const { monoMs } = turn.now;
+    const { id: partition, nodeContext } = this.#replica;
+    const { monoMs } = nodeContext.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     this.#updateDue();
@@ -81,15 +81,15 @@ export class HousekeepingMonitor {
   }
 
   #updateDue(): void {
-    const { proposals, turn } = this.#partition;
+    const { proposals, nodeContext } = this.#replica;
     const clusterMs = proposals.clusterMs();
     const collected = this.#schedule.isCollectionDue(clusterMs) ? collectedKinds : [];
     const before = this.#due;
     this.#due = new Map();
     for (const task of [...collected, 'history', 'regionLogs'] as const) {
-      const work = firstDue[task](this.#partition, clusterMs);
+      const work = firstDue[task](this.#replica, clusterMs);
       const known = before.get(task);
-      if (work !== null) this.#due.set(task, known?.work === work ? known : { work, sinceMs: turn.now.monoMs });
+      if (work !== null) this.#due.set(task, known?.work === work ? known : { work, sinceMs: nodeContext.now.monoMs });
     }
   }
 }

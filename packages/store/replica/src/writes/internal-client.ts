@@ -2,13 +2,13 @@ import { clientId, randomHex, type ClientId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { hex } from '../store/keys.ts';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
-export type IdSource = Pick<PartitionCore, 'turn' | 'regionState' | 'state'>;
+export type IdSource = Pick<ReplicaContext, 'nodeContext' | 'regionState' | 'state'>;
 
 /** A new client ID for commands that a node issues itself. Like any client ID, it starts with its creation time. */
-export function newInternalClientId({ turn, regionState }: IdSource): ClientId {
-  return clientId(hex(regionState.time.nowMs(), 12) + randomHex(turn.options.random, 10));
+export function newInternalClientId({ nodeContext, regionState }: IdSource): ClientId {
+  return clientId(hex(regionState.time.nowMs(), 12) + randomHex(nodeContext.options.random, 10));
 }
 
 /** A client ID is replaced at this age, or after a quarter of the session retention if that is shorter. */
@@ -20,16 +20,16 @@ const clientAgeMsMax = 3_600_000;
  */
 export class InternalCommandIds {
   #client: { readonly id: ClientId; readonly createdMs: number; last: number } | null = null;
-  readonly #partition: IdSource;
+  readonly #replica: IdSource;
 
-  constructor(partition: IdSource) {
-    this.#partition = partition;
+  constructor(replica: IdSource) {
+    this.#replica = replica;
   }
 
   /** No result is kept, so a command that reaches the log after a later one fails with `SEQUENCE_ANSWERED`. */
   next(): CommandId {
     if (this.#client === null || this.#client.createdMs < this.#oldestUsableMs()) {
-      const id = newInternalClientId(this.#partition);
+      const id = newInternalClientId(this.#replica);
       this.#client = { id, createdMs: sessionCreatedMs(id), last: 0 };
     }
     const sequence = ++this.#client.last;
@@ -38,8 +38,8 @@ export class InternalCommandIds {
 
   /** The horizons count too, because they come from the leader's settings, which may differ from this node's. */
   #oldestUsableMs(): number {
-    const { turn, regionState, state } = this.#partition;
-    const { sessionIdleMs, sessionIdleQuorumlessMs } = turn.options.timing;
+    const { nodeContext, regionState, state } = this.#replica;
+    const { sessionIdleMs, sessionIdleQuorumlessMs } = nodeContext.options.timing;
     const ageMsMax = Math.min(clientAgeMsMax, sessionIdleMs / 4, sessionIdleQuorumlessMs / 4);
     const { sessionHorizonMs, sessionQuorumlessHorizonMs } = state.header;
     return Math.max(regionState.time.nowMs() - ageMsMax, sessionHorizonMs, sessionQuorumlessHorizonMs);

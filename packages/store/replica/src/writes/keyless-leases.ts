@@ -1,11 +1,11 @@
 import { noKey, type ClientRequest } from '@skerry/api';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/validate.ts';
 
 /** The reason why this region cannot serve a keyless lease operation. Null if it can, and for all other operations. */
-export function refusalOfKeyless(operation: ClientRequest['operation'], turn: Turn): Refusal | null {
+export function refusalOfKeyless(operation: ClientRequest['operation'], nodeContext: NodeContext): Refusal | null {
   if (!isKeyless(operation)) return null;
-  const { count } = turn.slices;
+  const { count } = nodeContext.slices;
   if (count > 1)
     return {
       code: 'BAD_REQUEST',

@@ -20,7 +20,7 @@ function all(world: World, operations: readonly Operation[]): void {
 
 /** The number of leases on a node, plus the keys attached to the first of them. */
 function left(world: World, name = 'n1'): number {
-  const { leases } = world.replica(name).partitionsForTests[0]!.state;
+  const { leases } = world.core(name).replicasForTests[0]!.state;
   const found = leases.listExpired(2 ** 47, 10_000);
   return found.length + (found[0] === undefined ? 0 : leases.keysOf(found[0]).length);
 }
@@ -133,7 +133,7 @@ describe('ending leases with many keys', () => {
       world.settle(world.call('n1', { kind: 'leaseRevoke', lease: 'l', key: 'k' }, { sequence: id.sequence }));
       world.until(() => left(world) === 0);
       fill();
-      const { proposals } = world.replica('n1').partitionsForTests[0]!;
+      const { proposals } = world.core('n1').replicasForTests[0]!;
       if (what === 'a late copy') proposals.add(commandBytes({ kind: 'leaseRevoke', id, lease: 'l' }), null);
       else {
         const own = { client: world.clientIdOf('b'), sequence: 1, answeredBelow: 0 };
@@ -143,7 +143,7 @@ describe('ending leases with many keys', () => {
         world.crash('n1');
       }
       world.run(1_000);
-      const { leases } = world.replica('n2').partitionsForTests[0]!.state;
+      const { leases } = world.core('n2').replicasForTests[0]!.state;
       expect(leases.keysOf('l')).toHaveLength(300);
       expect(leases.namesFrom('~')).toEqual([]);
     },

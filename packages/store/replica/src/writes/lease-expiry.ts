@@ -4,7 +4,7 @@ import { ExactDeletes } from './exact-deletes.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import { StallBackoff } from './stall-backoff.ts';
 import type { EntryOutcome } from '../state/machine.ts';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
 import type { RenewalsCommand } from '../state/commands/renewals.ts';
@@ -50,7 +50,7 @@ interface Revocation {
 export class LeaseExpiry {
   /** The error code with which the partition refused the last command of this class, or null if it accepted it. */
   refusal: string | null = null;
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   /** Leases that had expired by this cluster time are being removed. Null if no expiry is in progress. */
   #untilMs: number | null = null;
   /**
@@ -67,9 +67,9 @@ export class LeaseExpiry {
   /** The commands of the last step that are not applied yet, by {@link idText}. */
   readonly #inFlight: Set<string> = new Set();
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
-    this.#ids = new InternalCommandIds(partition);
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
+    this.#ids = new InternalCommandIds(replica);
   }
 
   get isRunning(): boolean {
@@ -84,7 +84,7 @@ export class LeaseExpiry {
 
   /** The longest time for which a revocation has been at one step. */
   get revocationStalledMs(): number {
-    const { monoMs } = this.#partition.turn.now;
+    const { monoMs } = this.#replica.nodeContext.now;
     return Math.max(0, ...Array.from(this.#revocations.values(), ({ backoff }) => backoff.stalledMs(monoMs)));
   }
 
@@ -102,7 +102,7 @@ export class LeaseExpiry {
    * all applied yet, or the proposal queue is full.
    */
   resumeRevocations(): boolean {
-    const { currentTerm, proposals, state } = this.#partition;
+    const { currentTerm, proposals, state } = this.#replica;
     if (state.header.term !== currentTerm) return false;
     for (const marker of state.leases.namesFrom(internalLeasePrefix)) {
       const [, client = '', sequence, lease = ''] = marker.split(internalLeasePrefix);
@@ -129,7 +129,7 @@ export class LeaseExpiry {
 
   /** The first leases that have expired by `clusterMs`, without those that wait for a transaction. */
   removableLeases(clusterMs: number): string[] {
-    const { leases } = this.#partition.state;
+    const { leases } = this.#replica.state;
     return leases.listExpired(clusterMs, stepMax).filter((lease) => !this.#isLocked(lease));
   }
 
@@ -138,13 +138,14 @@ export class LeaseExpiry {
    * `expire` command can do it, or if this class can do none of it now.
    */
   begin(clusterMs: number): boolean {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const expired = state.leases.listExpired(clusterMs, stepMax + 1);
     let work = expired.length;
     for (const lease of expired) if (work <= stepMax) work += state.leases.keysOf(lease, stepMax).length;
     if (work <= stepMax && !this.#hasOtherRegions) return false;
     const removable = this.removableLeases(clusterMs);
-    if (removable.length === 0 || this.#backoff.isPaused(this.#describe(removable), turn.now.monoMs)) return false;
+    if (removable.length === 0 || this.#backoff.isPaused(this.#describe(removable), nodeContext.now.monoMs))
+      return false;
     // If the log has no room for the fence, a renewal may be waiting for room too. The next tick retries.
     if (!this.#propose((id) => ({ kind: 'fence', id }))) return true;
     this.#untilMs = clusterMs;
@@ -161,14 +162,14 @@ export class LeaseExpiry {
 
   /** Returns true if it proposed a step. It forgets the revocation once its remaining keys fit into one turn. */
   #stepRevocation(lease: string, { id: revocationId, marker, backoff }: Revocation): boolean {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const hasMarker = state.leases.find(marker) !== null;
     const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
     if (!this.#mayApply(revocationId) || (hasMarker && keys.length === 0)) {
       this.#revocations.delete(lease);
       return false;
     }
-    if (!backoff.tryAttempt(JSON.stringify([hasMarker, keys[0]]), turn.now.monoMs)) return false;
+    if (!backoff.tryAttempt(JSON.stringify([hasMarker, keys[0]]), nodeContext.now.monoMs)) return false;
     if (!hasMarker) this.#propose((id) => ({ kind: 'leaseGrant', id, lease: marker, ttlMs: markerTtlMs }));
     else if (this.#isKeyless(lease)) this.#propose((id) => ({ kind: 'leaseDrain', id, lease }));
     else this.#deleteAll(keys);
@@ -176,11 +177,11 @@ export class LeaseExpiry {
   }
 
   #stepExpiry(untilMs: number): void {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const removable = this.removableLeases(untilMs);
     if (removable.length === 0) this.#backoff.reset();
     // An expiry without progress ends too, so that the commands which it holds back and the collection of records continue.
-    if (removable.length === 0 || !this.#backoff.tryAttempt(this.#describe(removable), turn.now.monoMs)) {
+    if (removable.length === 0 || !this.#backoff.tryAttempt(this.#describe(removable), nodeContext.now.monoMs)) {
       this.#untilMs = null;
       return;
     }
@@ -200,7 +201,7 @@ export class LeaseExpiry {
 
   /** A text that changes with every successful step on these leases. */
   #describe(leases: readonly string[]): string {
-    return [...leases, ...this.#partition.state.leases.keysOf(leases[0] ?? '', 1)].join();
+    return [...leases, ...this.#replica.state.leases.keysOf(leases[0] ?? '', 1)].join();
   }
 
   /** Call it with the results of an applied entry, before {@link onApplied}. */
@@ -229,7 +230,7 @@ export class LeaseExpiry {
     if (!isRevocation && (this.#untilMs === null || !isExtension)) return false;
     const decoded = decodeCommand(new ByteReader(command));
     if (!('lease' in decoded) || decoded.lease === null || this.#isOwn(decoded.id)) return false;
-    const { leases } = this.#partition.state;
+    const { leases } = this.#replica.state;
     const lease = leases.find(decoded.lease);
     if (lease === null) return false;
     if (this.#untilMs !== null && lease.expiresMs <= this.#untilMs) return true;
@@ -257,7 +258,7 @@ export class LeaseExpiry {
    */
   deletesBefore(revocation: Uint8Array, isFenced: boolean): Uint8Array[] {
     if (!this.#hasOtherRegions || isFenced) return [];
-    const { leases } = this.#partition.state;
+    const { leases } = this.#replica.state;
     const { id, lease } = decodeCommand(new ByteReader(revocation)) as Extract<Command, { kind: 'leaseRevoke' }>;
     const found = leases.find(lease);
     if (found?.keyless !== null || !this.#mayApply(id) || (orderNumberOf(id) > 0 && orderNumberOf(id) <= found.order))
@@ -274,7 +275,7 @@ export class LeaseExpiry {
 
   /** True if a transaction has locked one of the lease's keys. The lease is removed after that transaction. */
   #isLocked(lease: string): boolean {
-    const { leases, crossPartition } = this.#partition.state;
+    const { leases, crossPartition } = this.#replica.state;
     if (crossPartition.isIdle) return false;
     if (leases.keysOf(lease, stepMax + 1).length <= stepMax)
       return crossPartition.conflictsWith(locksToEndLease(leases, lease));
@@ -283,16 +284,16 @@ export class LeaseExpiry {
   }
 
   #isKeyless(lease: string): boolean {
-    return (this.#partition.state.leases.find(lease)?.keyless ?? null) !== null;
+    return (this.#replica.state.leases.find(lease)?.keyless ?? null) !== null;
   }
 
   get #hasOtherRegions(): boolean {
-    return this.#partition.state.header.regions.size > 0;
+    return this.#replica.state.header.regions.size > 0;
   }
 
   #exactDelete(key: string): Uint8Array | null {
-    const record = this.#partition.state.read(key);
-    this.#deletes ??= new ExactDeletes(this.#partition);
+    const record = this.#replica.state.read(key);
+    this.#deletes ??= new ExactDeletes(this.#replica);
     return record === null ? null : this.#deletes.command(key, record.value);
   }
 
@@ -300,7 +301,7 @@ export class LeaseExpiry {
     if (!this.#hasOtherRegions) return keys.forEach((key) => this.#delete(key));
     for (const key of keys) {
       const command = this.#exactDelete(key);
-      if (command !== null && !this.#partition.proposals.add(command, null)) this.undoDeletes(1);
+      if (command !== null && !this.#replica.proposals.add(command, null)) this.undoDeletes(1);
     }
     // The next step begins when this fence is applied.
     if (keys.length > 0) this.#propose((id) => ({ kind: 'fence', id }));
@@ -311,7 +312,7 @@ export class LeaseExpiry {
    * replaced by another of the same name.
    */
   #mayApply({ client, sequence, idempotency }: CommandId): boolean {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const { header, sessions } = state;
     if (idempotency !== undefined && state.idempotency.has(idempotency)) return false;
     const session = sessions.find(client);
@@ -321,7 +322,7 @@ export class LeaseExpiry {
 
   /** Deletes the key, unless it has been written again by the time the command is applied. */
   #delete(key: string): void {
-    const record = this.#partition.state.read(key);
+    const record = this.#replica.state.read(key);
     if (record === null) return;
     const version = stampToText(valueVersion(record.value));
     this.#propose((id) => ({
@@ -338,7 +339,7 @@ export class LeaseExpiry {
     const id = this.#ids.next();
     // The queue calls `holdsBack`, which must recognize the command.
     this.#inFlight.add(idText(id));
-    const isQueued = this.#partition.proposals.add(commandBytes(commandOf(id)), null);
+    const isQueued = this.#replica.proposals.add(commandBytes(commandOf(id)), null);
     if (!isQueued) this.#inFlight.delete(idText(id));
     return isQueued;
   }

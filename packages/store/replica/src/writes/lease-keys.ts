@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { registerValue } from '@skerry/crdt';
 import { leasesPerRequestMax, noKey, type Answer, type ClientRequest } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { WaitingRead } from '../group/reads.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -61,7 +61,7 @@ type LeaseRequest = ClientRequest & {
 };
 type LeaseAnswer = Answer & { readonly leaseKeys?: readonly LeaseKeys[] };
 
-interface Partition extends PartitionCore {
+interface Replica extends ReplicaContext {
   readonly writes: Writes;
   linearize(read: WaitingRead): void;
 }
@@ -98,47 +98,47 @@ export function leaseViewerOf({ leaseViewer }: LeaseRequest): LeaseUser | null {
 
 /** Serves a request built by {@link leaseQueryRequest}. Returns false for any other request. */
 export function serveLeaseQuery(
-  partition: Partition,
+  replica: Replica,
   { leaseQuery, timeoutMs }: LeaseRequest,
   responder: Responder,
 ): boolean {
   if (leaseQuery === undefined) return false;
-  const { turn } = partition;
+  const { nodeContext } = replica;
   // A lease that is omitted here makes the original request invalid, so that request is rejected anyway.
   const leases = leaseQuery.leases.slice(0, leasesPerRequestMax).filter((lease) => refusalOfLease(lease) === null);
   const serve = (): void => {
-    const { state } = partition;
+    const { state } = replica;
     const existing = leases.filter((lease) => state.leases.find(lease) !== null);
     const found = existing.map((lease) => leaseKeysOf(state, lease, leaseQuery.prefixes));
     responder.answer(withLeaseKeys({ kind: 'renewed', ended: [], timeout: false }, found));
   };
-  partition.linearize({ isOpen: responder.isOpen, serve });
+  replica.linearize({ isOpen: responder.isOpen, serve });
   if (timeoutMs !== null)
-    turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () =>
+    nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
       responder.answer({ kind: 'renewed', ended: [], timeout: true }),
     );
   return true;
 }
 
 /** Wraps the caller of a write, so that a grant that must record its key responds only after the record is written. */
-export function afterGrantRecord(partition: Partition, request: LeaseRequest, waiter: WriteWaiter): WriteWaiter {
+export function afterGrantRecord(replica: Replica, request: LeaseRequest, waiter: WriteWaiter): WriteWaiter {
   const { operation, recordsGrantKey, timeoutMs } = request;
   if (recordsGrantKey !== true || operation.kind !== 'leaseGrant' || operation.key === noKey) return waiter;
   const { lease } = operation;
-  const { turn, writes } = partition;
-  const startMs = turn.now.monoMs;
+  const { nodeContext, writes } = replica;
+  const startMs = nodeContext.now.monoMs;
   const isWanted = (): boolean => waiter.open;
   const record = (granted: WriteOutcome): void => {
-    const { state } = partition;
+    const { state } = replica;
     if (grantKeyOf(state, lease) !== null) return tell(waiter, granted);
-    const key = recordKey(partition, lease);
+    const key = recordKey(replica, lease);
     // Use a swap, because a retry of an old grant must not replace the record of a later lease of the same name.
     const values = { oldValue: registerValue(state.read(key)?.value ?? null), newValue: utf8Encode(operation.key) };
     writes.submit({
       command: { kind: 'swap', id: writes.ownIds.next(), key, lease, ...values },
       keys: [],
       retry: true,
-      timeoutMs: timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - turn.now.monoMs),
+      timeoutMs: timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - nodeContext.now.monoMs),
       waiter: new ProxyWaiter(isWanted, (outcome) => (needsNewId(outcome) ? record(granted) : tell(waiter, granted))),
     });
   };
@@ -174,8 +174,8 @@ export function grantKeyOf(state: StateMachine, lease: string): string | null {
  * The system key for the grant record. It must hash to the lease's partition, because a lease holds only keys of that
  * partition. It includes the region, because every region has its own leases.
  */
-function recordKey({ state, turn }: Partition, lease: string): string {
-  const { slices, options } = turn;
+function recordKey({ state, nodeContext }: Replica, lease: string): string {
+  const { slices, options } = nodeContext;
   for (let number = 0; ; number++) {
     const key = `${recordPrefix}${options.region}/${lease}/${number}`;
     if (state.owns(key) && slices.partitionOf(key) % slices.roots === state.partition % slices.roots) return key;

@@ -1,6 +1,6 @@
 import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } from '@skerry/crdt';
 import type { Refusal } from '../validation/refusals.ts';
-import type { ReplicaLimits, ReplicaOptions } from '../replica-api.ts';
+import type { NodeLimits, CoreOptions } from '../core-api.ts';
 import type { Answer, ValueChange, WriteOperation } from '@skerry/api';
 import { remedyOf } from '../state/values/limit-remedies.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
@@ -47,4 +47,4 @@ export function withLimitDetail(
   return answer;
 }
 
-type LimitSource = Pick<ReplicaOptions, 'replica'> & { readonly limits: Pick<ReplicaLimits, 'valueBytesMax'> };
+type LimitSource = Pick<CoreOptions, 'replica'> & { readonly limits: Pick<NodeLimits, 'valueBytesMax'> };

@@ -1,5 +1,5 @@
 import type { ClientRequest } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { writtenMsOf, type Lease } from '../state/leases/leases.ts';
 import { grantKeyOf, type LeaseKeys } from './lease-keys.ts';
 import { sharedLeasesOf, type RenewalRequest } from './renewals.ts';
@@ -16,16 +16,16 @@ export interface LocalLeaseKeys {
 const cachedReports = new WeakMap<Lease, LeaseKeys>();
 
 /** Lets a server authorize a renewal without a consistent read. Returns null if it needs that read. */
-export function localLeaseKeys(partition: PartitionCore, request: ClientRequest): LocalLeaseKeys | null {
-  const leases = sharedLeasesOf(request, partition);
+export function localLeaseKeys(replica: ReplicaContext, request: ClientRequest): LocalLeaseKeys | null {
+  const leases = sharedLeasesOf(request, replica);
   if (leases === null) return null;
-  const { state } = partition;
+  const { state } = replica;
   const authorizedAtMs = state.header.clusterMs;
   const reports: LeaseKeys[] = [];
   for (const lease of leases) {
     const record = state.leases.recordOf(lease);
     if (record === null || writtenMsOf(record) >= authorizedAtMs) return null;
-    const report = cachedReports.get(record) ?? reportOf(partition, lease, record);
+    const report = cachedReports.get(record) ?? reportOf(replica, lease, record);
     if (report === null) return null;
     cachedReports.set(record, report);
     reports.push(report);
@@ -33,7 +33,7 @@ export function localLeaseKeys(partition: PartitionCore, request: ClientRequest)
   return { reports, request: { authorizedAtMs, ...request } };
 }
 
-function reportOf({ state }: PartitionCore, lease: string, { keyless }: Lease): LeaseKeys | null {
+function reportOf({ state }: ReplicaContext, lease: string, { keyless }: Lease): LeaseKeys | null {
   const report = { lease, grantKey: grantKeyOf(state, lease), outsideKey: null };
   if (report.grantKey !== null) return report;
   // Attached keys can change, so the lease counts as empty, which leaves it to its owner.

@@ -1,7 +1,7 @@
 import type { ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
@@ -26,15 +26,15 @@ const globalVoteKey = /^skerry\/(?:lock|election)\/.*@global\/vote\//s;
  * delete a lock, and a client that acquired it in between keeps it.
  */
 export class LostLeases {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   #deletes: ExactDeletes | null = null;
   /** The result of `#lostLogs`, as text, for the current or last scan. A different result restarts the scan. */
   #scannedLogs = '';
   /** The storage key at which the scan continues, or null if no scan is running. */
   #cursor: string | null = null;
 
-  constructor(partition: PartitionCore) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext) {
+    this.#replica = replica;
   }
 
   get isScanning(): boolean {
@@ -49,7 +49,7 @@ export class LostLeases {
   }
 
   tick(): void {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const { header, keys } = state;
     // Nothing takes effect while the state is being replaced.
     if (header.reseeding !== null) return;
@@ -89,15 +89,15 @@ export class LostLeases {
    * arrived.
    */
   #lostLogs(): Map<ReplicaId, string> {
-    const { state, turn } = this.#partition;
+    const { state, nodeContext } = this.#replica;
     const { header, regions } = state;
     // A sole survivor keeps its leases across a new log, so only the log's own region knows which of them are lost.
-    const includesEndedLogs = !isAtLeast(turn.versions.cluster, 4);
+    const includesEndedLogs = !isAtLeast(nodeContext.versions.cluster, 4);
     const lost: Map<ReplicaId, string> = new Map();
     for (const [origin, { region, applied, ended, endedAt }] of header.origins) {
       if (origin === header.origin) continue;
       if (regions.isEvicted(region)) lost.set(origin, 'evicted');
-      else if (region === turn.options.region) lost.set(origin, String(applied));
+      else if (region === nodeContext.options.region) lost.set(origin, String(applied));
       else if (includesEndedLogs && (ended || endedAt !== null)) lost.set(origin, 'ended');
     }
     return lost;
@@ -105,9 +105,9 @@ export class LostLeases {
 
   /** Proposes the delete. Returns false if the proposal queue rejects it. */
   #proposeDelete(key: string, value: Value): boolean {
-    const deletes = (this.#deletes ??= new ExactDeletes(this.#partition));
+    const deletes = (this.#deletes ??= new ExactDeletes(this.#replica));
     const command = deletes.command(key, value);
-    if (command === null || this.#partition.proposals.add(command, null)) return true;
+    if (command === null || this.#replica.proposals.add(command, null)) return true;
     deletes.sequence--;
     return false;
   }

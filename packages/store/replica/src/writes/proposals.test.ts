@@ -11,7 +11,7 @@ function entriesFor(sizes: readonly number[]): number {
   world.awaitLeaders();
   world.ask('r1', set('k', 'v'));
   if (sizes.length > 1) world.until(() => world.isConverged(), 5_000, 'the regions to know each other');
-  const applied = (): number => world.world('r1').replica('n1').status.node().partitions[0]?.applied ?? 0;
+  const applied = (): number => world.world('r1').core('n1').status.node().partitions[0]?.applied ?? 0;
   const before = applied();
   const calls: Call[] = [];
   for (let ms = 0; ms < 300; ms++) {

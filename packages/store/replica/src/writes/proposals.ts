@@ -8,7 +8,7 @@ import { LeaseExpiry } from './lease-expiry.ts';
 import { LostLeases } from './lost-leases.ts';
 import { RenewalWait } from './renewal-wait.ts';
 import type { Renewals } from './renewals.ts';
-import type { PartitionCore, ProposalQueue } from '../group/core.ts';
+import type { ReplicaContext, ProposalQueue } from '../group/replica-context.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
 import { DecodeBudget, storedValuesCost, keysToDecode, readCost } from '../state/decode-budget.ts';
@@ -29,7 +29,7 @@ import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
-interface Partition extends PartitionCore {
+interface Replica extends ReplicaContext {
   readonly writes: { readonly renewals: Pick<Renewals, 'submit' | 'queuedCount'> };
 }
 
@@ -63,7 +63,7 @@ export class Proposals implements ProposalQueue {
   readonly housekeeping: HousekeepingMonitor;
   /** It also covers the leader's own renewals, which enter the outbox only when it ends. */
   readonly renewalWait: RenewalWait;
-  readonly #partition: Partition;
+  readonly #replica: Replica;
   #outbox: QueuedCommand[] = [];
   #outboxBytes = 0;
   /** The `expire` commands in the outbox. */
@@ -84,14 +84,14 @@ export class Proposals implements ProposalQueue {
   /** The latest cluster version that this leader has put into the log. */
   #proposedVersion: ClusterVersion = initialVersion;
 
-  constructor(partition: Partition) {
-    this.#partition = partition;
-    this.renewalWait = new RenewalWait(partition, 'entry');
-    this.#lostLeases = new LostLeases(partition);
-    this.#leaseExpiry = new LeaseExpiry(partition);
-    this.#expirySchedule = new ExpirySchedule(partition, this.#leaseExpiry);
-    this.housekeeping = new HousekeepingMonitor(partition, this.#leaseExpiry, this.#expirySchedule);
-    this.#history = new HistoryUpkeep(partition, (command) => this.proposeTogether([command]));
+  constructor(replica: Replica) {
+    this.#replica = replica;
+    this.renewalWait = new RenewalWait(replica, 'entry');
+    this.#lostLeases = new LostLeases(replica);
+    this.#leaseExpiry = new LeaseExpiry(replica);
+    this.#expirySchedule = new ExpirySchedule(replica, this.#leaseExpiry);
+    this.housekeeping = new HousekeepingMonitor(replica, this.#leaseExpiry, this.#expirySchedule);
+    this.#history = new HistoryUpkeep(replica, (command) => this.proposeTogether([command]));
   }
 
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
@@ -109,8 +109,8 @@ export class Proposals implements ProposalQueue {
    * the dot of a write made after the backup. Membership changes are still allowed.
    */
   get isLogRestored(): boolean {
-    const { turn, state } = this.#partition;
-    return turn.restored.isRestoredLog(state.header.origin);
+    const { nodeContext, state } = this.#replica;
+    return nodeContext.restored.isRestoredLog(state.header.origin);
   }
 
   /**
@@ -130,9 +130,9 @@ export class Proposals implements ProposalQueue {
     from: NodeId,
     { number, commands }: { readonly number: number; readonly commands: readonly Uint8Array[] },
   ): void {
-    const partition = this.#partition;
-    if (number === 0 && !partition.isLeader) return this.#relay(from, commands);
-    const isAccepting = partition.isLeader && partition.raft.quorumActive();
+    const replica = this.#replica;
+    if (number === 0 && !replica.isLeader) return this.#relay(from, commands);
+    const isAccepting = replica.isLeader && replica.raft.quorumActive();
     // A node that lags or has left the group keeps resending writes that are already promoted. Keep them out of the
     // log.
     const unpromoted = commands.filter((command) => !this.#isPromoted(command));
@@ -149,17 +149,17 @@ export class Proposals implements ProposalQueue {
    * reordered. They cannot loop: if the leader that this node knows has a different leader, that one has a higher term.
    */
   #relay(from: NodeId, commands: readonly Uint8Array[]): void {
-    const { id, leader, turn } = this.#partition;
-    if (leader === null || leader === from || !turn.connected.has(leader)) return;
+    const { id, leader, nodeContext } = this.#replica;
+    if (leader === null || leader === from || !nodeContext.connected.has(leader)) return;
     const steps = commands.filter((command) => decodeCommand(new ByteReader(command)).kind.startsWith('txn'));
-    if (steps.length > 0) turn.send(leader, { kind: 'forward', partition: id, number: 0, commands: steps });
+    if (steps.length > 0) nodeContext.send(leader, { kind: 'forward', partition: id, number: 0, commands: steps });
   }
 
   /** Called when the entry at `index` was applied. Commands with the same IDs may then be proposed again. */
   onApplied(index: number, commands: readonly Command[], results: EntryOutcome['results']): void {
-    const { turn } = this.#partition;
-    const tookMs = this.#batching.recordApplied(index, turn.now.monoMs);
-    if (tookMs !== null) turn.counters.commitLatency.observe(tookMs);
+    const { nodeContext } = this.#replica;
+    const tookMs = this.#batching.recordApplied(index, nodeContext.now.monoMs);
+    if (tookMs !== null) nodeContext.counters.commitLatency.observe(tookMs);
     this.#leaseExpiry.recordResults(results);
     for (const command of commands) {
       if (command.kind === 'expire' || command.kind === 'expireLagging') this.#expirySchedule.onApplied();
@@ -171,7 +171,7 @@ export class Proposals implements ProposalQueue {
   }
 
   onElected(): void {
-    this.#partition.turn.counters.electionsWon++;
+    this.#replica.nodeContext.counters.electionsWon++;
     this.#proposedVersion = initialVersion;
     this.#lostLeases.onElected();
     this.#leaseExpiry.onElected();
@@ -202,8 +202,8 @@ export class Proposals implements ProposalQueue {
 
   /** Proposes the commands in the outbox. Commands that Raft does not accept stay for a later turn. */
   propose(): void {
-    const { state, turn } = this.#partition;
-    if (this.#partition.isLeader) {
+    const { state, nodeContext } = this.#replica;
+    if (this.#replica.isLeader) {
       this.#finalizeIfDue();
       this.#history.proposeIfDue();
     }
@@ -212,15 +212,18 @@ export class Proposals implements ProposalQueue {
     if (expiry.isRunning && !expiry.isRecovering && !expiry.step()) this.#releaseHeldBack();
     // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
     // Those entries may also carry the time of a wrong clock, which must be corrected before the next write.
-    if ((state.header.dotTerm ?? state.header.expiry) !== undefined && state.header.term < this.#partition.currentTerm)
+    if ((state.header.dotTerm ?? state.header.expiry) !== undefined && state.header.term < this.#replica.currentTerm)
       return;
     if (this.renewalWait.isWaiting) return;
-    if (this.#partition.isLeader) this.#partition.writes.renewals.submit();
+    if (this.#replica.isLeader) this.#replica.writes.renewals.submit();
     if (this.#outbox.length === 0) return this.#restartWaitIfEmpty();
-    if (this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs, turn.runningTime.isStarved)) return;
-    const { batchBytesMax, batchCommandsMax } = turn.options.limits;
+    if (
+      this.#batching.isWorthWaiting(this.#outboxOperations, nodeContext.now.monoMs, nodeContext.runningTime.isStarved)
+    )
+      return;
+    const { batchBytesMax, batchCommandsMax } = nodeContext.options.limits;
     let at = 0;
-    while (at < this.#outbox.length && this.#partition.isLeader) {
+    while (at < this.#outbox.length && this.#replica.isLeader) {
       const commands: Uint8Array[] = [];
       let bytes = 0;
       let operations = 0;
@@ -240,7 +243,7 @@ export class Proposals implements ProposalQueue {
         bytes += item.command.length;
         operations += item.operations;
       }
-      const proposed = this.#partition.driveRaft().propose(encodeBatch(this.#header(leased), commands));
+      const proposed = this.#replica.driveRaft().propose(encodeBatch(this.#header(leased), commands));
       if (!proposed.ok) {
         expiry.undoDeletes(commands.length - count);
         break;
@@ -248,7 +251,7 @@ export class Proposals implements ProposalQueue {
       at += count;
       this.#outboxBytes -= bytes;
       this.#outboxOperations -= operations;
-      this.#batching.recordProposal(proposed.index, operations, turn.now.monoMs);
+      this.#batching.recordProposal(proposed.index, operations, nodeContext.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
     if (this.#expiries.length > 0) this.#expiries = this.#expiries.filter((item) => this.#outbox.includes(item));
@@ -256,13 +259,13 @@ export class Proposals implements ProposalQueue {
   }
 
   #restartWaitIfEmpty(): void {
-    if (this.#outbox.length + this.#partition.writes.renewals.queuedCount === 0) this.renewalWait.recordSend();
+    if (this.#outbox.length + this.#replica.writes.renewals.queuedCount === 0) this.renewalWait.recordSend();
   }
 
   /** Partition 0 commits the version that this node has decided or learned, and the other partitions follow it. */
   #finalizeIfDue(): void {
-    const { id, state, turn, regionState } = this.#partition;
-    const version = id === 0 ? turn.versions.cluster : regionState.header.clusterVersion;
+    const { id, state, nodeContext, regionState } = this.#replica;
+    const version = id === 0 ? nodeContext.versions.cluster : regionState.header.clusterVersion;
     const isNeeded =
       isLaterVersion(version, state.header.clusterVersion) && isLaterVersion(version, this.#proposedVersion);
     if (isNeeded && this.proposeTogether([{ kind: 'finalize', version }])) this.#proposedVersion = version;
@@ -317,18 +320,18 @@ export class Proposals implements ProposalQueue {
 
   /** This leader's reading of the partition's cluster time. */
   clusterMs(): number {
-    const { clusterTime, state, turn } = this.#partition;
-    return Math.max(state.header.clusterMs, clusterTime.at(turn.now.monoMs));
+    const { clusterTime, state, nodeContext } = this.#replica;
+    return Math.max(state.header.clusterMs, clusterTime.at(nodeContext.now.monoMs));
   }
 
   /** Puts commands of the leader into one entry, so that they are applied together or not at all. */
   proposeTogether(commands: readonly Command[]): boolean {
-    return this.#partition.driveRaft().propose(encodeBatch(this.#header(), commands.map(commandBytes))).ok;
+    return this.#replica.driveRaft().propose(encodeBatch(this.#header(), commands.map(commandBytes))).ok;
   }
 
   #header(leased: Leased = null): BatchHeader {
-    const wallMs = Math.max(0, Math.floor(this.#partition.turn.clocks.wallMs()));
-    const { timing, replica, limits } = this.#partition.turn.options;
+    const wallMs = Math.max(0, Math.floor(this.#replica.nodeContext.clocks.wallMs()));
+    const { timing, replica, limits } = this.#replica.nodeContext.options;
     return {
       wallMs,
       clampMs: wallMs + timing.maxClockSkewMs,
@@ -343,10 +346,10 @@ export class Proposals implements ProposalQueue {
    * own replica ID.
    */
   #origin(): ReplicaId {
-    const { id, state, turn } = this.#partition;
+    const { id, state, nodeContext } = this.#replica;
     if (state.header.origin !== 0) return state.header.origin;
-    this.#partition.driveRaft().propose(encodeBatch(this.#header(), []));
-    return originOf(turn.options.region, id, turn.options.replica);
+    this.#replica.driveRaft().propose(encodeBatch(this.#header(), []));
+    return originOf(nodeContext.options.region, id, nodeContext.options.replica);
   }
 
   /** Queues a command that the leader itself issues. */
@@ -359,7 +362,7 @@ export class Proposals implements ProposalQueue {
     this.housekeeping.tick();
     if (this.isLogRestored) return;
     this.#lostLeases.tick();
-    const { state, writes } = this.#partition;
+    const { state, writes } = this.#replica;
     // An expiry never overtakes a waiting renewal.
     if (state.leases.hasExpired(this.clusterMs())) writes.renewals.submit();
     this.#expirySchedule.tick();
@@ -372,17 +375,18 @@ export class Proposals implements ProposalQueue {
   #enqueue(input: Omit<QueuedCommand, 'head' | 'leased' | 'keys'>): boolean {
     const head = commandHead(input.command);
     if (head !== null && this.#pendingIds.get(head.kind)?.get(head) === true) return true;
-    if (head === null && needsSafeEviction(this.#partition, input.command)) this.proposeOwn({ kind: 'safeEviction' });
-    const { reseeding, split, clusterVersion } = this.#partition.state.header;
+    if (head === null && needsSafeEviction(this.#replica, input.command)) this.proposeOwn({ kind: 'safeEviction' });
+    const { reseeding, split, clusterVersion } = this.#replica.state.header;
     if (head !== null && this.isLogRestored) return false;
     // Reseeding blocks writes, except for transaction steps while a split closes: reseeding waits for the split, and
     // the split for them.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
-    if (this.#outboxBytes + input.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;
+    if (this.#outboxBytes + input.command.length > this.#replica.nodeContext.options.limits.queuedBytesMax)
+      return false;
     if (head !== null) this.#pendingIdsOf(head.kind).set(head, true);
     if (head?.kind === 'fence') this.#releaseRevocation(head);
     const keys = keysToDecode(input.command, head?.kind);
-    const { records, history } = this.#partition.state.values;
+    const { records, history } = this.#replica.state.values;
     const historyBytes =
       history.meta.isEnabled && keys.length > 0 && head?.kind !== 'update' && head?.kind !== 'promote'
         ? storedValuesCost(keys, records)
@@ -402,7 +406,7 @@ export class Proposals implements ProposalQueue {
       decodeBytes,
     };
     this.#outboxBytes += item.command.length;
-    this.#partition.turn.schedule.wake(this.#partition.id);
+    this.#replica.nodeContext.schedule.wake(this.#replica.id);
     if (this.#leaseExpiry.holdsBack(item.command, head?.kind)) this.#heldBack.push(item);
     else this.#pushToOutbox(item);
     return true;
@@ -416,7 +420,7 @@ export class Proposals implements ProposalQueue {
 
   #isPromoted(command: Uint8Array): boolean {
     const dot = promotedDot(command);
-    return dot !== null && this.#partition.state.header.context.has(dot);
+    return dot !== null && this.#replica.state.header.context.has(dot);
   }
 
   #refuse(from: NodeId, number: number, commands: readonly Uint8Array[]): void {
@@ -428,6 +432,6 @@ export class Proposals implements ProposalQueue {
         ids.push({ client: command.id.client, sequence: command.id.sequence });
     }
     if (ids.length > 0)
-      this.#partition.turn.send(from, { kind: 'forwardRefused', partition: this.#partition.id, number, ids });
+      this.#replica.nodeContext.send(from, { kind: 'forwardRefused', partition: this.#replica.id, number, ids });
   }
 }

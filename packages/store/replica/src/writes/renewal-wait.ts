@@ -1,4 +1,4 @@
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { decodeRenewal } from '../state/command.ts';
 
 /** A renewal waits for at most this long, and for at most this share of its TTL. */
@@ -31,7 +31,7 @@ const remainingShareMin = 0.4;
  * `Batcher`, the wait counts from the previous batch, so a renewal after a quiet period does not wait at all.
  */
 export class RenewalWait {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #place: keyof typeof shares;
   /** When the previous batch left. */
   #sinceMs: number = Number.NEGATIVE_INFINITY;
@@ -47,8 +47,8 @@ export class RenewalWait {
   #isOver = false;
   #renewalCount = 0;
 
-  constructor(partition: PartitionCore, place: keyof typeof shares) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, place: keyof typeof shares) {
+    this.#replica = replica;
     this.#place = place;
   }
 
@@ -59,7 +59,7 @@ export class RenewalWait {
 
   /** How much longer all renewals in the queue could wait in another one. */
   get remainingMs(): number {
-    return Math.max(0, Math.min(waitMsMax, Math.floor(this.#limitMs - this.#partition.turn.now.monoMs)));
+    return Math.max(0, Math.min(waitMsMax, Math.floor(this.#limitMs - this.#replica.nodeContext.now.monoMs)));
   }
 
   /** Call it for each encoded command that joins the queue. */
@@ -73,8 +73,8 @@ export class RenewalWait {
       return;
     }
     const waitMs = shares[this.#place] * this.#waitMsOf(command.lease);
-    const { turn } = this.#partition;
-    if (this.#join(1, waitMs, this.#sinceMs + waitMs - turn.now.monoMs)) turn.quietRenewalCount++;
+    const { nodeContext } = this.#replica;
+    if (this.#join(1, waitMs, this.#sinceMs + waitMs - nodeContext.now.monoMs)) nodeContext.quietRenewalCount++;
   }
 
   /** Call it for renewals whose command is built when the wait ends. Returns true if they need no flush. */
@@ -103,11 +103,11 @@ export class RenewalWait {
 
   /** Counts the wait from now. */
   restartPeriod(): void {
-    this.#sinceMs = this.#partition.turn.now.monoMs;
+    this.#sinceMs = this.#replica.nodeContext.now.monoMs;
   }
 
   #join(count: number, periodMs: number, waitMs: number): boolean {
-    const { monoMs } = this.#partition.turn.now;
+    const { monoMs } = this.#replica.nodeContext.now;
     if (this.#renewalCount === 0) {
       const expectsBurst = this.#previousCount > 1 && monoMs - this.#sinceMs < burstGapMsMax;
       this.#burstEndMs = expectsBurst ? monoMs + burstMs[this.#place] : Number.NEGATIVE_INFINITY;
@@ -121,12 +121,12 @@ export class RenewalWait {
 
   /** Ends the wait if it is due, or else sets its timer. Returns true if neither was necessary. */
   #review(): boolean {
-    const { turn, id } = this.#partition;
-    const { tickMs } = turn.options.timing;
+    const { nodeContext, id } = this.#replica;
+    const { tickMs } = nodeContext.options.timing;
     const endMs = Math.max(this.#sinceMs + this.#periodMs, this.#burstEndMs);
-    this.#isOver ||= turn.now.monoMs >= endMs || turn.now.monoMs + tickMs > this.#limitMs;
+    this.#isOver ||= nodeContext.now.monoMs >= endMs || nodeContext.now.monoMs + tickMs > this.#limitMs;
     if (this.#isOver) {
-      turn.schedule.wake(id);
+      nodeContext.schedule.wake(id);
       return false;
     }
     // A timer fires up to two ticks late.
@@ -138,7 +138,7 @@ export class RenewalWait {
 
   #setTimer(timerMs: number): void {
     this.#timerMs = timerMs;
-    this.#partition.turn.at(timerMs, () => {
+    this.#replica.nodeContext.at(timerMs, () => {
       if (this.#timerMs !== timerMs) return;
       this.#timerMs = Number.POSITIVE_INFINITY;
       this.#review();
@@ -146,7 +146,7 @@ export class RenewalWait {
   }
 
   #waitMsOf(name: string): number {
-    const { state, proposals } = this.#partition;
+    const { state, proposals } = this.#replica;
     const lease = state.leases.find(name);
     if (lease === null || lease.expiresMs - proposals.clusterMs() < remainingShareMin * lease.ttlMs) return 0;
     return Math.min(waitMsMax, ttlShareMax * lease.ttlMs);

@@ -1,5 +1,5 @@
 import type { Answer, ClientRequest } from '@skerry/api';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Renewal, RenewalsResult } from '../state/commands/renewals.ts';
 import { writeAnswer } from './answers.ts';
@@ -37,7 +37,7 @@ interface RenewalsParts {
  * The leases of a request that can share a command with others, or null. A shared renewal leaves no result under its own
  * write ID, so a caller that may ask for that result needs a command of its own (I8).
  */
-export function sharedLeasesOf(request: ClientRequest, { state }: PartitionCore): readonly string[] | null {
+export function sharedLeasesOf(request: ClientRequest, { state }: ReplicaContext): readonly string[] | null {
   const { operation, id, timeoutMs, needsTicket = timeoutMs !== null } = request;
   if (!isAtLeast(state.header.clusterVersion, 7)) return null;
   if (operation.kind === 'renewLeases') return operation.leases.length > 0 ? operation.leases : null;
@@ -50,7 +50,7 @@ export function sharedLeasesOf(request: ClientRequest, { state }: PartitionCore)
  * renewal may be applied twice, so a batch without a result simply returns to the queue.
  */
 export class Renewals {
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #parts: RenewalsParts;
   /** In order of arrival, like each batch. */
   #queue: WaitingRequest[] = [];
@@ -59,8 +59,8 @@ export class Renewals {
   /** The time of the one timer that serves the timeouts of all requests. */
   #timeoutAtMs: number = Number.POSITIVE_INFINITY;
 
-  constructor(partition: PartitionCore, parts: RenewalsParts) {
-    this.#partition = partition;
+  constructor(replica: ReplicaContext, parts: RenewalsParts) {
+    this.#replica = replica;
     this.#parts = parts;
   }
 
@@ -77,16 +77,16 @@ export class Renewals {
   }
 
   add(request: RenewalRequest, leases: readonly string[], caller: RenewalCaller): void {
-    const { turn } = this.#partition;
-    const waiting = { request, leases, caller, arrivedMs: turn.now.monoMs };
+    const { nodeContext } = this.#replica;
+    const waiting = { request, leases, caller, arrivedMs: nodeContext.now.monoMs };
     this.#queue.push(waiting);
     const hasNewTimer = this.#timeOutBy(deadlineOf(waiting));
-    if (this.#parts.wait().addShared(leases) && !hasNewTimer) turn.quietRenewalCount += leases.length;
+    if (this.#parts.wait().addShared(leases) && !hasNewTimer) nodeContext.quietRenewalCount += leases.length;
   }
 
   /** Submits the queued renewals, if there is a leader that can commit them. */
   submit(): void {
-    if (this.#queue.length === 0 || !this.#partition.canPropose) return;
+    if (this.#queue.length === 0 || !this.#replica.canPropose) return;
     const queue = this.#queue.filter(isOpen);
     this.#queue = [];
     const waitMs = this.#parts.wait().remainingMs;
@@ -139,11 +139,11 @@ export class Renewals {
   }
 
   #requeue(batch: readonly WaitingRequest[]): void {
-    const { turn, id } = this.#partition;
+    const { nodeContext, id } = this.#replica;
     this.#queue = [...batch, ...this.#queue].sort((a, b) => a.arrivedMs - b.arrivedMs);
     this.#parts.wait().end();
     // This turn's flush has already sent its writes.
-    turn.at(turn.now.monoMs, () => turn.schedule.wake(id));
+    nodeContext.at(nodeContext.now.monoMs, () => nodeContext.schedule.wake(id));
   }
 
   /** Returns true if it needed a new timer. */
@@ -151,7 +151,7 @@ export class Renewals {
     if (atMs >= this.#timeoutAtMs) return false;
     this.#timeoutAtMs = atMs;
     const isCurrent = (): boolean => this.#timeoutAtMs === atMs;
-    this.#partition.turn.atDeadline(atMs, isCurrent, () => {
+    this.#replica.nodeContext.atDeadline(atMs, isCurrent, () => {
       if (isCurrent()) this.#timeOut();
     });
     return true;
@@ -160,7 +160,7 @@ export class Renewals {
   #timeOut(): void {
     let nextMs = (this.#timeoutAtMs = Number.POSITIVE_INFINITY);
     for (const waiting of [this.#queue, ...this.#batches.values()].flat().filter(isOpen)) {
-      if (deadlineOf(waiting) <= this.#partition.turn.now.monoMs) respond(waiting, []);
+      if (deadlineOf(waiting) <= this.#replica.nodeContext.now.monoMs) respond(waiting, []);
       else nextMs = Math.min(nextMs, deadlineOf(waiting));
     }
     this.#timeOutBy(nextMs);

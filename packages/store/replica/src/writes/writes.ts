@@ -1,4 +1,4 @@
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import { isPartitionFull, uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
 import { sparedHidden } from '../state/commands/hidden-values.ts';
@@ -29,7 +29,7 @@ export interface WriteBarriers {
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
 
-type Partition = PartitionCore & { readonly proposals: { readonly renewalWait: RenewalWait } };
+type Replica = ReplicaContext & { readonly proposals: { readonly renewalWait: RenewalWait } };
 
 const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
@@ -51,7 +51,7 @@ const bytesInFlightMax = 8 * 1_024 * 1_024;
 export class Writes {
   readonly ownIds: InternalCommandIds;
   readonly renewals: Renewals;
-  readonly #partition: PartitionCore;
+  readonly #replica: ReplicaContext;
   readonly #barriers: WriteBarriers;
   readonly #waiting: WaitingWrites = new WaitingWrites();
   #fences: WaitingWrite[] = [];
@@ -64,17 +64,17 @@ export class Writes {
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
   readonly #renewalWait: RenewalWait;
 
-  constructor(partition: Partition, barriers: WriteBarriers) {
-    this.#partition = partition;
+  constructor(replica: Replica, barriers: WriteBarriers) {
+    this.#replica = replica;
     this.#barriers = barriers;
-    this.#renewalWait = new RenewalWait(partition, 'forward');
-    this.ownIds = new InternalCommandIds(partition);
-    this.renewals = new Renewals(partition, {
+    this.#renewalWait = new RenewalWait(replica, 'forward');
+    this.ownIds = new InternalCommandIds(replica);
+    this.renewals = new Renewals(replica, {
       ids: this.ownIds,
-      wait: () => (partition.isLeader ? partition.proposals.renewalWait : this.#renewalWait),
+      wait: () => (replica.isLeader ? replica.proposals.renewalWait : this.#renewalWait),
       submit: (write) => {
         this.submit(write);
-        if (partition.isLeader) this.send();
+        if (replica.isLeader) this.send();
       },
     });
   }
@@ -119,7 +119,7 @@ export class Writes {
         id,
         command: commandBytes(command),
         isRenewal,
-        sinceMs: this.#partition.turn.now.monoMs,
+        sinceMs: this.#replica.nodeContext.now.monoMs,
         needsSpace,
         waiters: [waiter],
         awaitsPromotion: true,
@@ -132,7 +132,7 @@ export class Writes {
         isResolving: false,
       };
       this.#waiting.add(write);
-      this.#partition.turn.schedule.wake(this.#partition.id);
+      this.#replica.nodeContext.schedule.wake(this.#replica.id);
       if (this.#barriers.isEmpty()) this.#release(write);
       else this.#awaitPromotion(write, keys);
     } else {
@@ -153,7 +153,7 @@ export class Writes {
   #release(write: WaitingWrite): void {
     write.awaitsPromotion = false;
     this.#waiting.enqueue(write);
-    if (!this.#partition.isLeader) this.#renewalWait.add(write.command);
+    if (!this.#replica.isLeader) this.#renewalWait.add(write.command);
     // The leader's renewals wait in its queue of proposals, and may get there without a flush.
     else if (write.isRenewal && this.#waiting.queuedCount === 1) this.send();
   }
@@ -173,7 +173,7 @@ export class Writes {
     else if (write !== null) {
       if (!this.#isPaused) this.#pause = null;
       this.#answer(this.#waiting.end(write), result);
-    } else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.recordWrite(this.#partition.id);
+    } else if (result.kind !== 'promoted') this.#replica.nodeContext.otherWriters.recordWrite(this.#replica.id);
   }
 
   /** The write is still undecided. Its caller reads from other regions and repeats it, unless it is being fenced. */
@@ -186,7 +186,7 @@ export class Writes {
     if (write.isFencing) return;
     write.isFencing = true;
     this.#fences.push(write);
-    this.#partition.turn.schedule.wake(this.#partition.id);
+    this.#replica.nodeContext.schedule.wake(this.#replica.id);
   }
 
   /**
@@ -232,13 +232,13 @@ export class Writes {
   }
 
   #beginPause(): void {
-    const { now, options } = this.#partition.turn;
+    const { now, options } = this.#replica.nodeContext;
     const lengthMs = this.#pause === null ? options.timing.tickMs : Math.min(2 * this.#pause.lengthMs, pauseMsMax);
     this.#pause = { lengthMs, untilMs: now.monoMs + lengthMs };
   }
 
   get #isPaused(): boolean {
-    return this.#pause !== null && this.#partition.turn.now.monoMs < this.#pause.untilMs;
+    return this.#pause !== null && this.#replica.nodeContext.now.monoMs < this.#pause.untilMs;
   }
 
   /** A new leader gets the writes immediately, so a pause never delays a failover. */
@@ -259,16 +259,16 @@ export class Writes {
   /** Sends the queued writes to the leader, if there is a leader that can commit them. */
   send(): void {
     if (this.#fences.length > 0) this.#renewalWait.end();
-    if (!this.#partition.isLeader && !this.#renewalWait.isWaiting) this.renewals.submit();
-    if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#partition.canPropose) return;
+    if (!this.#replica.isLeader && !this.#renewalWait.isWaiting) this.renewals.submit();
+    if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#replica.canPropose) return;
     // A restored region accepts writes once its leader has started a new region log, which it does right after its
     // election.
-    if (this.#waitsToForward() || (this.#partition.isLeader && this.#partition.proposals.isLogRestored)) return;
+    if (this.#waitsToForward() || (this.#replica.isLeader && this.#replica.proposals.isLogRestored)) return;
     const commands: Uint8Array[] = [];
-    const { turn, proposals, isLeader } = this.#partition;
+    const { nodeContext, proposals, isLeader } = this.#replica;
     const number = ++this.#lastForwardNumber;
     this.#renewalWait.recordSend();
-    const isFull = isPartitionFull(this.#partition);
+    const isFull = isPartitionFull(this.#replica);
     if (!isFull) this.#bytesSentWhileFull = 0;
     for (const write of this.#waiting.takeQueue()) {
       if (write.isFencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
@@ -277,7 +277,7 @@ export class Writes {
         this.#waiting.enqueue(write);
         continue;
       }
-      write.lastSentMs = turn.now.monoMs;
+      write.lastSentMs = nodeContext.now.monoMs;
       if (!isLeader) {
         commands.push(write.command);
         write.lastForward = number;
@@ -298,11 +298,11 @@ export class Writes {
   }
 
   tick(): void {
-    const { turn } = this.#partition;
-    if (this.waitingCount === 0 || turn.now.monoMs - this.#lastCheckMs < checkEveryMs) return;
-    this.#lastCheckMs = turn.now.monoMs;
+    const { nodeContext } = this.#replica;
+    if (this.waitingCount === 0 || nodeContext.now.monoMs - this.#lastCheckMs < checkEveryMs) return;
+    this.#lastCheckMs = nodeContext.now.monoMs;
     this.renewals.prune();
-    const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
+    const before = nodeContext.now.monoMs - nodeContext.options.timing.forwardRetryMs;
     for (const write of [...this.#waiting.all()]) {
       // No caller is waiting. The write may still be applied if it was sent, and never will be otherwise.
       if (write.waiters.every(isClosed)) {
@@ -310,7 +310,7 @@ export class Writes {
         continue;
       }
       if (write.awaitsPromotion || write.sends === 0 || write.lastSentMs > before) continue;
-      write.lastSentMs = turn.now.monoMs;
+      write.lastSentMs = nodeContext.now.monoMs;
       this.#waiting.enqueue(write);
       if (write.isFencing) this.#fences.push(write);
     }
@@ -322,7 +322,7 @@ export class Writes {
    */
   #admitWhileFull(write: WaitingWrite): boolean {
     if (!write.retry) this.#answer(this.#waiting.end(write), { kind: 'storageFull' });
-    else if (this.#bytesSentWhileFull >= uncheckedBytesMax(this.#partition.turn)) this.#waiting.enqueue(write);
+    else if (this.#bytesSentWhileFull >= uncheckedBytesMax(this.#replica.nodeContext)) this.#waiting.enqueue(write);
     else {
       this.#bytesSentWhileFull += write.command.length;
       return true;
@@ -331,21 +331,21 @@ export class Writes {
   }
 
   #waitsToForward(): boolean {
-    const { isLeader, turn } = this.#partition;
+    const { isLeader, nodeContext } = this.#replica;
     if (isLeader) return false;
     if (this.#renewalWait.isWaiting || this.#isPaused) return true;
     if (!this.#waiting.isAnyInFlight) return false;
-    return this.#batcher.shouldWait(turn.now.monoMs, {
+    return this.#batcher.shouldWait(nodeContext.now.monoMs, {
       count: this.#waiting.queuedCount,
       openCount: this.#waiting.size,
     });
   }
 
   #forward(number: number, commands: readonly Uint8Array[]): void {
-    const { leader, turn, id } = this.#partition;
+    const { leader, nodeContext, id } = this.#replica;
     if (commands.length === 0 || leader === null) return;
-    this.#batcher.recordSend(turn.now.monoMs);
-    turn.send(leader, { kind: 'forward', partition: id, number, commands });
+    this.#batcher.recordSend(nodeContext.now.monoMs);
+    nodeContext.send(leader, { kind: 'forward', partition: id, number, commands });
   }
 
   /**
@@ -362,10 +362,10 @@ export class Writes {
   }
 
   #giveUpAfter(write: WaitingWrite, waiter: WriteWaiter, timeoutMs: number): void {
-    const { turn } = this.#partition;
-    const { fenceGraceMs } = turn.options.timing;
+    const { nodeContext } = this.#replica;
+    const { fenceGraceMs } = nodeContext.options.timing;
     const isOpen = (): boolean => waiter.open;
-    turn.atDeadline(turn.now.monoMs + timeoutMs, isOpen, () => {
+    nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, isOpen, () => {
       if (!waiter.open) return;
       const isLastWaiter = write.waiters.every((other) => other === waiter || !other.open);
       // A write that has reached no log definitely fails. Any other write needs a fence to decide its outcome.
@@ -375,7 +375,7 @@ export class Writes {
         return;
       }
       this.#fence(write);
-      turn.at(turn.now.monoMs + fenceGraceMs, () => {
+      nodeContext.at(nodeContext.now.monoMs + fenceGraceMs, () => {
         if (!waiter.open) return;
         tell(waiter, { kind: 'undecided' });
         if (write.waiters.every(isClosed)) this.#waiting.remove(write);
@@ -384,7 +384,7 @@ export class Writes {
   }
 
   #knownResult(id: CommandId): CommandResult | null {
-    const { state } = this.#partition;
+    const { state } = this.#replica;
     const session = state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
     return state.resultOf(session, id) ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' };
@@ -396,7 +396,7 @@ export class Writes {
    */
   #mayBeForgotten({ id, command, sends, retry }: WaitingWrite): boolean {
     if ((sends === 0 && !retry) || commandHead(command)?.kind === 'fence') return false;
-    const { sessions, header } = this.#partition.state;
+    const { sessions, header } = this.#replica.state;
     return sessions.find(id.client)?.revived ?? sessionCreatedMs(id.client) < header.sessionHorizonMs;
   }
 

@@ -54,7 +54,7 @@ const ownRecordCount = 1;
 const groupBytesMax = 1_024 * 1_024;
 /**
  * A full file is checkpointed only when the next one is also full. Records that are overwritten or deleted in the
- * meantime, such as most of the replica's bookkeeping, then never reach the tree.
+ * meantime, such as most of the core's bookkeeping, then never reach the tree.
  */
 const fullKept = 1;
 /** The limit on full files that wait in memory for a checkpoint. At the limit, new submits wait too. */

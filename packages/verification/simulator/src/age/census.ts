@@ -15,8 +15,8 @@ export function takeCensus(system: System, residents: readonly object[]): Sizes 
   const sizes = tableSizes([...nodes, ...residents], isExcluded);
   for (const { storage } of system.machines)
     for (const { key } of storage.scan({ from: '', to: '~' })) addSize(sizes, `stored records ${kindOf(key)}`, 1);
-  for (const { partition } of replicasIn(system.worlds)) {
-    const { store, keys } = partition.state;
+  for (const { replica } of replicasIn(system.worlds)) {
+    const { store, keys } = replica.state;
     sizes.set(headerBytes, Math.max(sizes.get(headerBytes) ?? 0, store.get(keys.header)?.length ?? 0));
   }
   return sizes;

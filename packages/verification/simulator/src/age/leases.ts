@@ -123,7 +123,7 @@ async function attach(db: Client, lease: Lease, keys: readonly string[]): Promis
 
 /** The number of keys that exist on some replica of the home region. */
 function keysLeft({ home, keys }: Probe): number {
-  const states = replicasIn([home]).map(({ partition }) => partition.state);
+  const states = replicasIn([home]).map(({ replica }) => replica.state);
   return keys.filter((key) =>
     states.some((state) => {
       const record = state.owns(key) ? state.read(key) : null;

@@ -1,15 +1,15 @@
 import { hashText } from '@skerry/base';
-import type { Replica } from '@skerry/replica';
+import type { NodeCore } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import type { World } from '../world.ts';
 
-export type Partition = Replica['partitionsForTests'][number];
+export type Replica = NodeCore['replicasForTests'][number];
 
 /** One node's replica of one partition. */
 export interface Hosted {
   /** The node and the partition, for messages. */
   readonly name: string;
-  readonly partition: Partition;
+  readonly replica: Replica;
 }
 
 /** The members of these regions, without spare and removed nodes. */
@@ -19,10 +19,10 @@ export function membersOf(worlds: readonly World[]): Machine[] {
 
 /** The replicas on the running members of these regions. */
 export function replicasIn(worlds: readonly World[]): Hosted[] {
-  return membersOf(worlds).flatMap(({ name, replica }) =>
-    (replica?.partitionsForTests ?? [])
+  return membersOf(worlds).flatMap(({ name, core }) =>
+    (core?.replicasForTests ?? [])
       .filter(({ hasState }) => hasState)
-      .map((partition) => ({ name: `partition ${partition.id} of ${name}`, partition })),
+      .map((replica) => ({ name: `partition ${replica.id} of ${name}`, replica })),
   );
 }
 

@@ -4,7 +4,7 @@ import { defaultLimits, defaultTiming } from '@skerry/replica';
 import { dayMs, hourMs, minuteMs } from './plan.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
-import { replicasIn, type Partition } from './replicas.ts';
+import { replicasIn, type Replica } from './replicas.ts';
 import type { Timeline } from './timeline.ts';
 
 /** The retention period of idempotency keys, which is the same as in the HTTP API. */
@@ -64,7 +64,7 @@ export class RetentionChecker {
   onIdleTimeLost(): void {
     this.#firstSeenMs.clear();
     for (const world of this.#system.machines.every(isFinalized) ? [] : this.#system.worlds) {
-      const times = replicasIn([world]).map(({ partition }) => partition.state.header.clusterMs);
+      const times = replicasIn([world]).map(({ replica }) => replica.state.header.clusterMs);
       this.#sessionDelayMs = Math.max(this.#sessionDelayMs, Math.max(...times) - Math.min(...times));
     }
     this.scan();
@@ -75,8 +75,8 @@ export class RetentionChecker {
     const { countedMs } = this.#timeline;
     const seen = new Map<string, number>();
     let problem: string | null = null;
-    for (const { name, partition } of replicasIn(this.#system.worlds)) {
-      for (const { key, value, kind } of expiringRecords(partition)) {
+    for (const { name, replica } of replicasIn(this.#system.worlds)) {
+      for (const { key, value, kind } of expiringRecords(replica)) {
         const id = `${name} ${key} ${crc32(value)}`;
         const sinceMs = this.#firstSeenMs.get(id) ?? countedMs;
         seen.set(id, sinceMs);
@@ -92,7 +92,7 @@ export class RetentionChecker {
   }
 }
 
-function* expiringRecords({ state }: Partition): Generator<{ key: string; value: Uint8Array; kind: Kind }> {
+function* expiringRecords({ state }: Replica): Generator<{ key: string; value: Uint8Array; kind: Kind }> {
   for (const { key: storageKey, value } of state.store.scan(state.keys)) {
     const key = storageKey.slice(state.keys.from.length);
     const record = key.startsWith('k/') ? state.read(key.slice(2)) : null;

@@ -15,7 +15,7 @@ import { takeCensus } from './census.ts';
 import { GrowthChecker } from './growth.ts';
 import { probePrefix } from './leases.ts';
 import { Operator } from './operator.ts';
-import { replicasIn, type Partition } from './replicas.ts';
+import { replicasIn, type Replica } from './replicas.ts';
 import { RetentionChecker } from './retention.ts';
 import { AgeViolation, Timeline } from './timeline.ts';
 import { Workload } from './workload.ts';
@@ -198,7 +198,7 @@ export class AgeRun {
   /** Like `Operator.settle`, while a region is cut off. */
   async #awaitLeaders(): Promise<void> {
     await this.#timeline.until('liveness', () => {
-      const leaderless = replicasIn(this.#system.worlds).find(({ partition }) => partition.leader === null);
+      const leaderless = replicasIn(this.#system.worlds).find(({ replica }) => replica.leader === null);
       return leaderless === undefined ? null : `${leaderless.name} has no leader`;
     });
   }
@@ -219,7 +219,7 @@ export class AgeRun {
   }
 
   get #hasLeases(): boolean {
-    return replicasIn(this.#system.worlds).some(({ partition }) => partition.state.leases.hasExpired(2 ** 47));
+    return replicasIn(this.#system.worlds).some(({ replica }) => replica.state.leases.hasExpired(2 ** 47));
   }
 
   get #terms(): string {
@@ -231,9 +231,9 @@ export class AgeRun {
   }
 
   /** Formats one measurement of each replica as a list. */
-  #describe(measure: (partition: Partition) => number): string {
+  #describe(measure: (replica: Replica) => number): string {
     return `[${replicasIn(this.#system.worlds)
-      .map(({ partition }) => measure(partition))
+      .map(({ replica }) => measure(replica))
       .join(' ')}]`;
   }
 }

@@ -134,7 +134,7 @@ export class Workload {
     const isFull = cycle.partition === null;
     const operations = plan.operations.filter((kind) => kind !== 'lease' || (isFull && cycle.hasLeases));
     const machine = randomPick(this.#random, [...world.machines.values()]);
-    const clusterMs = machine.replica?.clusterNowMs(machine.now) ?? 0;
+    const clusterMs = machine.core?.clusterNowMs(machine.now) ?? 0;
     return {
       world,
       journal: this.#journal,

@@ -37,7 +37,7 @@ export class Episodes {
     const slow = randomPick(this.#random, system.worlds);
     const other = system.worlds.find((world) => world !== slow) ?? slow;
     const exchangeCount = (): number =>
-      replicasIn(system.worlds).reduce((sum, { partition }) => sum + partition.linkCounters.exchanges, 0);
+      replicasIn(system.worlds).reduce((sum, { replica }) => sum + replica.linkCounters.exchanges, 0);
     for (const { clock } of slow.machines.values()) clock.jump(-60_000);
     await this.idle();
     const countBefore = exchangeCount();
@@ -134,7 +134,7 @@ export class Episodes {
     const quietMs = correctionMs;
     const indexes = (): string =>
       replicasIn(system.worlds)
-        .map(({ partition }) => partition.state.applied)
+        .map(({ replica }) => replica.state.applied)
         .join();
     for (const endMs = system.queue.nowMs + settleMsMax; system.queue.nowMs < endMs;) {
       const before = indexes();

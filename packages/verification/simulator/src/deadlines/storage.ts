@@ -32,8 +32,8 @@ export async function drain(system: System): Promise<string | null> {
 function leftover(system: System): string | null {
   const isCollected = retentionMsOf(system) <= shortRetentionMsMax;
   const nowMs = startWallMs + system.queue.nowMs;
-  for (const { name, partition } of replicasIn(system.worlds.filter(({ isGone }) => !isGone))) {
-    const { state } = partition;
+  for (const { name, replica } of replicasIn(system.worlds.filter(({ isGone }) => !isGone))) {
+    const { state } = replica;
     const keysUnder = (start: string, end = `${start}\uffff`): string[] => {
       const range = { from: state.keys.from + start, to: state.keys.from + end };
       return Array.from(state.store.scan(range), ({ key }) => key.slice(key.indexOf(prefix)));

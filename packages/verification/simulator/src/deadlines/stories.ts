@@ -196,7 +196,7 @@ export class Stories {
 
   /** Until the finalization, a value that expires just before the commit is still cleared, so the call is an ordinary one. */
   #withMajority(world: World, timeoutMs: number): Via {
-    const isReady = [...world.machines.values()].every((machine) => machine.replica === null || isFinalized(machine));
+    const isReady = [...world.machines.values()].every((machine) => machine.core === null || isFinalized(machine));
     return isReady ? { world, regions: 'majority', timeoutMs } : { world };
   }
 

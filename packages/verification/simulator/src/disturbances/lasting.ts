@@ -114,7 +114,7 @@ async function play({ system, faults, random }: Run): Promise<RunViolation[]> {
 function hasAllVoters(world: World): boolean {
   const holders = holdersIn(world, 0);
   return holders.every((name) => {
-    const config = world.machine(name).replica?.partitionsForTests[0]?.config;
+    const config = world.machine(name).core?.replicasForTests[0]?.config;
     return config?.voters.length === holders.length && config.votersOutgoing.length === 0;
   });
 }

@@ -64,8 +64,8 @@ function countMoves(world: World): void {
   const known = new Map<number, readonly NodeId[]>();
   const look = (): void => {
     world.queue.after(lookEveryMs, look);
-    for (const { replica } of world.machines.values()) {
-      for (const [partition, { role, voters }] of replica?.status.node().partitions.entries() ?? []) {
+    for (const { core } of world.machines.values()) {
+      for (const [partition, { role, voters }] of core?.status.node().partitions.entries() ?? []) {
         if (partition === 0 || role !== 'leader') continue;
         const before = known.get(partition) ?? voters;
         const hasGained = voters.some((node) => !before.includes(node));

@@ -158,10 +158,10 @@ export class LinkFaults {
   /** Returns true if all nodes are running and none considers any region evicted. */
   #isAtPeace(): boolean {
     return this.#system.machines.every(
-      ({ replica }) =>
-        replica !== null &&
-        replica.status.regions().every(({ state }) => state !== 'evicted') &&
-        replica.partitionsForTests.every(({ state }) => state.regions.evictedRegions().length === 0),
+      ({ core }) =>
+        core !== null &&
+        core.status.regions().every(({ state }) => state !== 'evicted') &&
+        core.replicasForTests.every(({ state }) => state.regions.evictedRegions().length === 0),
     );
   }
 

@@ -1,5 +1,5 @@
 import { randomChance, randomPick, replicaId, type NodeId, type SeededRandom } from '@skerry/base';
-import { storedOutdatedBy, type ControlOperation, type MemberSpec, type Replica } from '@skerry/replica';
+import { storedOutdatedBy, type ControlOperation, type MemberSpec, type NodeCore } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
 import { recordsOf } from './lost-disks.ts';
@@ -66,7 +66,7 @@ export class MemberFaults {
     if (members.size < 3 || !members.has(machine.name)) return;
     const isQuiet = (one: Machine | undefined): boolean =>
       one?.disk.isIdle === true &&
-      one.replica?.status
+      one.core?.status
         .node()
         .partitions.every(({ commit, lastIndex, pending }) => commit === lastIndex && pending === 0) === true;
     const isReady = !this.isUnderWay && [...members].every((name) => isQuiet(machines.get(name))) && this.isWhole();
@@ -161,14 +161,14 @@ export class MemberFaults {
   /** Returns true if every member has all committed entries, so that one disk can safely be lost. */
   isWhole(): boolean {
     const { machines, members, plan } = this.#world;
-    const states = [...members].map((name) => machines.get(name)?.replica?.status.node());
+    const states = [...members].map((name) => machines.get(name)?.core?.status.node());
     for (const name of members) {
       if ([...members].some((other) => machines.get(name)?.incarnations.lists(other) !== true)) return false;
     }
     // During a membership change, the old configuration needs a quorum too, and it may be too small to lose a node.
     for (const name of members) {
-      const replica = machines.get(name)?.replica ?? null;
-      if (replica === null || isChanging(replica)) return false;
+      const core = machines.get(name)?.core ?? null;
+      if (core === null || isChanging(core)) return false;
     }
     if (stillSplitting(this.#world, plan.partitionCount) !== null) return false;
     for (let partition = 0; partition < partitionCountIn(this.#world); partition++) {
@@ -193,7 +193,7 @@ export class MemberFaults {
     const { machines, members, queue, trace } = this.#world;
     const knownBy = [...members].filter((name) => {
       const one = machines.get(name);
-      return one?.incarnations.lists(machine.name) !== false || (one.replica !== null && isChanging(one.replica));
+      return one?.incarnations.lists(machine.name) !== false || (one.core !== null && isChanging(one.core));
     });
     const isGone = knownBy.length === 0;
     trace.line(
@@ -232,8 +232,8 @@ export class MemberFaults {
  * Returns true if a Raft group is in a joint configuration, or would be after a restart because the end of it is not on
  * disk yet.
  */
-function isChanging(replica: Replica): boolean {
-  return replica.status.metrics()['joint_configurations'] !== 0;
+function isChanging(core: NodeCore): boolean {
+  return core.status.metrics()['joint_configurations'] !== 0;
 }
 
 function specOf(machine: Machine): MemberSpec {

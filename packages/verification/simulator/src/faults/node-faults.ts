@@ -194,7 +194,7 @@ export class Faults {
     sometimes.saw('all replicas of a partition down');
     this.#later(forMs, () => {
       const keepers = [...machines.values()].filter(({ name }) => !holders.includes(name));
-      if (keepers.some(({ replica }) => (replica?.partitionsForTests[partition]?.pending.count ?? 0) > 0))
+      if (keepers.some(({ core }) => (core?.replicasForTests[partition]?.pending.count ?? 0) > 0))
         sometimes.saw('writes kept for hinted handoff');
       for (const { machine, life } of lives) if (machine.life === life) this.#restart(machine);
     });

@@ -34,13 +34,13 @@ class ChangeObserver {
   look(): Change[] {
     const world = this.#world;
     const changes: Change[] = [];
-    for (const { replica } of world.machines.values()) {
-      for (const { partition, role, voters } of replica?.status.node().partitions ?? []) {
+    for (const { core } of world.machines.values()) {
+      for (const { partition, role, voters } of core?.status.node().partitions ?? []) {
         if (role !== 'leader') continue;
         const known = this.#voters.get(partition);
         this.#voters.set(partition, new Set([...(known ?? []), ...voters]));
         if (partition === 0) {
-          const { length } = replica?.partitionsForTests[0]?.state.regions.evictedRegions() ?? [];
+          const { length } = core?.replicasForTests[0]?.state.regions.evictedRegions() ?? [];
           if (length > this.#evictedCount) changes.push('region evicted');
           this.#evictedCount = length;
         } else if (known === undefined) {

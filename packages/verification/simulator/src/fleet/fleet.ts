@@ -90,7 +90,7 @@ export class Fleet {
   async prepare(faults: FaultControl, task: () => Promise<void>): Promise<void> {
     const { worlds, machines, plan } = this.system;
     const isReady = (machine: Machine): boolean =>
-      isFinalized(machine) && machine.replica?.status.regions().length === worlds.length;
+      isFinalized(machine) && machine.core?.status.regions().length === worlds.length;
     if (plan.finalizeShare !== undefined) await this.until(() => machines.some(isFinalized), plan.safetyMs);
     const resume = faults.suspend();
     await this.until(() => worlds.flatMap(membersOf).every(isReady), Infinity);

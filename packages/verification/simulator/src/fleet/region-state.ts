@@ -29,8 +29,8 @@ export function isWhole(world: World): boolean {
   const isServing = (machine: Machine): boolean =>
     !machine.paused &&
     (world.plan.fullDisks === undefined || !machine.disk.isFull) &&
-    machine.replica?.status.outOfService().length === 0 &&
-    machine.replica.status
+    machine.core?.status.outOfService().length === 0 &&
+    machine.core.status
       .node()
       .partitions.every(({ partition, leader }) => leader !== null || !holds(machine, partition));
   return world.network.silencedPartition === null && membersOf(world).every(isServing);

@@ -1,5 +1,5 @@
 import { randomChance, randomFloat, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { ReplicaLimits, ReplicaTiming } from '@skerry/replica';
+import type { NodeLimits, NodeTiming } from '@skerry/replica';
 import { linkFaultKinds, type LinkPlan, type RegionShape } from '../plan-regions.ts';
 import { coarseTicks, diskErrorKinds, faultKinds, operationKinds, type FaultKind, type Plan } from '../plan.ts';
 import { someOf, streamOf } from './streams.ts';
@@ -126,7 +126,7 @@ function drawUpgrade(random: SeededRandom): Pick<Plan, 'finalizeShare'> {
   return randomChance(random, 0.4) ? { finalizeShare: randomInt(random, 0, 90) / 100 } : {};
 }
 
-function drawTiming(random: SeededRandom): Partial<ReplicaTiming> {
+function drawTiming(random: SeededRandom): Partial<NodeTiming> {
   return {
     fenceGraceMs: randomPick(random, [50, 500, 500]),
     forwardRetryMs: randomPick(random, [100, 300, 1_000]),
@@ -137,7 +137,7 @@ function drawTiming(random: SeededRandom): Partial<ReplicaTiming> {
 }
 
 /** Draws limits that are often small, so that compaction, snapshots and rejections happen frequently. */
-function drawLimits(random: SeededRandom): Partial<ReplicaLimits> {
+function drawLimits(random: SeededRandom): Partial<NodeLimits> {
   return {
     logKeepEntries: randomPick(random, [4, 10, 30, 200, 10_000]),
     batchCommandsMax: randomPick(random, [1, 3, 1_024]),

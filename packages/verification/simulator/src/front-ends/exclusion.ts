@@ -86,18 +86,18 @@ export class Exclusion {
    * Records and checks a node's lock state. It runs before anything that the node has applied can reach a client or
    * another region.
    */
-  #observe(world: World, { replica }: Machine): void {
-    const [partition] = replica?.partitionsForTests ?? [];
-    if (partition === undefined) return;
-    const { state, turn } = partition;
+  #observe(world: World, { core }: Machine): void {
+    const [replica] = core?.replicasForTests ?? [];
+    if (replica === undefined) return;
+    const { state, nodeContext } = replica;
     const known = this.#standings.get(world.region);
     if (known?.life === world.firstLife && known.applied >= state.applied) return;
     this.#hasEvicted ||= [...state.header.regions.values()].some(({ evicted }) => evicted);
     // A region applies no write until it has recorded its configured regions and, after a restore, has started a new
     // log.
     const isServing =
-      turn.options.regions.every(({ region }) => state.header.regions.has(region)) &&
-      !turn.restored.isRestoredLog(state.header.origin);
+      nodeContext.options.regions.every(({ region }) => state.header.regions.has(region)) &&
+      !nodeContext.restored.isRestoredLog(state.header.origin);
     const keys = isServing ? lockKeys : [];
     const isHeld = (key: string): boolean => {
       const lease = state.read(key)?.lease ?? null;

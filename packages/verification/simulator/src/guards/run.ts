@@ -123,7 +123,7 @@ export class GuardsRun implements Workload {
 function catchingUp(world: World): () => boolean {
   const positions = (): { readonly partition: number; readonly applied: number }[] =>
     membersOf(world).flatMap(
-      (machine) => machine.replica?.status.node().partitions.filter(({ partition }) => holds(machine, partition)) ?? [],
+      (machine) => machine.core?.status.node().partitions.filter(({ partition }) => holds(machine, partition)) ?? [],
     );
   const targets = positions();
   return () =>

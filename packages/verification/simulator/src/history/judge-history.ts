@@ -1,6 +1,6 @@
 import { hashText, utf8Decode } from '@skerry/base';
 import { stampToText } from '@skerry/crdt';
-import { answerQuery, replayAll, type Answer, type HistoryEntry, type Replica } from '@skerry/replica';
+import { answerQuery, replayAll, type Answer, type HistoryEntry, type NodeCore } from '@skerry/replica';
 import { isClientKey } from '../clients/caller.ts';
 import type { Committed } from '../observer.ts';
 import type { System } from '../system.ts';
@@ -8,7 +8,7 @@ import { asWritten } from '../shared-fate/wrong-bytes.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
-type State = Replica['partitionsForTests'][number]['state'];
+type State = NodeCore['replicasForTests'][number]['state'];
 type Report = (invariant: string, message: string) => void;
 
 const limit = 1_000_000;
@@ -23,7 +23,7 @@ export function judgeHistories(system: System): RunViolation[] {
     world.observeUnsaved();
     const revisions = new Map<string, string>();
     for (const name of world.members)
-      for (const { state, hasState: isHere, slice } of world.machines.get(name)?.replica?.partitionsForTests ?? []) {
+      for (const { state, hasState: isHere, slice } of world.machines.get(name)?.core?.replicasForTests ?? []) {
         const meta = state.header.history;
         if (!isHere || !meta.isEnabled) continue;
         const report: Report = (invariant, message) =>

@@ -34,9 +34,9 @@ export class Writers {
     return { ...request, author };
   }
 
-  observe({ replica }: Machine): void {
-    const partitions = replica?.partitionsForTests ?? [];
-    this.hasExchanged ||= partitions.some(
+  observe({ core }: Machine): void {
+    const replicas = core?.replicasForTests ?? [];
+    this.hasExchanged ||= replicas.some(
       ({ links, linkCounters }) => links.antiEntropy.isRunning || linkCounters.exchanges > 0,
     );
   }

@@ -72,11 +72,7 @@ describe('two clusters with the same names', () => {
     await untilRefused(north, 'south stranger');
     await untilRefused(testSouth, 'north stranger');
     expect([north, testSouth].map((site) => keysAt(site, 'production', 'test'))).toEqual([['production'], ['test']]);
-    expect(sites.replicasOf([north]).map((replica) => replica.status.regions()[1]?.state)).toEqual([
-      'down',
-      'down',
-      'down',
-    ]);
+    expect(sites.coresOf([north]).map((core) => core.status.regions()[1]?.state)).toEqual(['down', 'down', 'down']);
     sites.stop(testSouth);
     sites.start(south);
     await sites.settle([north, south]);

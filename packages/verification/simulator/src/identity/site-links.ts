@@ -74,7 +74,7 @@ export class SiteLinks {
       to.machine.input(to.life, () => {
         if (!this.#holds(connection)) return;
         trace.bytes(() => `${from.machine.name} >> ${to.machine.name}`, frame);
-        to.machine.replica?.receiveFrame(from.world.region, frame, to.machine.now);
+        to.machine.core?.receiveFrame(from.world.region, frame, to.machine.now);
       }),
     );
   }
@@ -103,20 +103,20 @@ export class SiteLinks {
     if (addresses.length === 0) return;
     const address = randomPick(this.#random, addresses);
     const callees = this.#resolve(caller.world, { region, address });
-    const introduction = caller.machine.replica?.introduce(region);
+    const introduction = caller.machine.core?.introduce(region);
     if (callees.length === 0 || introduction === undefined) return;
     const callee = randomPick(this.#random, callees);
     const call = { region: caller.world.region, introduction, remembersUs: isEstablished === true };
     this.#later(callee, () => {
-      const { replica, now } = callee.machine;
-      const theirs = replica?.admit({ ...call, address: plan.link.hasLog ? anyAddress : '' }, now);
-      const shown = replica?.introduce(call.region);
+      const { core, now } = callee.machine;
+      const theirs = core?.admit({ ...call, address: plan.link.hasLog ? anyAddress : '' }, now);
+      const shown = core?.introduce(call.region);
       if (theirs === undefined || shown === undefined) return;
       // A node that does not link with the region now sends no introduction with its refusal.
       if (!('code' in theirs) && !contactsOf(callee.machine).some((one) => one.region === call.region)) return;
       this.#later(caller, () => {
         const response = { region, introduction: shown, address, remembersUs: false };
-        const ours = caller.machine.replica?.admit(response, caller.machine.now);
+        const ours = caller.machine.core?.admit(response, caller.machine.now);
         if (ours !== undefined) this.#connect([caller, ours], [callee, theirs]);
       });
     });
@@ -148,7 +148,7 @@ export class SiteLinks {
         const isFirst = this.#connectionOf(from.machine, to.world.region) === undefined;
         this.#connections.push(connection);
         if (isFirst)
-          from.machine.input(from.life, () => from.machine.replica?.regionUp(to.world.region, from.machine.now));
+          from.machine.input(from.life, () => from.machine.core?.regionUp(to.world.region, from.machine.now));
       }
     });
   }
@@ -158,7 +158,7 @@ export class SiteLinks {
     const { machine, life } = connection.from;
     const { region } = connection.to.world;
     if (this.#connectionOf(machine, region) === undefined)
-      machine.input(life, () => machine.replica?.regionDown(region, machine.now));
+      machine.input(life, () => machine.core?.regionDown(region, machine.now));
   }
 
   /** False once either end would have closed the connection. */

@@ -1,5 +1,5 @@
 import { clientId, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
-import type { Answer, ClientRequest, ControlOperation, RefusedRegion, Replica } from '@skerry/replica';
+import type { Answer, ClientRequest, ControlOperation, RefusedRegion, NodeCore } from '@skerry/replica';
 import { startWallMs } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
 import { difference } from '../liveness.ts';
@@ -49,14 +49,14 @@ export class Sites {
     ];
   }
 
-  replicasOf(sites: readonly World[]): Replica[] {
-    return sites.flatMap(({ machines }) => [...machines.values()].flatMap(({ replica }) => replica ?? []));
+  coresOf(sites: readonly World[]): NodeCore[] {
+    return sites.flatMap(({ machines }) => [...machines.values()].flatMap(({ core }) => core ?? []));
   }
 
   /** True if any running node of the site has the key. */
   has(site: World, key: string): boolean {
-    return this.replicasOf([site]).some(({ partitionsForTests }) =>
-      partitionsForTests.some(({ state }) => state.read(key) !== null),
+    return this.coresOf([site]).some(({ replicasForTests }) =>
+      replicasForTests.some(({ state }) => state.read(key) !== null),
     );
   }
 
@@ -69,7 +69,7 @@ export class Sites {
   }
 
   isStopped(site: World): boolean {
-    return this.replicasOf([site]).every(({ status }) => status.isRegionRemoved);
+    return this.coresOf([site]).every(({ status }) => status.isRegionRemoved);
   }
 
   async write(site: World, key: string): Promise<void> {
@@ -106,14 +106,14 @@ export class Sites {
   /** Waits until exactly these sites are up in each other's status, vote in their current lives, and have the same state. */
   async settle(sites: readonly World[], { withVoters = true }: { readonly withVoters?: boolean } = {}): Promise<void> {
     await this.expect(() => {
-      for (const replica of this.replicasOf(sites)) {
-        const statuses = replica.status.regions();
+      for (const core of this.coresOf(sites)) {
+        const statuses = core.status.regions();
         const wrong = statuses.find(({ state, synchronized }) => state !== 'up' && synchronized !== true);
-        const { node } = replica.status.node();
+        const { node } = core.status.node();
         if (wrong !== undefined) return `${node} reports ${JSON.stringify(wrong)}`;
         if (statuses.length !== sites.length) return `${node} lists ${statuses.length} regions`;
-        if (replica.status.isRegionRemoved) return `${node} takes its region for removed`;
-        const voters = replica.status.votingRegions();
+        if (core.status.isRegionRemoved) return `${node} takes its region for removed`;
+        const voters = core.status.votingRegions();
         if (withVoters && (!voters.mayVote || voters.pending !== null)) return `${node} has ${JSON.stringify(voters)}`;
       }
       return difference(sites, this.#system.plan.partitionCount);

@@ -3,7 +3,7 @@ import { lateMsMax } from '@skerry/checkers';
 import type { Client } from '@skerry/client';
 import { partitionOf } from '@skerry/protocol';
 import { lock } from '@skerry/recipes';
-import { defaultTiming, type ReplicaTiming } from '@skerry/replica';
+import { defaultTiming, type NodeTiming } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import { Requests } from '../clients/requests.ts';
 import { membersOf } from '../fleet/region-state.ts';
@@ -40,7 +40,7 @@ export class Episodes {
   readonly #random: SeededRandom;
   readonly #residents: Residents;
   readonly #world: World;
-  readonly #timing: ReplicaTiming;
+  readonly #timing: NodeTiming;
   readonly #requests: Requests;
   /** The partition of {@link key}, whose leader freezes. */
   readonly #partition: number;
@@ -231,7 +231,7 @@ export class Episodes {
   async #freeze(meanwhile: (frozen: Machine, splitVoteMs: () => number) => Promise<void>): Promise<void> {
     await this.#residents.callers.until(() => this.#leader !== null, 'the partition has no leader');
     const frozen = assertPresent(this.#leader, 'a leader');
-    const termOf = ({ replica }: Machine): number => replica?.partitionsForTests[this.#partition]?.currentTerm ?? 0;
+    const termOf = ({ core }: Machine): number => core?.replicasForTests[this.#partition]?.currentTerm ?? 0;
     const { electionTicksMax, tickMs } = this.#timing;
     const splitVoteMs = (): number =>
       Math.max(0, ...this.#replicas.map((one) => termOf(one) - termOf(frozen) - 1)) * electionTicksMax * tickMs;
@@ -264,8 +264,8 @@ export class Episodes {
     const state = { isOver: worlds.length === 1 };
     const checkRegions = (): void => {
       if (state.isOver) return;
-      for (const { name, replica, paused } of worlds.flatMap(membersOf)) {
-        const down = paused ? undefined : replica?.status.regions().find((region) => region.state === 'down');
+      for (const { name, core, paused } of worlds.flatMap(membersOf)) {
+        const down = paused ? undefined : core?.status.regions().find((region) => region.state === 'down');
         if (down !== undefined) return this.#residents.fail('I29', `${name} shows ${down.region} as down`);
       }
       queue.after(100, checkRegions);

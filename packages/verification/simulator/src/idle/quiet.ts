@@ -7,18 +7,18 @@ import type { World } from '../world.ts';
 const lookEveryMs = 100;
 
 export function isQuiet(world: World): boolean {
-  return membersOf(world).every(({ replica }) => replica?.isQuiet === true);
+  return membersOf(world).every(({ core }) => core?.isQuiet === true);
 }
 
 /** Counts the replicas that fall quiet, and the ways in which their quiet ends, while `isActive` returns true. */
 export function countQuietEvents({ machines, queue, sometimes, plan }: System, isActive: () => boolean): void {
   const previous: Map<Machine, { readonly life: number; readonly quiet: readonly boolean[] }> = new Map();
   const lookAt = (machine: Machine): void => {
-    const { life, replica } = machine;
+    const { life, core } = machine;
     const before = previous.get(machine) ?? { life, quiet: [] };
-    const quiet = replica?.partitionsForTests.map((partition) => partition.quiet.isQuiet) ?? [];
+    const quiet = core?.replicasForTests.map((replica) => replica.quiet.isQuiet) ?? [];
     previous.set(machine, { life, quiet });
-    if (replica === null || life !== before.life) {
+    if (core === null || life !== before.life) {
       if (before.quiet.includes(true)) sometimes.saw('quiet node crashed');
       return;
     }

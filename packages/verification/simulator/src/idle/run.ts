@@ -124,8 +124,8 @@ export class IdleRun implements Workload {
 /** An evicted region votes again only some time after its return. The last checks of global locks assume fixed voters. */
 function allRegionsVote({ worlds }: System): boolean {
   if (worlds.length === 1) return true;
-  return worlds.flatMap(membersOf).every(({ replica }) => {
-    const view = replica?.status.votingRegions();
+  return worlds.flatMap(membersOf).every(({ core }) => {
+    const view = core?.status.votingRegions();
     return view?.mayVote === true && view.voters.filter(({ counts }) => counts).length === worlds.length;
   });
 }

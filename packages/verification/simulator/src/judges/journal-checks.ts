@@ -55,9 +55,9 @@ export class JournalChecks implements Workload {
 
 /** Updates the coverage counters for anti-entropy and tombstone collection, from the state of the running nodes. */
 function noteRepairs({ machines, sometimes }: System): void {
-  for (const { replica } of machines) {
-    if ((replica?.status.metrics()['region_exchanges_total'] ?? 0) > 0) sometimes.saw('state exchanged');
-    if (replica?.partitionsForTests.some(({ state }) => state.header.collected.wallMs > 0) === true)
+  for (const { core } of machines) {
+    if ((core?.status.metrics()['region_exchanges_total'] ?? 0) > 0) sometimes.saw('state exchanged');
+    if (core?.replicasForTests.some(({ state }) => state.header.collected.wallMs > 0) === true)
       sometimes.saw('tombstone collected');
   }
 }

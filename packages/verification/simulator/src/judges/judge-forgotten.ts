@@ -91,9 +91,7 @@ export function judgeGone({ region, observer, firstLife }: World, isJudged: (key
  */
 export function judgeLogs({ region, machines, plan, firstLife }: World): RunViolation[] {
   if (firstLife !== null || plan.faults.has('disksLost') || plan.faults.has('wipe')) return [];
-  const states = [...machines.values()].flatMap(
-    ({ replica }) => replica?.partitionsForTests.map(({ state }) => state) ?? [],
-  );
+  const states = [...machines.values()].flatMap(({ core }) => core?.replicasForTests.map(({ state }) => state) ?? []);
   const isRenamed = states.some(
     ({ header }) => [...header.origins.values()].filter((log) => log.region === region).length > 1,
   );

@@ -362,12 +362,12 @@ function dataFolderOf(label: Entry['label']): string | undefined {
 
 /** Lists all keys in a node's local view, page by page. */
 function listOf(machine: Machine): readonly ListEntry[] | null {
-  const { replica, now } = machine;
-  if (replica === null) return null;
+  const { core, now } = machine;
+  if (core === null) return null;
   const handle = -1;
   const found: ListEntry[] = [];
   for (let after: string | null = ''; after !== null;) {
-    replica.request(
+    core.request(
       handle,
       {
         operation: { kind: 'list', prefix: '', after, limit: 1_000, consistent: false, keysOnly: false },
@@ -376,7 +376,7 @@ function listOf(machine: Machine): readonly ListEntry[] | null {
       },
       now,
     );
-    const answer: Answer | undefined = replica.flush(now)?.answers.find((one) => one.handle === handle)?.answer;
+    const answer: Answer | undefined = core.flush(now)?.answers.find((one) => one.handle === handle)?.answer;
     if (answer?.kind !== 'list') return null;
     found.push(...answer.entries);
     after = answer.next;
@@ -393,15 +393,15 @@ function conflictsOf(world: World, readsStorage: boolean): Conflict[] {
   const conflictOf = (entry: ConflictEntry): Conflict => conflictIn(world, entry);
   if (readsStorage) return [...(world.firstLife?.ledger ?? []), ...storedLedger(world)].map(conflictOf);
   const machine = [...machines.values()].find(({ isUp, name }) => isUp && members.has(name));
-  if (machine === undefined || machine.replica === null) return [];
+  if (machine === undefined || machine.core === null) return [];
   const found: Conflict[] = (world.firstLife?.ledger ?? []).map(conflictOf);
   for (let before: { before?: string } | null = {}; before !== null;) {
-    machine.replica.request(
+    machine.core.request(
       -2,
       { operation: { kind: 'conflicts', prefix: '', limit: 100_000, ...before }, timeoutMs: null },
       machine.now,
     );
-    const answer = machine.replica.flush(machine.now)?.answers.find(({ handle }) => handle === -2)?.answer;
+    const answer = machine.core.flush(machine.now)?.answers.find(({ handle }) => handle === -2)?.answer;
     if (answer?.kind !== 'conflicts') return [];
     found.push(...answer.entries.map(conflictOf));
     before = answer.next === null ? null : { before: answer.next };

@@ -132,10 +132,8 @@ export class Disturbances {
     await this.#expectDone(work(), `taking ${leaseCount} leases`);
     await this.#expectCalls({ forMs: Math.max(forMs, ttlMs) });
     const isStored = (key: string): boolean =>
-      membersOf([this.#world]).some(({ replica }) =>
-        replica?.partitionsForTests.some(
-          ({ state, hasState }) => hasState && (state.read(key)?.lease ?? null) !== null,
-        ),
+      membersOf([this.#world]).some(({ core }) =>
+        core?.replicasForTests.some(({ state, hasState }) => hasState && (state.read(key)?.lease ?? null) !== null),
       );
     if (await until(this.#system, () => !keys.some(isStored), ttlMs))
       this.#world.sometimes.saw('many leases expired together');

@@ -40,7 +40,7 @@ export class LateRenewals {
     const { queue, sometimes } = this.#world;
     const partition = hashText(lease) % partitionCountIn(this.#world);
     const leader = leaderOf(this.#world, partition);
-    const replica = leader?.replica?.partitionsForTests[partition];
+    const replica = leader?.core?.replicasForTests[partition];
     const stored = replica?.state.leases.findLive(lease) ?? null;
     if (leader === null || replica === undefined || stored === null) return;
     const leftMs = stored.expiresMs - replica.clusterTime.at(leader.now.monoMs);

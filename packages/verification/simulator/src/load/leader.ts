@@ -5,7 +5,7 @@ import type { World } from '../world.ts';
 export function leaderOf({ machines }: World, partition: number): Machine | null {
   let found: { readonly machine: Machine; readonly term: number } | null = null;
   for (const machine of machines.values()) {
-    const replica = machine.replica?.partitionsForTests[partition];
+    const replica = machine.core?.replicasForTests[partition];
     if (replica?.isLeader === true && replica.currentTerm > (found?.term ?? 0))
       found = { machine, term: replica.currentTerm };
   }

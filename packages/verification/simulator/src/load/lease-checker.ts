@@ -1,8 +1,8 @@
 import { hashText } from '@skerry/base';
 import type { Lease } from '@skerry/client';
-import type { Now, Replica, RequestHandle } from '@skerry/replica';
+import type { Now, NodeCore, RequestHandle } from '@skerry/replica';
 import type { World } from '../world.ts';
-import { WatchedReplica, type Partition, type Renewal, type ReplicaWatcher } from './watched-replica.ts';
+import { WatchedCore, type Replica, type Renewal, type CoreWatcher } from './watched-core.ts';
 
 /** Cluster time is rounded down to milliseconds, once by each leader that continues it. */
 const roundingMs = 3;
@@ -15,7 +15,7 @@ interface HeldLease {
 
 /** A renewal that reached a leader while its lease was alive, and that no node has applied yet. */
 interface WaitingRenewal extends Renewal {
-  readonly leader: Replica;
+  readonly leader: NodeCore;
   readonly partition: number;
   readonly term: number;
   /** The lease's expiry, and the time left until then, when the renewal arrived. */
@@ -27,7 +27,7 @@ interface WaitingRenewal extends Renewal {
  * Compares the newest applied state of one region with the time that its lease holders count on, and with the renewals
  * that its leaders have received.
  */
-export class LeaseChecker implements ReplicaWatcher {
+export class LeaseChecker implements CoreWatcher {
   /** True once all faults have ended, and every evicted region has rejoined. */
   isClusterWhole = false;
   readonly #world: World;
@@ -37,7 +37,7 @@ export class LeaseChecker implements ReplicaWatcher {
   /** The leases that their holders end on purpose, so that no renewal has to succeed. */
   readonly #revoked: Set<string> = new Set();
   /** For each partition, the replica that was the first to apply the latest entry, and the index of that entry. */
-  readonly #newest: Map<number, { readonly replica: Partition; readonly applied: number }> = new Map();
+  readonly #newest: Map<number, { readonly replica: Replica; readonly applied: number }> = new Map();
 
   /**
    * The highest cluster time that the leader of each partition and term has had, and may have put into its log. Its clock
@@ -49,8 +49,7 @@ export class LeaseChecker implements ReplicaWatcher {
   constructor(world: World, fail: (invariant: string, message: string) => void) {
     this.#world = world;
     this.#fail = fail;
-    for (const machine of world.machines.values())
-      machine.newReplica = (...options) => new WatchedReplica(this, ...options);
+    for (const machine of world.machines.values()) machine.newCore = (...options) => new WatchedCore(this, ...options);
   }
 
   /** The other regions delete the leased keys of an evicted region, although their holders have not noticed. */
@@ -73,7 +72,7 @@ export class LeaseChecker implements ReplicaWatcher {
     if (held !== undefined) held.hasKey = true;
   }
 
-  onRenewal(leader: Replica, renewal: Renewal, now: Now): void {
+  onRenewal(leader: NodeCore, renewal: Renewal, now: Now): void {
     for (const {
       id: partition,
       isLeader,
@@ -81,7 +80,7 @@ export class LeaseChecker implements ReplicaWatcher {
       state,
       clusterTime,
       canPropose,
-    } of leader.partitionsForTests) {
+    } of leader.replicasForTests) {
       if (partition !== (renewal.partition ?? partition)) continue;
       // Until a leader has applied an entry of its own term, its log may hold an expiry from before the renewal.
       if (!isLeader || !canPropose || state.header.term !== term) continue;
@@ -96,17 +95,17 @@ export class LeaseChecker implements ReplicaWatcher {
     }
   }
 
-  onCancel(replica: Replica, handle: RequestHandle): void {
+  onCancel(core: NodeCore, handle: RequestHandle): void {
     for (const renewal of this.#waiting)
-      if (renewal.leader === replica && renewal.handle === handle) this.#waiting.delete(renewal);
+      if (renewal.leader === core && renewal.handle === handle) this.#waiting.delete(renewal);
   }
 
   onRevocation(lease: string): void {
     this.#revoked.add(lease);
   }
 
-  onTurn({ partitionsForTests }: Replica): void {
-    for (const replica of partitionsForTests) {
+  onTurn({ replicasForTests }: NodeCore): void {
+    for (const replica of replicasForTests) {
       const { id, state } = replica;
       if (replica.isLeader) this.#recordTime(replica);
       if (state.applied <= (this.#newest.get(id)?.applied ?? 0)) continue;
@@ -117,11 +116,11 @@ export class LeaseChecker implements ReplicaWatcher {
   }
 
   /** A key moves to another partition in a split, and a replica loses its state when its partition moves to another node. */
-  #holdsKey({ id, state, hasState }: Partition, key: string): boolean {
+  #holdsKey({ id, state, hasState }: Replica, key: string): boolean {
     return hasState && hashText(key) % (state.header.split.modulus || this.#world.plan.partitionCount) === id;
   }
 
-  #recordTime({ id, currentTerm, proposals }: Partition): void {
+  #recordTime({ id, currentTerm, proposals }: Replica): void {
     const name = `${id}/${currentTerm}`;
     this.#leaderTimes.set(name, Math.max(this.#leaderTimes.get(name) ?? 0, proposals.clusterMs()));
   }
@@ -145,7 +144,7 @@ export class LeaseChecker implements ReplicaWatcher {
     this.#fail('lease', `the lease of ${lease.key} ${problem} at index ${state.applied}, but ${belief}`);
   }
 
-  #checkWaiting(renewal: WaitingRenewal, state: Partition['state']): void {
+  #checkWaiting(renewal: WaitingRenewal, state: Replica['state']): void {
     const lease = state.leases.findLive(renewal.lease);
     const isSameLeader = state.header.term === renewal.term;
     // A new leader's first entries can all have the same cluster time, so an applied renewal need not move the expiry.
@@ -161,7 +160,7 @@ export class LeaseChecker implements ReplicaWatcher {
 }
 
 /** True if the renewal is a late copy of a command that was already decided. */
-function isRepeated({ id }: Renewal, state: Partition['state']): boolean {
+function isRepeated({ id }: Renewal, state: Replica['state']): boolean {
   const session = id === null ? null : state.sessions.find(id.client);
   return id !== null && session !== null && (session.done.has(id.sequence) || id.sequence < session.answeredBelow);
 }

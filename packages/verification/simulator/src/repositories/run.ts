@@ -246,7 +246,5 @@ function problemOf(results: readonly TargetResult[]): string | null {
 
 /** Until a new region has caught up with the others, it cannot rule out that they have instances, so an apply must stop. */
 function isSynchronized(world: World): boolean {
-  return membersOf(world).every(({ replica }) =>
-    replica?.status.regions().some(({ synchronized }) => synchronized === true),
-  );
+  return membersOf(world).every(({ core }) => core?.status.regions().some(({ synchronized }) => synchronized === true));
 }

@@ -89,8 +89,8 @@ function streakOf<K>(streaks: Map<K, Streak>, key: K): Streak {
 
 /** The regions that a node of this region considers down or has evicted, as `FROM|TO`. */
 function unreachableFrom(world: World): string[] {
-  return membersOf(world).flatMap(({ replica }) =>
-    (replica?.status.regions() ?? []).flatMap(({ region, state }) =>
+  return membersOf(world).flatMap(({ core }) =>
+    (core?.status.regions() ?? []).flatMap(({ region, state }) =>
       state === 'down' || state === 'evicted' ? [`${world.region}|${region}`] : [],
     ),
   );
@@ -99,8 +99,7 @@ function unreachableFrom(world: World): string[] {
 /** The regions that some partition of this region has evicted. */
 function evictedBy(world: World): string[] {
   return membersOf(world).flatMap(
-    ({ replica }) =>
-      replica?.partitionsForTests.flatMap(({ state }) => state.regions.evictedRegions().map(({ region }) => region)) ??
-      [],
+    ({ core }) =>
+      core?.replicasForTests.flatMap(({ state }) => state.regions.evictedRegions().map(({ region }) => region)) ?? [],
   );
 }

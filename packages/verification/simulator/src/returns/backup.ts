@@ -69,7 +69,7 @@ export class Backup {
     world.trace.line(`${world.region} is put back`);
     evicted.add(world.region);
     const ledger = [...world.machines.values()].flatMap((machine) => {
-      const view = machine.replica?.partitionsForTests[0]?.turn.store ?? machine.storage;
+      const view = machine.core?.replicasForTests[0]?.nodeContext.store ?? machine.storage;
       return storedPartitions(machine.storage).flatMap((one) => [...storedConflicts(view, one, '')]);
     });
     world.putBack(this.#disks, { position: journal.position, ledger });
@@ -132,7 +132,7 @@ export class Backup {
     const machines = this.#system.machines.filter((machine) => !this.#disks.has(machine));
     return Math.max(
       0,
-      ...machines.map(({ replica }) => replica?.partitionsForTests[partition]?.state.regions.applied(origin) ?? 0),
+      ...machines.map(({ core }) => core?.replicasForTests[partition]?.state.regions.applied(origin) ?? 0),
     );
   }
 
@@ -154,11 +154,11 @@ export class Backup {
   #isLevel(): boolean {
     const { worlds, machines } = this.#system;
     const { region } = this.#options.world;
-    return [...this.#disks.keys()].every(({ replica }) => {
-      if (replica?.status.regions().filter(({ state }) => state === 'up').length !== worlds.length - 1) return false;
-      return replica.partitionsForTests.every(({ id, state }) =>
+    return [...this.#disks.keys()].every(({ core }) => {
+      if (core?.status.regions().filter(({ state }) => state === 'up').length !== worlds.length - 1) return false;
+      return core.replicasForTests.every(({ id, state }) =>
         machines.every((other) =>
-          other.replica?.partitionsForTests[id]?.state.regions
+          other.core?.replicasForTests[id]?.state.regions
             .list()
             .every((log) => log.region !== region || log.applied <= state.regions.applied(log.origin)),
         ),

@@ -68,8 +68,8 @@ function leftBy(body: OperationBody): RuledWrite['leaves'] {
 function aliveAt({ worlds }: System, key: string): string[] {
   const world = assertPresent(worlds[0], 'a region');
   const partition = hashText(key) % partitionCountIn(world);
-  const { replica } = world.machine(assertPresent(holdersIn(world, partition)[0], 'a replica'));
-  const value: Value | undefined = replica?.partitionsForTests[partition]?.state.values.read(key)?.value;
+  const { core } = world.machine(assertPresent(holdersIn(world, partition)[0], 'a replica'));
+  const value: Value | undefined = core?.replicasForTests[partition]?.state.values.read(key)?.value;
   const parts = (value?.parts ?? []).filter((part) => part.type !== 'register' || part.value !== null);
   return valueDots({ parts }).map(dotToText);
 }

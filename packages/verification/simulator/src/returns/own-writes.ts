@@ -3,7 +3,7 @@ import { dotToText, stampToText, type Operation } from '@skerry/crdt';
 import { decodeRegionEntry } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 
-type State = NonNullable<Machine['replica']>['partitionsForTests'][number]['state'];
+type State = NonNullable<Machine['core']>['replicasForTests'][number]['state'];
 
 /** A write that originated in a region, and its position in that region's log. */
 export interface OwnWrite {
@@ -30,8 +30,8 @@ export class OwnWrites {
   readonly #watched: WeakSet<State> = new WeakSet();
 
   /** Reads the node's new log entries. Call it after each event-loop turn. */
-  collect({ replica }: Machine): void {
-    for (const { id, state } of replica?.partitionsForTests ?? []) {
+  collect({ core }: Machine): void {
+    for (const { id, state } of core?.replicasForTests ?? []) {
       this.#readBeforeTrims(id, state);
       this.#readLog(id, state);
     }

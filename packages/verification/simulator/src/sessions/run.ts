@@ -98,8 +98,8 @@ export class SessionsRun implements Workload {
     const timing = { catchUpMs: randomPick(this.#random, [1, 20, 200]) };
     const db = await process.connect({ token, failover: false, timing });
     for (let currentCount = 0; currentCount < keys.length && this.violations.length === 0;) {
-      const isHeldBack = [...world.machines.values()].some(({ replica }) =>
-        replica?.partitionsForTests.some(({ state, hasState }) => hasState && !state.regions.arrivals.isEmpty),
+      const isHeldBack = [...world.machines.values()].some(({ core }) =>
+        core?.replicasForTests.some(({ state, hasState }) => hasState && !state.regions.arrivals.isEmpty),
       );
       if (isHeldBack) this.#system.sometimes.saw('session read while entries were held back');
       this.callCount++;

@@ -33,21 +33,20 @@ export class Alarms {
 
   /** Call it whenever a node has effects, and before it stops. It reads no storage, and does not wake the node. */
   look(machine: Machine, { members }: Region): void {
-    const { replica } = machine;
-    if (replica === null || this.violations.length > 0) return;
-    for (const { id, outOfService } of replica.partitionsForTests)
+    const { core } = machine;
+    if (core === null || this.violations.length > 0) return;
+    for (const { id, outOfService } of core.replicasForTests)
       if (outOfService !== null) this.#judge(machine, { ...outOfService, partition: id });
     // A node that was left behind by a restore or a sole survivor may rightly have another history.
     const isAtOdds =
-      replica.status.historyConflict !== null || replica.status.differingPeers.some((peer) => members.has(peer));
+      core.status.historyConflict !== null || core.status.differingPeers.some((peer) => members.has(peer));
     if (isAtOdds && members.has(machine.name) && !this.isForked)
       this.#fail('I36', `${machine.label} reports conflicting histories without a cause`);
-    if (replica.status.mismatchCount === 0 || replica.status.mismatchCount === this.#mismatchCounts.get(replica))
-      return;
-    this.#mismatchCounts.set(replica, replica.status.mismatchCount);
-    const mismatches = replica.status.mismatches();
+    if (core.status.mismatchCount === 0 || core.status.mismatchCount === this.#mismatchCounts.get(core)) return;
+    this.#mismatchCounts.set(core, core.status.mismatchCount);
+    const mismatches = core.status.mismatches();
     // A mismatch can end in the turn in which it appears, and its partition is then unknown.
-    const partitions = mismatches.length > 0 ? mismatches : replica.status.node().partitions;
+    const partitions = mismatches.length > 0 ? mismatches : core.status.node().partitions;
     const isExplained = ({ partition }: { readonly partition: number }): boolean => this.#mayDiffer(partition);
     if (mismatches.length > 0 ? !partitions.every(isExplained) : !partitions.some(isExplained))
       this.#fail('I36', `${machine.label} reports a mismatch without a cause: ${JSON.stringify(mismatches)}`);
@@ -60,7 +59,7 @@ export class Alarms {
       const known = new Map<string, { readonly hash: number; readonly label: string }>();
       for (const machine of machines.values()) {
         this.look(machine, region);
-        for (const { id, slice, state, hasState } of machine.replica?.partitionsForTests ?? []) {
+        for (const { id, slice, state, hasState } of machine.core?.replicasForTests ?? []) {
           if (!hasState || !members.has(machine.name) || this.#mayDiffer(id)) continue;
           for (const { hash, ...where } of state.checkpoints.latest()) {
             const place = JSON.stringify({ partition: id, modulus: slice.modulus, ...where });

@@ -23,7 +23,7 @@ export async function checkConflictingLog(
     return true;
   };
   const holders = holdersOf(world, key);
-  const intact = holders.find(({ partition }) => partition.isLeader)?.machine;
+  const intact = holders.find(({ replica }) => replica.isLeader)?.machine;
   const [forgetful, absent] = holders.map(({ machine }) => machine).filter((machine) => machine !== intact);
   if (holders.length !== 3 || intact === undefined || forgetful === undefined || absent === undefined) return;
 
@@ -35,7 +35,7 @@ export async function checkConflictingLog(
   // A node stores its commit index only with a later write, or with its applied state.
   await until(
     system,
-    () => holdersOf(world, key).every(({ partition }) => partition.appliedDurable === partition.state.applied),
+    () => holdersOf(world, key).every(({ replica }) => replica.appliedDurable === replica.state.applied),
     patienceMs,
   );
   for (const machine of [intact, forgetful]) world.crash(machine, true);
@@ -45,7 +45,7 @@ export async function checkConflictingLog(
 
   world.start(intact);
   const hasNoticed = (): boolean =>
-    intact.replica?.status.outOfService().some(({ kind }) => kind === 'conflicting') === true;
+    intact.core?.status.outOfService().some(({ kind }) => kind === 'conflicting') === true;
   if (!(await until(system, hasNoticed, patienceMs))) return incident.fail(`${intact.label} reports no conflict`);
   await sleep(system, 1_000);
   const kept = holdersOf(world, key).find(({ machine }) => machine === intact);

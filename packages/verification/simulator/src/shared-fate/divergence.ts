@@ -57,7 +57,7 @@ export class Divergence implements Workload {
   }
 
   get #stopped(): Holder[] {
-    return this.#holders.filter(({ partition }) => partition.outOfService?.kind === 'diverged');
+    return this.#holders.filter(({ replica }) => replica.outOfService?.kind === 'diverged');
   }
 
   #holding(value: string, world: World = this.#world): Holder[] {
@@ -95,7 +95,7 @@ export class Divergence implements Workload {
     const { system, random } = this.#incident;
     const holders = randomShuffle(random, this.#holders);
     const isLeader = this.#plan.scope === 'leader';
-    const victim = holders.find(({ partition }) => partition.isLeader === isLeader) ?? (holders[0] as Holder);
+    const victim = holders.find(({ replica }) => replica.isLeader === isLeader) ?? (holders[0] as Holder);
     const { partitionCount } = system.plan;
     system.trace.line(`fault: ${victim.machine.name} stores wrong bytes for ${this.#key}`);
     const onStrike = (): void => {
@@ -115,7 +115,7 @@ export class Divergence implements Workload {
     const { system } = incident;
     const isOutlier = (): boolean => this.#holding(wrongValue).length === 1;
     const isReported = (): boolean =>
-      this.#holders.some(({ machine }) => machine.replica?.status.mismatches().some(({ kind }) => kind === 'replicas'));
+      this.#holders.some(({ machine }) => machine.core?.status.mismatches().some(({ kind }) => kind === 'replicas'));
     const areEqual = (): boolean => this.#holding(wrongValue).length === 0 || this.#holding(rightValue).length === 0;
     const isFound = (): boolean => isReported() && (this.#stopped.length > 0 || !isOutlier());
     const msMax = reportMsMax - this.#plan.roughMs;
@@ -138,12 +138,12 @@ export class Divergence implements Workload {
   }
 
   /** The stopped replica has just restarted. It must serve no read and refuse to lead, and the partition must work. */
-  async #checkContainment({ machine, partition }: Holder): Promise<void> {
+  async #checkContainment({ machine, replica }: Holder): Promise<void> {
     const [incident, key] = [this.#incident, this.#key];
     const { worlds, sometimes } = incident.system;
     const wrongCopies = (): number => worlds.flatMap((world) => this.#holding(wrongValue, world)).length;
-    if (wrongCopies() !== 1 || storedText({ machine, partition }, key) !== wrongValue) return;
-    const transfer = { kind: 'transferLeadership', partition: partition.id, to: machine.name } as const;
+    if (wrongCopies() !== 1 || storedText({ machine, replica }, key) !== wrongValue) return;
+    const transfer = { kind: 'transferLeadership', partition: replica.id, to: machine.name } as const;
     for (const consistent of [false, true])
       await incident.expect({
         machine,
@@ -158,7 +158,7 @@ export class Divergence implements Workload {
     await incident.call(incident.anyMember(this.#world), transfer);
     const operation = setOf(keyIn(incident.system.plan, this.#partition, 'beside-divergence'), 'written');
     await incident.expect({ machine, what: 'one diverged replica costs nothing', operation, isRight: isApplied });
-    if (this.#holding(wrongValue).some((one) => one.partition.isLeader))
+    if (this.#holding(wrongValue).some((one) => one.replica.isLeader))
       incident.fail(`${machine.label} leads after it has stopped`);
     else if (wrongCopies() > 1) incident.fail(`the wrong bytes have spread after ${machine.label} stopped`);
     else sometimes.saw('diverged replica contained');

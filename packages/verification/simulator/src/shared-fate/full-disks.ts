@@ -187,7 +187,7 @@ export class FullDisks implements Workload {
     for (const machine of stillFull().filter((one) => this.#runawayCopiesOn(one) > marginValues / 2)) {
       const what = `${this.#runawayCopiesOn(machine)} deleted values, ${Math.round(system.queue.nowMs - fullSinceMs)} ms`;
       incident.fail(
-        `${machine.label} still stores ${what} after its disk filled: ${JSON.stringify(machine.replica?.status.spaceStatus())}`,
+        `${machine.label} still stores ${what} after its disk filled: ${JSON.stringify(machine.core?.status.spaceStatus())}`,
       );
     }
     const hasResumed = await incident.expect({

@@ -29,11 +29,11 @@ interface BadWrite {
 }
 
 function haltedIn(world: World, key: string): Holder[] {
-  return holdersOf(world, key).filter(({ partition }) => partition.outOfService?.kind === 'halted');
+  return holdersOf(world, key).filter(({ replica }) => replica.outOfService?.kind === 'halted');
 }
 
 export function isMajorityHalted(world: World, key: string): boolean {
-  const voters = holdersOf(world, key)[0]?.partition.config.voters ?? [];
+  const voters = holdersOf(world, key)[0]?.replica.config.voters ?? [];
   return 2 * haltedIn(world, key).filter(({ machine }) => voters.includes(machine.name)).length > voters.length;
 }
 
@@ -64,12 +64,12 @@ export class HaltChecks {
     const { sometimes } = incident.system;
     const [holder] = haltedIn(world, bad);
     if (holder === undefined) return;
-    const { machine, partition } = holder;
+    const { machine, replica } = holder;
     // A snapshot can repair a replica, and the write can still reach a further one.
     const isStopped = isMajorityHalted(world, bad);
     const common = {
       machine,
-      applies: () => partition.outOfService !== null && isMajorityHalted(world, bad) === isStopped,
+      applies: () => replica.outOfService !== null && isMajorityHalted(world, bad) === isStopped,
     };
     await this.#checkLocalRead(holder, common.applies);
     const isAccepted = await incident.expect({
@@ -138,15 +138,15 @@ export class HaltChecks {
 
   #examine(holder: Holder): void {
     const [incident, { keys, writer, write }] = [this.#incident, this.#bad];
-    const { machine, partition } = holder;
-    const report = partition.outOfService;
+    const { machine, replica } = holder;
+    const report = replica.outOfService;
     if (report?.kind !== 'halted' || this.#checked.has(report)) return;
     this.#checked.add(report);
     const { shared, sometimes } = incident.system;
-    const strike = shared.alarms.strikeOf(machine, { ...report, partition: partition.id });
+    const strike = shared.alarms.strikeOf(machine, { ...report, partition: replica.id });
     if (strike === null) return;
     const fail = (problem: string): void => incident.fail(`${machine.label} ${problem}: ${JSON.stringify(report)}`);
-    if (partition.state.applied !== report.index - 1) fail(`has halted at index ${partition.state.applied}`);
+    if (replica.state.applied !== report.index - 1) fail(`has halted at index ${replica.state.applied}`);
     // Anti-entropy can bring the parts of a transaction separately.
     const isWhole = write === 'txn' && machine.region === writer.region && strike.origin !== null;
     for (const key of isWhole ? [keys.bad, keys.companion] : [keys.bad])
@@ -157,7 +157,7 @@ export class HaltChecks {
     if (JSON.stringify(report).includes(poison)) fail('reports a value');
     sometimes.saw('replica halted');
     if (strike.origin !== machine.region) sometimes.saw('replica halted by a write of another region');
-    if (write === 'spanningTxn' && !partition.state.owns(keys.companion))
+    if (write === 'spanningTxn' && !replica.state.owns(keys.companion))
       sometimes.saw('replica halted in a cross-partition transaction');
   }
 }

@@ -88,7 +88,7 @@ export class Halts implements Workload {
     const hasArrived = (): boolean => {
       const holders = holdersOf(this.#victim, bad);
       return (
-        holders.some(({ partition }) => partition.outOfService !== null) ||
+        holders.some(({ replica }) => replica.outOfService !== null) ||
         holders.every((one) => storedText(one, bad) === poison)
       );
     };
@@ -122,7 +122,7 @@ export class Halts implements Workload {
   #checkLease(grantedMs: number): void {
     const [incident, victim] = [this.#incident, this.#victim];
     const { queue, evicted, sometimes } = incident.system;
-    const state = holdersOf(victim, this.#keys.bad)[0]?.partition.state;
+    const state = holdersOf(victim, this.#keys.bad)[0]?.replica.state;
     const hasKeptState = victim.firstLife === null && !victim.plan.faults.has('disksLost') && evicted.size === 0;
     if (state === undefined || !hasKeptState || queue.nowMs - grantedMs >= leaseTtlMs) return;
     if ((state.leases.findLive(lease)?.expiresMs ?? 0) <= state.header.clusterMs)
@@ -134,7 +134,7 @@ export class Halts implements Workload {
     const { system, random } = this.#incident;
     const holders = randomShuffle(random, holdersOf(this.#victim, this.#keys.bad));
     const withRole = (isLeader: boolean): Machine[] =>
-      holders.filter(({ partition }) => partition.isLeader === isLeader).map(({ machine }) => machine);
+      holders.filter(({ replica }) => replica.isLeader === isLeader).map(({ machine }) => machine);
     switch (this.#plan.scope) {
       case 'follower':
         return [...withRole(false), ...withRole(true)].slice(0, 1);

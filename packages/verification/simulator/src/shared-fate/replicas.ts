@@ -1,5 +1,5 @@
 import { hashText } from '@skerry/base';
-import type { Replica } from '@skerry/replica';
+import type { NodeCore } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import { textOf } from '../clients/caller.ts';
 import { membersOf } from '../fleet/region-state.ts';
@@ -9,25 +9,23 @@ import type { World } from '../world.ts';
 /** A running member, and its replica of some key's partition. */
 export interface Holder {
   readonly machine: Machine;
-  readonly partition: Replica['partitionsForTests'][number];
+  readonly replica: NodeCore['replicasForTests'][number];
 }
 
 /** The replicas of the key's partition, with the one that has applied the most first. */
 export function holdersOf(world: World, key: string): Holder[] {
   return membersOf(world)
     .flatMap((machine) => {
-      const partitions = machine.replica?.partitionsForTests ?? [];
-      const partition = partitions.find(
-        ({ hasState, slice }) => hasState && hashText(key) % slice.modulus === slice.id,
-      );
-      return partition === undefined ? [] : [{ machine, partition }];
+      const replicas = machine.core?.replicasForTests ?? [];
+      const replica = replicas.find(({ hasState, slice }) => hasState && hashText(key) % slice.modulus === slice.id);
+      return replica === undefined ? [] : [{ machine, replica }];
     })
-    .sort((a, b) => b.partition.state.applied - a.partition.state.applied);
+    .sort((a, b) => b.replica.state.applied - a.replica.state.applied);
 }
 
 /** The register's value in the replica's applied state. */
-export function storedText({ partition }: Holder, key: string): string | null {
-  const first = partition.state.read(key)?.value.parts[0];
+export function storedText({ replica }: Holder, key: string): string | null {
+  const first = replica.state.read(key)?.value.parts[0];
   return first?.type === 'register' ? textOf(first.value) : null;
 }
 

@@ -1,7 +1,7 @@
 import { hashText, randomChance, type ReplicaId, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { isTombstone } from '@skerry/crdt';
-import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
+import { membersOf, replicasIn, type Replica } from '../age/replicas.ts';
 import type { Transfer } from './plan.ts';
 import { partitionCountIn } from '../splits.ts';
 import { partitionsOf } from '../topologies/judge.ts';
@@ -24,7 +24,7 @@ export class Payload {
   readonly #keys: Map<string, boolean> = new Map();
   /** For each partition, the writer's log and its length after the last write. */
   #heads: readonly { readonly origin: ReplicaId; readonly sequence: number }[] = [];
-  readonly #checked: WeakSet<Partition> = new WeakSet();
+  readonly #checked: WeakSet<Replica> = new WeakSet();
 
   constructor(transfer: Transfer, writer: World, random: SeededRandom) {
     this.#transfer = transfer;
@@ -71,7 +71,7 @@ export class Payload {
   /** Names a replica that has not reached the last write, or returns null. */
   laggardIn(worlds: readonly World[]): string | null {
     const stopped = membersOf(worlds).find(({ isUp }) => !isUp);
-    return stopped?.name ?? replicasIn(worlds).find(({ partition }) => !this.#hasReached(partition))?.name ?? null;
+    return stopped?.name ?? replicasIn(worlds).find(({ replica }) => !this.#hasReached(replica))?.name ?? null;
   }
 
   /**
@@ -79,12 +79,12 @@ export class Payload {
    * anti-entropy has adopted positions without their data.
    */
   violationIn(worlds: readonly World[]): RunViolation | null {
-    for (const { name, partition } of replicasIn(worlds)) {
-      if (this.#checked.has(partition) || !this.#hasReached(partition)) continue;
-      this.#checked.add(partition);
+    for (const { name, replica } of replicasIn(worlds)) {
+      if (this.#checked.has(replica) || !this.#hasReached(replica)) continue;
+      this.#checked.add(replica);
       for (const [key, exists] of [...this.#keys, ...earlyKeys.map((early) => [early, false] as const)]) {
-        if (hashText(key) % this.#heads.length !== partition.id) continue;
-        const record = partition.state.read(key);
+        if (hashText(key) % this.#heads.length !== replica.id) continue;
+        const record = replica.state.read(key);
         if (exists === (record !== null && !isTombstone(record.value))) continue;
         const message = `${name} has reached the last write, but ${exists ? 'lacks' : 'has the deleted'} ${key.slice(0, 14)}`;
         return { invariant: exists ? 'I9' : 'I11', message };
@@ -93,7 +93,7 @@ export class Payload {
     return null;
   }
 
-  #hasReached({ id, state }: Partition): boolean {
+  #hasReached({ id, state }: Replica): boolean {
     const head = this.#heads[id];
     return head !== undefined && state.regions.applied(head.origin) >= head.sequence;
   }

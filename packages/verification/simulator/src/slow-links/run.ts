@@ -222,8 +222,8 @@ export class SlowLinksRun implements Workload {
     const { queue, worlds } = this.#system;
     const workingMs = queue.nowMs - this.#lines.workingSinceMs;
     if (!this.#mustBeUp || workingMs < recoveryMs + 3 * this.#plan.roundTripMs) return;
-    for (const { name, replica } of membersOf(worlds)) {
-      const down = replica?.status.regions().find(({ state }) => state === 'down');
+    for (const { name, core } of membersOf(worlds)) {
+      const down = core?.status.regions().find(({ state }) => state === 'down');
       if (down === undefined) continue;
       this.#fail(
         'I29',

@@ -114,7 +114,7 @@ export class ScriptedCluster {
   /** The leases that the region has stored. */
   leaseCount(region: number): number {
     const [machine] = this.#world(region).machines.values();
-    const states = machine?.replica?.partitionsForTests.map(({ state }) => state) ?? [];
+    const states = machine?.core?.replicasForTests.map(({ state }) => state) ?? [];
     return states.flatMap(({ leases }) => leases.namesFrom('')).length;
   }
 

@@ -2,7 +2,7 @@ import { assertPresent } from '@skerry/base';
 import { isTombstone } from '@skerry/crdt';
 import type { RegionStatus } from '@skerry/replica';
 import type { Links, Machine } from '@skerry/testing/internal';
-import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
+import { membersOf, replicasIn, type Replica } from '../age/replicas.ts';
 import { difference, unsettledIn } from '../liveness.ts';
 import { holdersIn, holds } from '../placement.ts';
 import { partitionCountIn } from '../splits.ts';
@@ -13,7 +13,7 @@ import type { World } from '../world.ts';
 /** A stopped region, with the final state of its partitions. */
 export interface DeadRegion {
   readonly world: World;
-  readonly partitions: readonly Partition[];
+  readonly replicas: readonly Replica[];
   readonly state: 'down' | 'evicted';
 }
 
@@ -30,8 +30,8 @@ const reportDelayMsMax = 2_500;
 
 /** Describes a log entry or tombstone that a replica still stores, or returns null. */
 export function leftoverIn(worlds: readonly World[]): string | null {
-  for (const { name, partition } of replicasIn(worlds)) {
-    const { state } = partition;
+  for (const { name, replica } of replicasIn(worlds)) {
+    const { state } = replica;
     for (const { key: storageKey } of state.store.scan(state.keys)) {
       const key = storageKey.slice(state.keys.from.length);
       if (key.startsWith('g/')) return `${name} keeps the log record ${key}`;
@@ -45,14 +45,14 @@ export function leftoverIn(worlds: readonly World[]): string | null {
 
 /** Describes an ended log that a replica has not retired, or returns null. */
 export function unretiredLogIn({ live, dead }: Situation): string | null {
-  const current = [...live.flatMap(partitionsOf), ...(dead?.partitions ?? [])];
-  for (const { name, partition } of replicasIn(live)) {
-    const headers = current.filter(({ id }) => id === partition.id).map(({ state }) => state.header);
+  const current = [...live.flatMap(partitionsOf), ...(dead?.replicas ?? [])];
+  for (const { name, replica } of replicasIn(live)) {
+    const headers = current.filter(({ id }) => id === replica.id).map(({ state }) => state.header);
     // A log without entries may be known to only some regions, until they have retired it.
     for (const [log, { region }] of live.flatMap((world) => [
-      ...(partitionsOf(world)[partition.id]?.state.header.origins ?? []),
+      ...(partitionsOf(world)[replica.id]?.state.header.origins ?? []),
     ]))
-      if (headers.every(({ origin }) => origin !== log) && partition.state.header.retired?.logs.has(log) !== true)
+      if (headers.every(({ origin }) => origin !== log) && replica.state.header.retired?.logs.has(log) !== true)
         return `${name} has not retired the ended log ${log} of ${region}`;
   }
   return null;
@@ -64,8 +64,8 @@ export function falseStatusIn(system: System, situation: Situation): string | nu
   const listed = [...live, ...(dead === null ? [] : [dead.world])].map(({ region }) => region).sort();
   for (const world of live) {
     for (const machine of membersOf([world])) {
-      const { name, replica } = machine;
-      const statuses = replica?.status.regions() ?? [];
+      const { name, core } = machine;
+      const statuses = core?.status.regions() ?? [];
       const names = statuses.map(({ region }) => region).sort();
       if (names.join() !== listed.join()) return `${name} lists ${names.join(' ')}, not ${listed.join(' ')}`;
       for (const status of statuses.filter(({ state }) => state !== 'self')) {
@@ -109,7 +109,7 @@ function falseProgress({ machine, from, to, status }: Pair, { dead, writtenMs }:
     count === 0 ? ms === 0 : typeof ms === 'number' && ms >= ageMs - reportDelayMsMax && ms <= ageMs + 2;
   let writes = 0;
   for (const { id, state: own } of partitionsOf(from)) {
-    const other = assertPresent((to === dead?.world ? dead.partitions : partitionsOf(to))[id], 'a partition').state;
+    const other = assertPresent((to === dead?.world ? dead.replicas : partitionsOf(to))[id], 'a partition').state;
     const unacknowledged = own.regions.applied(own.header.origin) - other.regions.applied(own.header.origin);
     const [head, applied] = [other.regions.applied(other.header.origin), own.regions.applied(other.header.origin)];
     writes += unacknowledged;
@@ -128,13 +128,13 @@ function falseProgress({ machine, from, to, status }: Pair, { dead, writtenMs }:
 }
 
 function lacksLeader(machine: Machine): boolean {
-  return machine.replica?.partitionsForTests.some(({ id, canPropose }) => holds(machine, id) && !canPropose) === true;
+  return machine.core?.replicasForTests.some(({ id, canPropose }) => holds(machine, id) && !canPropose) === true;
 }
 
 /** One replica of each of the region's partitions. */
-export function partitionsOf(world: World): readonly Partition[] {
+export function partitionsOf(world: World): readonly Replica[] {
   return Array.from({ length: partitionCountIn(world) }, (_, id) => {
-    const [replica] = holdersIn(world, id).flatMap((name) => world.machine(name).replica?.partitionsForTests[id] ?? []);
+    const [replica] = holdersIn(world, id).flatMap((name) => world.machine(name).core?.replicasForTests[id] ?? []);
     return assertPresent(replica, 'a running replica', { region: world.region, id });
   });
 }
@@ -143,10 +143,10 @@ export function partitionsOf(world: World): readonly Partition[] {
 export function unrestIn(system: System, live: readonly World[]): string | null {
   if (!membersOf(live).every(isFinalized)) return 'a node is not finalized';
   const count = system.plan.splits?.count ?? system.plan.partitionCount;
-  const leasing = replicasIn(live).find(({ partition }) => partition.state.leases.hasExpired(2 ** 47));
+  const leasing = replicasIn(live).find(({ replica }) => replica.state.leases.hasExpired(2 ** 47));
   if (leasing !== undefined) return `${leasing.name} has a lease`;
   // The entries of a transaction that a lost region has sent only in part are discarded after 30 s.
-  const holding = replicasIn(live).find(({ partition }) => !partition.state.regions.arrivals.isEmpty);
+  const holding = replicasIn(live).find(({ replica }) => !replica.state.regions.arrivals.isEmpty);
   if (holding !== undefined) return `${holding.name} holds back entries`;
   return live.map((world) => unsettledIn(world, count)).find((problem) => problem !== null) ?? difference(live, count);
 }

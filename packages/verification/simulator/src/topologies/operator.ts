@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { ControlOperation, Replica } from '@skerry/replica';
+import type { ControlOperation, NodeCore } from '@skerry/replica';
 import { membersOf } from '../age/replicas.ts';
 import { ask } from '../clients/retrying-read.ts';
 import type { FaultControl } from '../framework/option.ts';
@@ -59,13 +59,13 @@ export class Operator {
   async awaitVoters(): Promise<void> {
     const wanted = this.#voters.map(({ region }) => region).join();
     await this.#await(() => {
-      for (const { name, replica } of membersOf(this.#options.topology.present)) {
-        const status = replica?.status.votingRegions();
+      for (const { name, core } of membersOf(this.#options.topology.present)) {
+        const status = core?.status.votingRegions();
         const counted = status?.voters.map(({ region, counts }) => (counts ? region : '?')).sort();
         if (counted?.join() !== wanted || status?.pending !== null)
           return `${name} has the voters ${JSON.stringify(status)}, not ${wanted}`;
       }
-      const abstaining = this.#replicasOf(this.#voters).find((replica) => !replica.status.votingRegions().mayVote);
+      const abstaining = this.#coresOf(this.#voters).find((core) => !core.status.votingRegions().mayVote);
       return abstaining === undefined ? null : `${abstaining.status.node().node} may not vote`;
     });
   }
@@ -216,11 +216,11 @@ export class Operator {
   #awaitUp(): Promise<void> {
     const { present } = this.#options.topology;
     return this.#await(() => {
-      for (const replica of this.#replicasOf(present)) {
-        const statuses = replica.status.regions();
+      for (const core of this.#coresOf(present)) {
+        const statuses = core.status.regions();
         const wrong = statuses.find(({ state, synchronized }) => state !== 'up' && synchronized !== true);
-        if (wrong !== undefined) return `${replica.status.node().node} reports ${JSON.stringify(wrong)}`;
-        if (statuses.length !== present.length) return `${replica.status.node().node} lists ${statuses.length} regions`;
+        if (wrong !== undefined) return `${core.status.node().node} reports ${JSON.stringify(wrong)}`;
+        if (statuses.length !== present.length) return `${core.status.node().node} lists ${statuses.length} regions`;
       }
       return null;
     });
@@ -262,8 +262,8 @@ export class Operator {
     return randomPick(this.#options.random, this.#options.topology.present);
   }
 
-  #replicasOf(worlds: readonly World[]): Replica[] {
-    return membersOf(worlds).flatMap(({ replica }) => replica ?? []);
+  #coresOf(worlds: readonly World[]): NodeCore[] {
+    return membersOf(worlds).flatMap(({ core }) => core ?? []);
   }
 
   get #voters(): World[] {

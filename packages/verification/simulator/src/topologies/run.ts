@@ -125,7 +125,7 @@ export class TopologiesRun implements Workload {
     const { queue, sometimes } = this.#system;
     const links = this.#links;
     const [world, starved] = randomShuffle(this.#random, this.#topology.present) as [World, World];
-    const dead = { world, partitions: partitionsOf(world), state: 'down' } as const;
+    const dead = { world, replicas: partitionsOf(world), state: 'down' } as const;
     world.isGone = true;
     this.#operator.stop(world);
     const live = this.#topology.present;
@@ -166,7 +166,7 @@ export class TopologiesRun implements Workload {
       await sleep(this.#system, lookEveryMs);
       await this.#expect(falseStatus, 0);
     }
-    for (const { indirect } of machines.flatMap(({ replica }) => replica?.status.regions() ?? [])) {
+    for (const { indirect } of machines.flatMap(({ core }) => core?.status.regions() ?? [])) {
       if (indirect === undefined) continue;
       sometimes.saw(indirect.via.length > 1 ? 'path of several relays checked' : 'indirect region checked');
     }

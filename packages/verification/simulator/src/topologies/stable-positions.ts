@@ -1,6 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
 import type { Machine } from '@skerry/testing/internal';
-import type { Partition } from '../age/replicas.ts';
+import type { Replica } from '../age/replicas.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 
@@ -24,7 +24,7 @@ export class StablePositionChecker {
   /** By hash range and log ID. */
   readonly #lives: Map<string, Life> = new Map();
   /** The applied index at which each replica was last observed. */
-  readonly #observed: WeakMap<Partition, number> = new WeakMap();
+  readonly #observed: WeakMap<Replica, number> = new WeakMap();
 
   constructor(system: System) {
     this.#system = system;
@@ -38,20 +38,20 @@ export class StablePositionChecker {
     }
   }
 
-  #observe({ name, replica }: Machine): void {
-    for (const partition of replica?.partitionsForTests ?? []) {
-      const { applied } = partition.state.header;
-      if (!partition.hasState || this.#observed.get(partition) === applied) continue;
-      this.#observed.set(partition, applied);
-      this.#record(partition);
-      const problem = this.violations.length === 0 ? this.#falseClaimOf(partition) : null;
+  #observe({ name, core }: Machine): void {
+    for (const replica of core?.replicasForTests ?? []) {
+      const { applied } = replica.state.header;
+      if (!replica.hasState || this.#observed.get(replica) === applied) continue;
+      this.#observed.set(replica, applied);
+      this.#record(replica);
+      const problem = this.violations.length === 0 ? this.#falseClaimOf(replica) : null;
       if (problem === null) continue;
       const atMs = Math.round(this.#system.queue.nowMs);
       this.violations.push({ invariant: 'I11', message: `at ${atMs} ms, ${name} ${problem}` });
     }
   }
 
-  #record({ id, state: { header, regions } }: Partition): void {
+  #record({ id, state: { header, regions } }: Replica): void {
     const name = `${this.#rangesOf(id, header.split.modulus).at(-1)}/${header.origin}`;
     const life: Life = this.#lives.get(name) ?? { byHead: new Map(), highest: new Map() };
     this.#lives.set(name, life);
@@ -68,7 +68,7 @@ export class StablePositionChecker {
     return [...this.#rangesOf(id, modulus / 2), `${id % modulus} of ${modulus}`];
   }
 
-  #falseClaimOf({ id, state: { header, regions } }: Partition): string | null {
+  #falseClaimOf({ id, state: { header, regions } }: Replica): string | null {
     if (header.stable !== undefined) this.#system.sometimes.saw('stable position checked');
     for (const { region, report } of regions.activeRegions()) {
       const lives = this.#rangesOf(id, header.split.modulus).flatMap(

@@ -1,10 +1,10 @@
-import type { Replica } from '@skerry/replica';
+import type { NodeCore } from '@skerry/replica';
 import type { Machine } from '../machines/machine.ts';
 import type { Region } from '../network/region.ts';
 
 /* The states that a cluster waits for. Each function describes an obstacle, or returns null if there is none. */
 
-type PartitionState = Replica['partitionsForTests'][number]['state'];
+type PartitionState = NodeCore['replicasForTests'][number]['state'];
 
 /** Two replicas of a partition have the same text if they have applied the same writes of all regions. */
 export function fingerprintOf(state: PartitionState): string {
@@ -16,10 +16,10 @@ export function fingerprintOf(state: PartitionState): string {
 /** The running nodes serve clients, and know their leaders if they are a majority. */
 export function obstacleToServing(region: Region): string | null {
   const running = runningIn(region);
-  for (const { name, node, replica } of running) {
+  for (const { name, node, core } of running) {
     const reason = node?.readiness.notReadyReason;
     if (reason != null) return `${name} is not ready: ${reason.detail}`;
-    const hasLeaders = replica.status
+    const hasLeaders = core.status
       .node()
       .partitions.every(({ leader }) => leader !== null && region.machine(leader).isUp);
     if (!hasLeaders && hasQuorum(region)) return `${name} knows no leader`;
@@ -29,11 +29,10 @@ export function obstacleToServing(region: Region): string | null {
 
 /** The regions of a new cluster know each other, and have agreed on their voters and on the cluster version. */
 export function obstacleToFounding(regions: readonly Region[], release: number): string | null {
-  for (const { name, replica } of regions.flatMap(runningIn)) {
-    if (replica.status.clusterVersion < release) return `${name} has not reached the cluster version`;
-    if (regions.length > 1 && !replica.status.votingRegions().mayVote)
-      return `${name} does not know the voting regions`;
-    const unknown = replica.status
+  for (const { name, core } of regions.flatMap(runningIn)) {
+    if (core.status.clusterVersion < release) return `${name} has not reached the cluster version`;
+    if (regions.length > 1 && !core.status.votingRegions().mayVote) return `${name} does not know the voting regions`;
+    const unknown = core.status
       .regions()
       .find(({ state, nodes, synchronized }) =>
         state === 'self' ? synchronized === false : state !== 'up' || nodes.length === 0,
@@ -46,11 +45,11 @@ export function obstacleToFounding(regions: readonly Region[], release: number):
 export function obstacleToConvergence(regions: readonly Region[]): string | null {
   const byData = new Map<string, string>();
   for (const region of regions) {
-    for (const { name, replica } of runningIn(region)) {
-      const { partitions } = replica.status.node();
+    for (const { name, core } of runningIn(region)) {
+      const { partitions } = core.status.node();
       if (partitions.some(({ pending, applied, lastIndex }) => pending > 0 || applied < lastIndex))
         return `${name} has writes that are not committed`;
-      byData.set(replica.partitionsForTests.map(({ state }) => fingerprintOf(state)).join(), name);
+      byData.set(core.replicasForTests.map(({ state }) => fingerprintOf(state)).join(), name);
     }
   }
   return byData.size > 1 ? `${[...byData.values()].join(' and ')} hold different data` : null;
@@ -60,6 +59,6 @@ export function hasQuorum(region: Region): boolean {
   return 2 * runningIn(region).length > region.machines.size;
 }
 
-function runningIn({ machines }: Region): (Machine & { readonly replica: Replica })[] {
-  return [...machines.values()].filter((machine): machine is Machine & { replica: Replica } => machine.isUp);
+function runningIn({ machines }: Region): (Machine & { readonly core: NodeCore })[] {
+  return [...machines.values()].filter((machine): machine is Machine & { core: NodeCore } => machine.isUp);
 }

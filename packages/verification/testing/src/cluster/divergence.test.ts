@@ -1,6 +1,6 @@
 import { assertPresent, nodeId } from '@skerry/base';
 import { connectWith, type Client } from '@skerry/client';
-import type { Replica } from '@skerry/replica';
+import type { NodeCore } from '@skerry/replica';
 import { describe, expect, it } from 'vitest';
 import { plantBug } from '../machines/planted-bug.ts';
 import { urlsOf } from '../machines/settings.ts';
@@ -8,17 +8,17 @@ import { startVirtualCluster, type VirtualCluster } from './virtual-cluster.ts';
 
 const wrongLimit = { kind: 'wrongBytes', key: 'limit', value: '5000', stored: '4000' } as const;
 
-function replicaOf(cluster: VirtualCluster, node: string): Replica {
+function coreOf(cluster: VirtualCluster, node: string): NodeCore {
   const machine = cluster.regions.flatMap(({ machines }) => machines.get(nodeId(node)) ?? [])[0];
-  return assertPresent(machine?.replica, 'a running node');
+  return assertPresent(machine?.core, 'a running node');
 }
 
 function stoppedIn(cluster: VirtualCluster, region: string): string[] {
-  return cluster.nodes(region).filter((node) => replicaOf(cluster, node).status.outOfService()[0]?.kind === 'diverged');
+  return cluster.nodes(region).filter((node) => coreOf(cluster, node).status.outOfService()[0]?.kind === 'diverged');
 }
 
 function leaderOf(cluster: VirtualCluster): string {
-  return assertPresent(replicaOf(cluster, 'eu-1').status.node().partitions[0]?.leader, 'a leader');
+  return assertPresent(coreOf(cluster, 'eu-1').status.node().partitions[0]?.leader, 'a leader');
 }
 
 function connectTo(cluster: VirtualCluster, node: string): Promise<Client> {
@@ -45,7 +45,7 @@ describe('I36: a replica that stores other bytes', () => {
       expect(stoppedIn(cluster, 'eu')).toEqual([wrong]);
       expect(leaderOf(cluster)).not.toBe(wrong);
       expect(await read()).toEqual(['5000', '5000']);
-      expect(replicaOf(cluster, leaderOf(cluster)).status.mismatches()).toMatchObject([
+      expect(coreOf(cluster, leaderOf(cluster)).status.mismatches()).toMatchObject([
         { kind: 'replicas', peers: [wrong], diverged: [wrong] },
       ]);
 
@@ -66,7 +66,7 @@ describe('I36: a replica that stores other bytes', () => {
     const bug = plantBug(cluster, { ...wrongLimit, on: ['eu-2'] });
     await cluster.finish((await cluster.connect()).set('limit', '5000'));
     await cluster.advance(500);
-    expect(replicaOf(cluster, 'eu-2').status.mismatchCount).toBe(0);
+    expect(coreOf(cluster, 'eu-2').status.mismatchCount).toBe(0);
     bug.correct();
     await cluster.restart('eu');
     await cluster.advance(12_000);
@@ -94,7 +94,7 @@ describe('I36: a replica that stores other bytes', () => {
     await cluster.finish((await cluster.connect()).set('limit', '5000'));
     await cluster.advance(32_000);
     expect(stoppedIn(cluster, 'eu')).toEqual([]);
-    const [mismatch] = replicaOf(cluster, 'eu-1').status.mismatches();
+    const [mismatch] = coreOf(cluster, 'eu-1').status.mismatches();
     expect(mismatch?.kind === 'replicas' && mismatch.peers.toSorted()).toEqual(wrong);
   });
 
@@ -108,7 +108,7 @@ describe('I36: a replica that stores other bytes', () => {
     await cluster.finish(client.set('other', '5000'));
     await cluster.advance(32_000);
     expect(stoppedIn(cluster, 'eu')).toEqual(['eu-2']);
-    expect(replicaOf(cluster, 'eu-1').status.mismatches()).toMatchObject([{ peers: expect.arrayContaining(['eu-3']) }]);
+    expect(coreOf(cluster, 'eu-1').status.mismatches()).toMatchObject([{ peers: expect.arrayContaining(['eu-3']) }]);
   });
 
   it('stays diverged, and serves no local read, if it then cannot apply an entry', async () => {
@@ -130,7 +130,7 @@ it('I36: a write with other bytes in another region raises an alert in both, unt
   const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
   plantBug(cluster, { ...wrongLimit, on: ['us'] });
   const client = await cluster.connect('eu');
-  const alerts = (): unknown[] => ['eu-1', 'us-1'].flatMap((node) => replicaOf(cluster, node).status.mismatches());
+  const alerts = (): unknown[] => ['eu-1', 'us-1'].flatMap((node) => coreOf(cluster, node).status.mismatches());
   await cluster.finish(client.set('limit', '5000'));
   await cluster.advance(5_000);
   expect(alerts()).toEqual([

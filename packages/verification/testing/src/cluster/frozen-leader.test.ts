@@ -16,7 +16,7 @@ test.each([2_000, 10_000])('leases of %i ms survive, on any node and at any poin
   }
   await cluster.advance(ttlMs);
   const machines = [...cluster.regions[0]!.machines.values()];
-  machines.find(({ replica }) => replica!.partitionsForTests[0]!.isLeader)!.pause();
+  machines.find(({ core }) => core!.replicasForTests[0]!.isLeader)!.pause();
   await cluster.advance(2 * ttlMs);
   expect(leases.map(({ held }) => held)).not.toContain(false);
 });

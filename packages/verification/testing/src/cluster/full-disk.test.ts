@@ -84,7 +84,7 @@ describe('a region that a runaway writer in another region has filled', () => {
     for (let at = 0; at < 130; at++) {
       void big.set('busy', `${at}`);
       await cluster.advance(30);
-      const { disk, catchingUp } = node.replica?.status.spaceStatus() ?? {};
+      const { disk, catchingUp } = node.core?.status.spaceStatus() ?? {};
       const state = disk !== 'ok' ? 'full' : catchingUp?.length === 1 ? 'catching up' : 'pulling';
       if (state !== states.at(-1)) states.push(state);
     }
@@ -93,7 +93,7 @@ describe('a region that a runaway writer in another region has filled', () => {
       states.join(),
     ).toHaveLength(1);
     expect(states.at(-1)).toBe('pulling');
-    expect(node.replica?.status.metrics()).toMatchObject({ region_exchanges_total: 1 });
+    expect(node.core?.status.metrics()).toMatchObject({ region_exchanges_total: 1 });
     await cluster.converged();
     expect(await keysOf(await cluster.connect('small'))).toEqual(['busy']);
   });
@@ -108,7 +108,7 @@ describe('a region that a runaway writer in another region has filled', () => {
     }
     await big.delete('junk');
     await cluster.advance(5_000);
-    const status = machinesOf(cluster, 'small')[0]?.replica?.status.spaceStatus();
+    const status = machinesOf(cluster, 'small')[0]?.core?.status.spaceStatus();
     expect(status).toMatchObject({ disk: 'reserve', fullPartitions: [0], fullNodes: ['small-1'] });
     expect(status?.retained?.[0]).toMatchObject({ kind: 'history', isLowerBound: false });
 
@@ -123,7 +123,7 @@ describe('a region that a runaway writer in another region has filled', () => {
     await runAway(cluster, await cluster.connect('big'));
     node.disk.setCapacity(null);
     await cluster.converged();
-    expect(node.replica?.status.metrics()).toMatchObject({ region_exchanges_total: 0 });
+    expect(node.core?.status.metrics()).toMatchObject({ region_exchanges_total: 0 });
   });
 });
 
@@ -210,7 +210,7 @@ describe('a region on its reserve', () => {
     cluster.cut('eu');
     expect(await runAway(cluster, eu)).toBeGreaterThan(0);
     await us.set('unpulled', 'v');
-    expect(node.replica?.status.spaceStatus()).toMatchObject({ disk: 'reserve', laggingRegions: ['us'] });
+    expect(node.core?.status.spaceStatus()).toMatchObject({ disk: 'reserve', laggingRegions: ['us'] });
     cluster.heal();
     await cluster.converged();
     expect((await eu.set('mine', 'v')).valid).toBe(true);
@@ -220,11 +220,11 @@ describe('a region on its reserve', () => {
 describe('a region of three nodes', () => {
   it.each(['leader', 'follower'])('keeps accepting writes if only the disk of its %s is small', async (role) => {
     const cluster = await start({ regions: { eu: 3 } }, []);
-    const node = machinesOf(cluster, 'eu').find(({ replica }) => replica?.status.node().partitions[0]?.role === role);
+    const node = machinesOf(cluster, 'eu').find(({ core }) => core?.status.node().partitions[0]?.role === role);
     node?.disk.setCapacity(smallDisk);
     const db = await cluster.connect('eu');
     await runAway(cluster, db);
-    expect(node?.replica?.status.node()).toMatchObject({ storageFull: true, partitions: [{ role: 'follower' }] });
+    expect(node?.core?.status.node()).toMatchObject({ storageFull: true, partitions: [{ role: 'follower' }] });
     expect((await keysOf(db)).length).toBeGreaterThan(95);
 
     node?.disk.setCapacity(null);

@@ -1,7 +1,7 @@
 /* An entry that cannot be applied halts only its partition (I35), as clients of real nodes see it. */
 import { assertPresent, clientId, hashText, nodeId, utf8Encode } from '@skerry/base';
 import { connectWith, type Client, type WatchBatch } from '@skerry/client';
-import { StorageCorruptError, type ClientRequest, type NodeAnswer, type Replica } from '@skerry/replica';
+import { StorageCorruptError, type ClientRequest, type NodeAnswer, type NodeCore } from '@skerry/replica';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Machine } from '../machines/machine.ts';
 import { plantBug, type PlantedBug, type ThrowingBug } from '../machines/planted-bug.ts';
@@ -31,12 +31,12 @@ function machineOf({ regions }: VirtualCluster, node: string): Machine {
   return assertPresent(regions.map(({ machines }) => machines.get(nodeId(node))).find(Boolean), 'a node');
 }
 
-function replicaOf(cluster: VirtualCluster, node: string): Replica {
-  return assertPresent(machineOf(cluster, node).replica, 'a running node');
+function coreOf(cluster: VirtualCluster, node: string): NodeCore {
+  return assertPresent(machineOf(cluster, node).core, 'a running node');
 }
 
 function leaderOf(cluster: VirtualCluster, partition = 0): string {
-  return assertPresent(replicaOf(cluster, 'eu-1').status.node().partitions[partition]?.leader, 'a leader');
+  return assertPresent(coreOf(cluster, 'eu-1').status.node().partitions[partition]?.leader, 'a leader');
 }
 
 function connectTo(cluster: VirtualCluster, node: string): Promise<Client> {
@@ -88,15 +88,15 @@ describe('a region with one node', () => {
     cluster.disconnect(holder);
     await db.set(bad, 'good');
     await db.counter(beside).add(1);
-    const { applied } = assertPresent(replicaOf(cluster, 'eu-1').status.node().partitions[0], 'a partition');
+    const { applied } = assertPresent(coreOf(cluster, 'eu-1').status.node().partitions[0], 'a partition');
 
     const inOneEntry = [db.counter(beside).add(1, brief), db.set(bad, 'poison', brief)];
     const outcomes = await cluster.finish(Promise.all(inOneEntry));
     expect(outcomes.map(({ outcome }) => outcome)).toEqual(['undecided', 'undecided']);
     const halt = { kind: 'halted', partition: 0, index: applied + 1, origins: ['eu'], keys: [bad], keyCount: 1 };
     const expectHalted = async (): Promise<void> => {
-      expect(replicaOf(cluster, 'eu-1').status.outOfService()).toMatchObject([halt]);
-      expect(JSON.stringify(replicaOf(cluster, 'eu-1').status.outOfService())).not.toContain('poison');
+      expect(coreOf(cluster, 'eu-1').status.outOfService()).toMatchObject([halt]);
+      expect(JSON.stringify(coreOf(cluster, 'eu-1').status.outOfService())).not.toContain('poison');
       expect((await cluster.finish(db.status())).partitions.map(({ role }) => role)).toEqual(['halted', 'leader']);
       expect(await db.get(bad, local)).toMatchObject({ value: 'good', behind: true });
       expect(await db.counter(beside).get(local)).toMatchObject({ value: 1n, behind: true });
@@ -136,12 +136,12 @@ describe('a region with one node', () => {
     const db = await cluster.connect();
     const watch = follow(db);
     await db.set('key', 'good');
-    const { state } = assertPresent(replicaOf(cluster, 'eu-1').partitionsForTests[0], 'a partition');
+    const { state } = assertPresent(coreOf(cluster, 'eu-1').replicasForTests[0], 'a partition');
     const apply = state.apply.bind(state);
     state.apply = (...parameters) => ({ ...apply(...parameters), ...(damage as object) });
 
     expect(await cluster.finish(db.set('key', 'poison', brief))).toMatchObject({ outcome: 'undecided' });
-    expect(replicaOf(cluster, 'eu-1').status.outOfService()).toMatchObject([{ kind: 'halted', keys: ['key'] }]);
+    expect(coreOf(cluster, 'eu-1').status.outOfService()).toMatchObject([{ kind: 'halted', keys: ['key'] }]);
     expect(watch.changes()).toEqual(['key=good']);
     expect((await db.get('key', local)).value).toBe('good');
   });
@@ -152,12 +152,12 @@ describe('a region with one node', () => {
     const db = await cluster.connect();
     await cluster.finish(db.set('bad', 'poison', local));
     await cluster.advance(100);
-    expect(replicaOf(cluster, 'eu-1').status.outOfService()).toMatchObject([{ keys: ['bad'], origins: ['eu'] }]);
-    expect(replicaOf(cluster, 'eu-1').status.node().partitions).toMatchObject([{ pending: 1 }]);
+    expect(coreOf(cluster, 'eu-1').status.outOfService()).toMatchObject([{ keys: ['bad'], origins: ['eu'] }]);
+    expect(coreOf(cluster, 'eu-1').status.node().partitions).toMatchObject([{ pending: 1 }]);
     expect(await cluster.finish(db.get('bad', local))).toMatchObject({ value: 'poison', behind: true });
 
     // A local read merges the pending write, and may run into the same bug.
-    const [held] = replicaOf(cluster, 'eu-1').partitionsForTests[0]?.pending.ofKey('bad') ?? [];
+    const [held] = coreOf(cluster, 'eu-1').replicasForTests[0]?.pending.ofKey('bad') ?? [];
     Object.assign(assertPresent(held, 'a pending write').write.op, { body: null });
     expect(await cluster.finish(db.get('bad', local))).toMatchObject({ value: null, behind: true });
   });
@@ -165,7 +165,7 @@ describe('a region with one node', () => {
   test('does not halt for damaged storage, which ends the process', async () => {
     const cluster = await startVirtualCluster({ regions: { eu: 1 }, timing });
     const db = await cluster.connect();
-    assertPresent(replicaOf(cluster, 'eu-1').partitionsForTests[0], 'a partition').state.apply = () => {
+    assertPresent(coreOf(cluster, 'eu-1').replicasForTests[0], 'a partition').state.apply = () => {
       throw new StorageCorruptError('a checksum differs', 'data.mdb');
     };
     await expect(cluster.finish(db.set('key', 'v', brief))).rejects.toThrow('a checksum differs');
@@ -179,7 +179,7 @@ describe('several regions', () => {
     const [eu, us] = [await cluster.connect('eu'), await cluster.connect('us')];
     await cluster.finish(Promise.all([eu.set('before', '1'), eu.set('bad', 'poison'), eu.set('after', '2')]));
     await cluster.advance(5_000);
-    expect(replicaOf(cluster, 'us-1').status.outOfService()).toMatchObject([{ origins: ['eu'], keys: ['bad'] }]);
+    expect(coreOf(cluster, 'us-1').status.outOfService()).toMatchObject([{ origins: ['eu'], keys: ['bad'] }]);
     expect(await eu.regions()).toMatchObject([{ state: 'self' }, { region: 'us', state: 'down' }]);
     await eu.set('meanwhile', '3');
     await cluster.finish(us.set('pending', '4', local));
@@ -200,8 +200,8 @@ describe('several regions', () => {
     await cluster.advance(2_000);
     cluster.heal();
     await cluster.advance(3_000);
-    expect(replicaOf(cluster, 'us-1').status.metrics()['region_exchanges_total']).toBeGreaterThan(0);
-    expect(replicaOf(cluster, 'us-1').status.outOfService()).toMatchObject([{ origins: ['eu'], keys: ['key5'] }]);
+    expect(coreOf(cluster, 'us-1').status.metrics()['region_exchanges_total']).toBeGreaterThan(0);
+    expect(coreOf(cluster, 'us-1').status.outOfService()).toMatchObject([{ origins: ['eu'], keys: ['key5'] }]);
   });
 
   test('a write that throws everywhere stays in its region, because no client fails over', async () => {
@@ -217,7 +217,7 @@ describe('several regions', () => {
     await restart(cluster, 'eu-1');
     await cluster.advance(3_000);
     expect(db.connection?.region).toBe('eu');
-    expect(replicaOf(cluster, 'us-1').status.outOfService()).toEqual([]);
+    expect(coreOf(cluster, 'us-1').status.outOfService()).toEqual([]);
 
     bug.correct();
     await cluster.restart('us');
@@ -233,7 +233,7 @@ describe('several regions', () => {
     const cluster = await start({ regions: { eu: 1, us: 1, asia: 1 } });
     const bug = plant(cluster, 'bad');
     const halted = (): string[] =>
-      ['eu', 'us', 'asia'].filter((region) => replicaOf(cluster, `${region}-1`).status.outOfService().length > 0);
+      ['eu', 'us', 'asia'].filter((region) => coreOf(cluster, `${region}-1`).status.outOfService().length > 0);
     await cluster.finish((await cluster.connect('eu')).set('bad', 'poison', brief));
     for (const region of order) {
       expect(halted()).toEqual(['eu']);
@@ -255,7 +255,7 @@ describe('a region with three nodes', () => {
     await db.set('bad', 'good');
 
     expect(await cluster.finish(db.set('bad', 'poison'), 1_000)).toMatchObject({ valid: true });
-    expect(replicaOf(cluster, halted).status.outOfService()).toMatchObject([{ kind: 'halted' }]);
+    expect(coreOf(cluster, halted).status.outOfService()).toMatchObject([{ kind: 'halted' }]);
     expect(leaderOf(cluster)).not.toBe(halted);
     await cluster.finish(db.set('pending', 'v', local));
     expect(await cluster.finish(db.get('pending'), 1_000)).toMatchObject({ value: 'v' });
@@ -320,7 +320,7 @@ describe('a region with three nodes', () => {
     plant(cluster, 'bad', { on: [halted] });
     const db = await connectTo(cluster, halted);
     await cluster.finish(db.set('bad', 'poison'));
-    expect(replicaOf(cluster, halted).status.outOfService()).toHaveLength(1);
+    expect(coreOf(cluster, halted).status.outOfService()).toHaveLength(1);
     for (let count = 0; count < 40; count++) await cluster.finish(db.counter('count').add(1));
     await cluster.advance(6_000);
     await cluster.finish(db.counter('count').add(1));
@@ -328,7 +328,7 @@ describe('a region with three nodes', () => {
     await cluster.advance(500);
 
     const { role, firstIndex, lastIndex } = assertPresent(
-      replicaOf(cluster, halted).status.node().partitions[0],
+      coreOf(cluster, halted).status.node().partitions[0],
       'a status',
     );
     expect(role).toBe('follower');
@@ -352,10 +352,10 @@ describe('a region with three nodes', () => {
       const txn = db.txn({ then: keys.map((set) => ({ set, value: 'poison' })) });
       await cluster.advance(9_000);
       for (const node of cluster.nodes('eu')) {
-        expect(replicaOf(cluster, node).status.outOfService()).toMatchObject([
+        expect(coreOf(cluster, node).status.outOfService()).toMatchObject([
           { partition, keys: [bad], origins: ['eu'] },
         ]);
-        expect(replicaOf(cluster, node).status.node().partitions[partition]).toMatchObject({
+        expect(coreOf(cluster, node).status.node().partitions[partition]).toMatchObject({
           leader: null,
           quorum: false,
         });
@@ -364,7 +364,7 @@ describe('a region with three nodes', () => {
 
       bug.correct();
       await restart(cluster, 'eu-1');
-      expect(replicaOf(cluster, 'eu-1').status.stoppedPartitions()).toEqual([partition]);
+      expect(coreOf(cluster, 'eu-1').status.stoppedPartitions()).toEqual([partition]);
       expect(await cluster.finish(db.set(bad, 'refused', brief))).toMatchObject({ outcome: 'notApplied' });
       await restart(cluster, 'eu-2');
       await restart(cluster, 'eu-3');
@@ -378,7 +378,7 @@ describe('a region with three nodes', () => {
     const cluster = await start({ regions: { eu: 3 } });
     const db = await connectTo(cluster, 'eu-1');
     await db.set('key', 'v');
-    replicaOf(cluster, 'eu-1').partitionsForTests[0]?.setOutOfService({ kind: 'diverged', index: 1 });
+    coreOf(cluster, 'eu-1').replicasForTests[0]?.setOutOfService({ kind: 'diverged', index: 1 });
     expect(await cluster.finish(db.get('key', local))).toMatchObject({ value: 'v' });
     cluster.stop('eu-2');
     cluster.stop('eu-3');

@@ -148,7 +148,7 @@ test('nodes with a bootstrap token refuse a client without it', async () => {
 test('an exception in a node fails the wait of the test', async () => {
   const cluster = await startVirtualCluster();
   for (const machine of cluster.regions[0]!.machines.values())
-    machine.replica!.tick = () => {
+    machine.core!.tick = () => {
       throw new Error('a bug');
     };
   await expect(cluster.advance(5_000)).rejects.toThrow('a bug');

@@ -11,14 +11,14 @@ import {
 } from '@skerry/node';
 import {
   MemoryStorage,
-  Replica,
+  NodeCore,
   type Effects,
   type LinkedLives,
   type LinkEffects,
   type Now,
   type PeerMessage,
   type RegionDirectoryEntry,
-  type ReplicaOptions,
+  type CoreOptions,
   type StorageRecord,
   type StorageWrite,
 } from '@skerry/replica';
@@ -76,7 +76,7 @@ export class Machine {
   readonly number: number;
   readonly region: RegionId;
   node: SkerryNode | null = null;
-  replica: Replica | null = null;
+  core: NodeCore | null = null;
   storage: MemoryStorage = new MemoryStorage();
   /** The wrapper that injects read failures, if the hardware has that fault. */
   #reads: FailingReads | null = null;
@@ -84,8 +84,8 @@ export class Machine {
   readonly clock: WallClock;
   /** Null if work takes no time. The process then handles each input at the moment that it arrives. */
   readonly cpu: Cpu | null;
-  /** Creates the replica at each start. A checker can substitute a subclass that observes it. */
-  newReplica = (...options: ConstructorParameters<typeof Replica>): Replica => new Replica(...options);
+  /** Creates the core at each start. A checker can substitute a subclass that observes it. */
+  newCore = (...options: ConstructorParameters<typeof NodeCore>): NodeCore => new NodeCore(...options);
   /** Counts starts of the process. */
   life = 0;
   /** The number of the current data directory. It increases with each wipe. */
@@ -111,8 +111,8 @@ export class Machine {
   #process: NodeProcess | null = null;
   /** True once a node that joined an existing region has caught up on this data directory. */
   #hasCaughtUp = false;
-  /** The replica's batches, as opposed to those of the node's caches. */
-  readonly #replicaBatches = new WeakSet<readonly StorageWrite[]>();
+  /** The core's batches, as opposed to those of the node's caches. */
+  readonly #coreBatches = new WeakSet<readonly StorageWrite[]>();
 
   constructor(options: MachineOptions) {
     const { queue, hardware, events } = (this.#options = options);
@@ -128,7 +128,7 @@ export class Machine {
       random: options.random.fork(),
       syncMs: hardware.syncMs,
       onDurable: (batch) => {
-        if (!this.#replicaBatches.has(batch)) return;
+        if (!this.#coreBatches.has(batch)) return;
         this.isRestored = false;
         events.onBatchDurable?.(this, batch);
       },
@@ -145,7 +145,7 @@ export class Machine {
   }
 
   get isUp(): boolean {
-    return this.replica !== null;
+    return this.core !== null;
   }
 
   /** True if the node has processed all of its inputs, and its writes are durable. */
@@ -162,7 +162,7 @@ export class Machine {
     return this.number + 100 * this.incarnation;
   }
 
-  /** The clocks as the replica sees them. */
+  /** The clocks as the core sees them. */
   get now(): Now {
     return this.node?.loop?.now ?? { wallMs: this.clock.wallMs, monoMs: 0 };
   }
@@ -190,9 +190,9 @@ export class Machine {
     const settings = settingsOf(this);
     const nodeSettings = nodeSettingsOf(settings, this.region, this.name);
     const node = (this.node = new SkerryNode(nodeSettings, this.#partsOf(process)));
-    const options = this.#replicaOptions(settings, nodeSettings);
-    this.replica = this.newReplica(options, this.#reads ?? this.storage, readClocks(process));
-    node.attach(this.replica, this.#networkOf(process)).start();
+    const options = this.#coreOptions(settings, nodeSettings);
+    this.core = this.newCore(options, this.#reads ?? this.storage, readClocks(process));
+    node.attach(this.core, this.#networkOf(process)).start();
     this.disk.onStarted();
     this.#serve(node).catch((error: unknown) => node.loop?.fail(error));
   }
@@ -201,7 +201,7 @@ export class Machine {
   crash(): void {
     this.node?.loop?.stop();
     this.#process?.exit();
-    this.node = this.replica = this.#process = null;
+    this.node = this.core = this.#process = null;
     this.disk.crash();
   }
 
@@ -238,7 +238,7 @@ export class Machine {
     if (life === this.life) this.#process?.receive(run, kind);
   }
 
-  /** Like {@link receive}, for a handler that calls the replica itself. */
+  /** Like {@link receive}, for a handler that calls the core itself. */
   input(life: number, run: () => void): void {
     this.receive(life, () => this.loop.handleEvent(run));
   }
@@ -248,9 +248,9 @@ export class Machine {
     this.#reads?.failAfter(afterReads);
   }
 
-  /** Returns the replica's writes that are not in any batch yet. The replica must not be used afterwards. */
+  /** Returns the core's writes that are not in any batch yet. The core must not be used afterwards. */
   takeUnsaved(): readonly StorageWrite[] {
-    const store = this.replica?.partitionsForTests[0]?.turn.store;
+    const store = this.core?.replicasForTests[0]?.nodeContext.store;
     store?.saveDeferred();
     return store?.takeBatch()?.writes ?? [];
   }
@@ -270,7 +270,7 @@ export class Machine {
     await node.serve();
   }
 
-  #replicaOptions(settings: MachineSettings, { timing, limits }: NodeSettings): ReplicaOptions {
+  #coreOptions(settings: MachineSettings, { timing, limits }: NodeSettings): CoreOptions {
     return {
       ...settings,
       node: this.name,
@@ -340,11 +340,11 @@ export class Machine {
   #onFlushed(effects: Effects | null): void {
     // Checkers observe the effects, and their reads must not fail.
     this.#allowReadFailures(false);
-    this.replica?.assertNoMissedWakeUp();
+    this.core?.assertNoMissedWakeUp();
     if (effects === null) return;
     this.cpu?.chargeEffects({ syncCount: effects.batch === null ? 0 : 1, answerCount: effects.answers.length });
     if (effects.batch === null) return;
-    this.#replicaBatches.add(effects.batch.writes);
+    this.#coreBatches.add(effects.batch.writes);
     this.#options.events.onBatch?.(this, effects.batch.writes);
   }
 

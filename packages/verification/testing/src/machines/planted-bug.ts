@@ -89,15 +89,15 @@ function install(machine: Machine, bug: Bug): void {
   const bugs = installed.get(machine) ?? new Set<Bug>();
   if (!installed.has(machine)) {
     installed.set(machine, bugs);
-    const { newReplica } = machine;
-    machine.newReplica = (...parameters) => {
+    const { newCore } = machine;
+    machine.newCore = (...parameters) => {
       // The constructor already applies entries.
       running.set(parameters[1], { machine, bugs: new Set(bugs) });
-      return newReplica(...parameters);
+      return newCore(...parameters);
     };
   }
   bugs.add(bug);
-  const storage = machine.replica?.partitionsForTests[0]?.turn.store.durableSource;
+  const storage = machine.core?.replicasForTests[0]?.nodeContext.store.durableSource;
   if (storage === undefined) return;
   const build = running.get(storage) ?? { machine, bugs: new Set<Bug>() };
   running.set(storage, build);

@@ -1,14 +1,8 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import { defaultClientLimits, type ClientLimits, type NodeSettings } from '@skerry/node';
-import {
-  defaultLimits,
-  defaultTiming,
-  type ReplicaLimits,
-  type ReplicaOptions,
-  type ReplicaTiming,
-} from '@skerry/replica';
+import { defaultLimits, defaultTiming, type NodeLimits, type CoreOptions, type NodeTiming } from '@skerry/replica';
 
-type ReplicaSetting =
+type CoreSetting =
   | 'partitionCount'
   | 'linkHasLog'
   | 'history'
@@ -19,12 +13,12 @@ type ReplicaSetting =
   | 'weight';
 
 /** The settings with which a machine starts its node. Absent limits and timings have their production defaults. */
-export interface MachineSettings extends Pick<ReplicaOptions, ReplicaSetting> {
+export interface MachineSettings extends Pick<CoreOptions, CoreSetting> {
   readonly cluster: string;
   /** The other regions. */
   readonly regions: readonly RegionId[];
-  readonly timing?: Partial<ReplicaTiming> | undefined;
-  readonly limits?: Partial<ReplicaLimits> | undefined;
+  readonly timing?: Partial<NodeTiming> | undefined;
+  readonly limits?: Partial<NodeLimits> | undefined;
   readonly clientLimits?: Partial<ClientLimits> | undefined;
   readonly bootstrapToken?: string | null | undefined;
 }
@@ -47,6 +41,6 @@ export function nodeSettingsOf(settings: MachineSettings, region: RegionId, node
 }
 
 /** These addresses exist only in the virtual network. */
-export function urlsOf(node: NodeId): ReplicaOptions['urls'] {
+export function urlsOf(node: NodeId): CoreOptions['urls'] {
   return { peerUrl: `ws://${node}/peer`, clientUrl: `ws://${node}/client`, adminUrl: `http://${node}/admin` };
 }

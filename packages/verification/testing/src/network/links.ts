@@ -57,7 +57,7 @@ const keptMax = 60;
 const unsentBytesMax = 16 * 1_024 * 1_024;
 
 /**
- * Simulates the links between regions, as defined in the replica's `ports/link.ts`. It delivers frames to some node of
+ * Simulates the links between regions, as defined in `replica/src/ports/link.ts`. It delivers frames to some node of
  * the other region, in order unless a fault is active. A link with a log also carries batches. The port guarantees
  * nothing about delivery, so a fault may drop, duplicate, delay or replay a frame, but never corrupts it.
  */
@@ -337,8 +337,8 @@ export class Links {
     const message = decodeLinkFrame(frame);
     if (message.kind !== 'entries') return;
     const last = message.first + message.entries.length - 1;
-    const isKnown = [...this.#region(to).machines.values()].some(({ replica }) =>
-      replica?.status
+    const isKnown = [...this.#region(to).machines.values()].some(({ core }) =>
+      core?.status
         .seen()
         .partitions.some(({ positions }) =>
           positions.some(({ origin, sequence }) => origin === message.origin && sequence >= last),

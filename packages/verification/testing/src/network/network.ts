@@ -282,7 +282,7 @@ export class Network {
   #admits(machine: Machine, peer: Machine): boolean {
     if (machine.incarnations.admit(peer.name, peer.replicaNumber)) return true;
     const hello = { node: peer.name, replica: replicaId(peer.replicaNumber) };
-    const isReplacement = machine.replica?.acceptsReplacement(hello, new Set(peer.replica?.admissionTokens())) === true;
+    const isReplacement = machine.core?.acceptsReplacement(hello, new Set(peer.core?.admissionTokens())) === true;
     if (isReplacement) machine.incarnations.replaced(peer.name, peer.replicaNumber);
     return isReplacement;
   }

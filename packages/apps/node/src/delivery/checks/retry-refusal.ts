@@ -13,7 +13,7 @@ export interface RetryContext {
 }
 
 /**
- * Returns the response to a write that a schema, a protection or a freeze refuses, or null if the write must reach the replica.
+ * Returns the response to a write that a schema, a protection or a freeze refuses, or null if the write must reach the core.
  *
  * An earlier attempt may have passed a node that did not know the rule (I8). Resolving its ticket either prevents it
  * permanently, or shows that the log has its result, which the retry then receives. The refusal keeps the ticket if the

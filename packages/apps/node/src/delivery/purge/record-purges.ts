@@ -22,7 +22,7 @@ const retryDelayMsMin = 250;
 const retryDelayMsMax = 10_000;
 
 /**
- * Extends each purge to the rollout records. The replica purges the history, and this class withholds its response
+ * Extends each purge to the rollout records. The core purges the history, and this class withholds its response
  * until the records are erased too. It uses the node's own privileges, because the caller needs a right only on the key.
  */
 export class RecordPurges {
@@ -45,7 +45,7 @@ export class RecordPurges {
     this.#pending.stop();
   }
 
-  /** Call this for each request that goes to the replica. */
+  /** Call this for each request that goes to the core. */
   onRequest(handle: RequestHandle, request: ClientRequest): void {
     const { operation, timeoutMs } = request;
     if (operation.kind !== 'purge' || isSystemKey(operation.key) || !this.#options.hasRecords()) return;
@@ -57,13 +57,13 @@ export class RecordPurges {
     });
   }
 
-  /** The replica may apply a purge whose caller has gone, so the records are erased anyway. */
+  /** The core may apply a purge whose caller has gone, so the records are erased anyway. */
   onCancel(handle: RequestHandle): void {
     this.#beginErasure(handle);
     this.#open.delete(handle);
   }
 
-  /** Returns the replica's responses that can be delivered now. */
+  /** Returns the core's responses that can be delivered now. */
   withhold(answers: Effects['answers'], parked: Effects['parked']): Effects['answers'] {
     if (this.#open.size === 0) return answers;
     // Such a purge is applied in this region, and may wait indefinitely for another one.

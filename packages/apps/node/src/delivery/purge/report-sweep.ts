@@ -1,5 +1,5 @@
 import { isLeasedReport, parseRecordKey, recordsUnder, reportLeaseMsMax } from '@skerry/delivery-records';
-import type { CoreStatusLike } from '../../loop/replica-like.ts';
+import type { CoreStatusLike } from '../../loop/core-like.ts';
 import { RecordStore, type RecordStoreOptions } from './record-store.ts';
 import type { Log } from '../../runtime/log.ts';
 import type { CancelTimer } from '../../runtime/runtime.ts';

@@ -62,7 +62,7 @@ export class RuleLogWriter {
     this.#expected.clear();
   }
 
-  /** Call this for each request that goes to the replica. */
+  /** Call this for each request that goes to the core. */
   onRequest(handle: RequestHandle, { operation, author }: ClientRequest): void {
     const isSingle = operation.kind === 'set' || operation.kind === 'delete';
     if (isSingle ? safeguardLabel(operation.key) === null : !changesSchemas(operation)) return;

@@ -9,7 +9,7 @@ const timing = { sessionIdleMs: 1_000, sessionIdleQuorumlessMs: 4_000 };
 
 test('a forwarded write whose response was lost is undecided, not refused, once its session has expired', () => {
   const world = region({ nodeCount: 5, replication: 3, timing });
-  const hosts = (name: string): boolean => world.replica(name).partitionsForTests[1]!.hasState;
+  const hosts = (name: string): boolean => world.core(name).replicasForTests[1]!.hasState;
   world.until(() => world.names.filter(hosts).length === 3 && world.leader(1) !== null, 60_000);
   world.run(1_500);
   const asked = world.names.find((name) => !hosts(name))!;
@@ -39,7 +39,7 @@ test('every acknowledged quorum-less write of a session that stays busy beyond i
   }
   world.run(1_000);
   const acknowledged = writes.flatMap(({ answer }, count) => (answer?.kind === 'key' ? [`k${count}`] : []));
-  const { state } = world.replica(leader).partitionsForTests[0]!;
+  const { state } = world.core(leader).replicasForTests[0]!;
   expect(acknowledged.length).toBeGreaterThan(100);
   expect(acknowledged.filter((key) => state.read(key) === null)).toEqual([]);
 });
@@ -70,7 +70,7 @@ test("a write is reported as undecided, not refused, if its node catches up by s
   for (let count = 0; count < 300; count++) writeAsNewClient(world, set('other', 'v'), leader);
   world.run(3_000);
   expect(stateOf(world, 0, leader).read('k')).not.toBeNull();
-  expect(world.replica(leader).status.node().partitions[0]?.firstIndex).toBeGreaterThan(
+  expect(world.core(leader).status.node().partitions[0]?.firstIndex).toBeGreaterThan(
     stateOf(world, 0, follower).applied + 1,
   );
   world.passes = () => true;
@@ -114,7 +114,7 @@ test('the key named in a lease grant is recorded, even if the command that recor
   // The first forwarded command is the grant, and the second is its record.
   let forwards = 0;
   world.passes = (_, __, { kind }) => kind !== 'forward' || ++forwards === 1;
-  world.linkEvent(follower, (replica, now) => replica.request(1_000, request, now));
+  world.linkEvent(follower, (core, now) => core.request(1_000, request, now));
   world.run(3_000);
   world.passes = () => true;
   world.run(2_000);

@@ -21,7 +21,7 @@ function idle(world: World, ms: number): void {
 
 function awaitLeaders(world: World): void {
   const up = world.names.find((name) => world.isUp(name))!;
-  for (const { partition } of world.replica(up).status.node().partitions) world.awaitLeader(partition);
+  for (const { partition } of world.core(up).status.node().partitions) world.awaitLeader(partition);
   world.run(100);
 }
 
@@ -94,7 +94,7 @@ describe('a TTL of 20 hours ends on time in an idle region', () => {
     expectExpiryAcross(world, () => {
       world.start('n3');
       world.until(() => stateOf(world, 0, 'n3').applied === stateOf(world).applied);
-      expect(world.replica('n3').status.node().partitions[0]!.firstIndex).toBeGreaterThan(20);
+      expect(world.core('n3').status.node().partitions[0]!.firstIndex).toBeGreaterThan(20);
       transferTo(world, 'n3');
     });
   });
@@ -249,7 +249,7 @@ describe("after a restart has set a partition's cluster time back by the time th
 
   it('every node still issues usable client IDs, even a node that does not host the partition with the latest time', () => {
     const world = new World({ nodeCount: 4, partitionCount: 2, replication: 1 });
-    const hostsOf = () => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState);
+    const hostsOf = () => world.names.filter((name) => world.core(name).replicasForTests[1]!.hasState);
     world.until(() => hostsOf().length === 1, 30_000);
     const key = manyKeys.find((one) => hashText(one) % 2 === 1)!;
     for (let day = 0; day < 3; day++) {

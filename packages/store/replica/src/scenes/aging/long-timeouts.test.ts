@@ -12,7 +12,7 @@ test.each<[string, Operation]>([
   ['list', { kind: 'list', prefix: '', after: '', limit: 10, consistent: true, keysOnly: false }],
 ])('a completed %s is not retained until its timeout of 30 days', (_, operation) => {
   const world = region();
-  const at = vi.spyOn(world.replica('n1').partitionsForTests[0]!.turn, 'at');
+  const at = vi.spyOn(world.core('n1').replicasForTests[0]!.nodeContext, 'at');
   expect(world.settle(world.call('n1', operation, { timeoutMs }))).toMatchObject({ timeout: false });
   world.skip(60_000);
   world.run(100);

@@ -7,7 +7,7 @@ import { setOn } from '../../testing/splits.ts';
 import { set, World } from '../../testing/world.ts';
 
 const grant = (lease: string, ttlMs: number): Operation => ({ kind: 'leaseGrant', lease, ttlMs, key: 'k' });
-const stallsOf = (world: World) => world.replica('n1').status.housekeepingStalls();
+const stallsOf = (world: World) => world.core('n1').status.housekeepingStalls();
 
 /** Makes the partition refuse every command with a session, as if the sessions had expired. */
 const refuseSessions = (world: World) => vi.spyOn(stateOf(world), 'sessionOf').mockReturnValue(null);
@@ -40,12 +40,12 @@ describe('a leader whose internal commands are refused', () => {
     expect(stateOf(world).applied - applied).toBeLessThan(25);
     pass(regions, 15_000);
     expect(stallsOf(world)).toMatchObject([{ partition: 0, task: 'leases', refusal: 'SESSION_EXPIRED' }]);
-    expect(world.replica('n1').status.metrics()['lease_overdue_seconds']).toBeCloseTo(19.5, 0);
-    expect(world.replica('n1').status.metrics()['housekeeping_stalled_seconds']).toBeGreaterThan(10);
+    expect(world.core('n1').status.metrics()['lease_overdue_seconds']).toBeCloseTo(19.5, 0);
+    expect(world.core('n1').status.metrics()['housekeeping_stalled_seconds']).toBeGreaterThan(10);
     refusing.mockRestore();
     pass(regions, 20_000);
     expect([read(world, 'lock'), stallsOf(world)]).toEqual([null, []]);
-    expect(world.replica('n1').status.metrics()).toMatchObject({
+    expect(world.core('n1').status.metrics()).toMatchObject({
       lease_overdue_seconds: 0,
       housekeeping_stalled_seconds: 0,
     });

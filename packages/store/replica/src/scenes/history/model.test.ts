@@ -58,7 +58,7 @@ it('ranges, histories and the replay of changes agree with a naive model', () =>
   for (const key of keys) expect(changesOf(ask, key, { limit: 17 }).map(textOf)).toEqual(valuesOf(key, states));
 
   const replayed = new Map(states[99]?.state);
-  for (const { change, version } of replayAll(world.replica('n1').partitionsForTests[0]!.state, 101)) {
+  for (const { change, version } of replayAll(world.core('n1').replicasForTests[0]!.state, 101)) {
     expect(change.previous === null ? undefined : textOf(change.previous)).toBe(replayed.get(change.key));
     if (version === null) replayed.delete(change.key);
     else replayed.set(change.key, textOf(version) ?? '');
@@ -71,7 +71,7 @@ it('a split keeps the history of every key, on nodes that host only some partiti
   const early = write(world, ask, { seed: 2, count: 40, from: new Map() });
   split(world, 4);
   world.run(5_000);
-  expect(world.replica('n1').status.metrics()['partitions_elsewhere']).toBeGreaterThan(0);
+  expect(world.core('n1').status.metrics()['partitions_elsewhere']).toBeGreaterThan(0);
   const states = [...early, ...write(world, ask, { seed: 3, count: 30, from: early.at(-1)?.state ?? new Map() })];
   const all = changesOf(ask, 'p/', { prefix: true, limit: 5 });
   expect(all.map(({ timeMs }) => timeMs)).toEqual(all.map(({ timeMs }) => timeMs).sort((a, b) => b - a));

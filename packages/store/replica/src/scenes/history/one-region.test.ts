@@ -67,7 +67,7 @@ describe('revisions', () => {
     const { world, ask } = withHistory({ timing: { tombstoneKeepMs: 100 } });
     ask(set('a', '1'));
     ask(remove('a'));
-    world.until(() => world.replica('n1').partitionsForTests[0]?.state.read('a') === null);
+    world.until(() => world.core('n1').replicasForTests[0]?.state.read('a') === null);
     expect(rangeOf(ask, '', { prefix: true, revision: 2 }).map(textOf)).toEqual(['1']);
     ask(set('a', '2'));
     expect(changesOf(ask, 'a').map(textOf)).toEqual(['2', null, '1']);
@@ -81,9 +81,9 @@ describe('revisions', () => {
     world.start('n3');
     const askLate: Ask = (operation) => world.settle(world.call('n3', operation));
     expect(changesOf(askLate, 'a')).toEqual(changesOf(ask, 'a'));
-    expect(
-      world.names.some((name) => (world.replica(name).status.metrics()['snapshot_sent_bytes_total'] ?? 0) > 0),
-    ).toBe(true);
+    expect(world.names.some((name) => (world.core(name).status.metrics()['snapshot_sent_bytes_total'] ?? 0) > 0)).toBe(
+      true,
+    );
   });
 
   it('jump by 2^30 after a restore, and a read at a revision that the backup lacks is refused', () => {
@@ -132,7 +132,7 @@ describe('trimming the history', () => {
   it('keeps the history within its size limit after every entry of a sustained load', () => {
     const historyBytesMax = 64 * 1_024;
     const { world, ask } = withHistory({ nodeCount: 1, limits: { historyBytesMax } });
-    const meta = () => world.replica('n1').partitionsForTests[0]?.state.header.history;
+    const meta = () => world.core('n1').replicasForTests[0]?.state.header.history;
     let largest = 0;
     for (let round = 0; round < 200; round++) {
       for (let i = 0; i < 20; i++) world.call('n1', i === 7 ? remove('k6') : set(`k${i}`, `${round}`.padEnd(200, '.')));

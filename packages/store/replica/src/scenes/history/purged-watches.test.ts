@@ -79,7 +79,7 @@ describe('a watch that would replay a purged value is reset to the current state
       world,
       Array.from({ length: 4_100 }, (_, i) => purge(`other/${i}`)),
     );
-    const { purges } = world.replica('n1').partitionsForTests[0]!.state.values.history;
+    const { purges } = world.core('n1').replicasForTests[0]!.state.values.history;
     world.until(() => purges.listAfter('').length === 4_096);
     expect(received(watch(world, cursor))).toEqual(['public', 'reset']);
   });
@@ -123,7 +123,7 @@ it('a watch ends with an error if an unsent page of its initial state contains a
   ask(set('z', 'public'));
   ask(purge('z'));
   world.watchersRead = true;
-  world.linkEvent('n1', (replica, now) => replica.watchReady(slow.handle, now));
+  world.linkEvent('n1', (core, now) => core.watchReady(slow.handle, now));
   world.run(100);
   expect(received(slow)).not.toContain('secret');
   expect(slow.answer).toMatchObject({ kind: 'error', code: 'NO_LEADER' });
@@ -142,7 +142,7 @@ it('a purge does not reset watches that would not replay the purged values', () 
 it('a node drops its record of a purge once the change feed for watches is trimmed past that purge', () => {
   const { world, ask } = withSecret({ limits: { logKeepEntries: 2 } });
   ask(purge(goes));
-  const { store, keys } = world.replica('n1').partitionsForTests[0]!.state;
+  const { store, keys } = world.core('n1').replicasForTests[0]!.state;
   expect([...store.scan(keys.feedPurges)]).toHaveLength(1);
   for (let i = 0; i < 30; i++) ask(set('other', `${i}`));
   world.run(1_000);

@@ -67,7 +67,7 @@ it('a purge erases a secret even in a region that receives the purge before the 
   const { world, at, converge } = started();
   at('r1')(set('k', 'secret'));
   converge();
-  const { origin } = world.world('r1').replica('n1').partitionsForTests[0]!.state.header;
+  const { origin } = world.world('r1').core('n1').replicasForTests[0]!.state.header;
   world.passes = (_from, to, message) => to !== 'r3' || message.kind !== 'entries' || message.origin !== origin;
   at('r1')(set('k', 'public'));
   world.run(500);

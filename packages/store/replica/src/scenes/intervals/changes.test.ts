@@ -21,13 +21,13 @@ import { set, type Call, type World } from '../../testing/world.ts';
 
 function resume(world: World, node: string, call: Call): void {
   world.watchersRead = true;
-  world.linkEvent(node, (replica, now) => replica.watchReady(call.handle, now));
+  world.linkEvent(node, (core, now) => core.watchReady(call.handle, now));
   world.run(100);
 }
 
 /** Counts the scans of a node's store whose range begins with a record of the kind `letter`. */
 function scansOf(world: World, letter: string): () => number {
-  const { store, keys } = world.replica('n1').partitionsForTests[0]!.state;
+  const { store, keys } = world.core('n1').replicasForTests[0]!.state;
   const scan = vi.spyOn(store, 'scan');
   const from = letter === 'feed' ? keys.feed(0).slice(0, -12) : keys.range(letter).from;
   return () => scan.mock.calls.filter(([range]) => range.from.startsWith(from)).length;
@@ -54,7 +54,7 @@ describe('a watch by revision (the `changes` operation)', () => {
     world.watchersRead = false;
     const call = world.call('n1', changes(allKeys));
     for (const value of ['2', '3', '4']) ask(set('a', value));
-    world.linkEvent('n1', (replica) => replica.watchProgress(call.handle));
+    world.linkEvent('n1', (core) => core.watchProgress(call.handle));
     world.run(2_000);
     expect(seenBy(call)).toEqual(['2 a=2']);
     const replays = scansOf(world, 'H');
@@ -105,7 +105,7 @@ describe('a watch by revision (the `changes` operation)', () => {
     world.run(3_000);
     write('b', 'last');
     world.run(100);
-    expect(world.replica(leader).status.metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
+    expect(world.core(leader).status.metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
     expect(seenBy(busy)).toEqual(['3', '4', ...later].map((value) => `${value} a=${value}`));
     expect(seenBy(idle)).toEqual(['2 b=first', '45 b=last']);
     expect(busy.answer).not.toHaveProperty('behind');
@@ -162,7 +162,7 @@ describe('a watch by revision (the `changes` operation)', () => {
     }
     const replayed = home.call('n1', changes({ ...allKeys, fromRevision: 1 }));
     world.run(100);
-    expect((home.replica('n1').status.metrics()['region_exchanged_values_total'] ?? 0) > 0).toBe(
+    expect((home.core('n1').status.metrics()['region_exchanged_values_total'] ?? 0) > 0).toBe(
       'regionLogBytesMax' in limits,
     );
     const copy = new Map(eventsOf(live).map((event) => [event.key, event]));
@@ -194,7 +194,7 @@ describe('a watch by revision (the `changes` operation) ends', () => {
     world.run(10);
     expect(below?.answers).toMatchObject([{ events: [] }, { kind: 'compacted', compactRevision: 3 }]);
     expect(eventsOf(at!).map(({ previous }) => previous?.modRevision)).toEqual([undefined, 3]);
-    expect(world.replica('n1').status.metrics()['watches_open']).toBe(1);
+    expect(world.core('n1').status.metrics()['watches_open']).toBe(1);
   });
 
   it('when the history is trimmed past a stalled client, and a new watch can start at the reported revision', () => {

@@ -9,7 +9,7 @@ import type { WorldOptions } from '../../testing/world.ts';
 
 function region(options: WorldOptions = {}) {
   const { world, ask } = withRevisions({ ...options, timing: { tombstoneKeepMs: 200 } });
-  const state = () => world.replica('n1').partitionsForTests[0]!.state;
+  const state = () => world.core('n1').replicasForTests[0]!.state;
   const summary = (prefix: string, within?: string[]) => {
     const operation = select(prefixInterval(prefix), { lastChange: true });
     return answerOf(ask({ ...operation, ...(within && { within }) }), 'range').summary!;

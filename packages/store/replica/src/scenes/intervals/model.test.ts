@@ -222,8 +222,8 @@ it('a watch delivers the events of a naive model in whole revisions, however slo
       });
       world.watchersRead = true;
       for (const { call, where, from } of watches) {
-        world.linkEvent('n1', (replica, now) => replica.watchReady(call.handle, now));
-        world.linkEvent('n1', (replica) => replica.watchProgress(call.handle));
+        world.linkEvent('n1', (core, now) => core.watchReady(call.handle, now));
+        world.linkEvent('n1', (core) => core.watchProgress(call.handle));
         world.until(() => pagesOf(call).at(-1)?.progress === true);
         expect(
           eventsOf(call).map((one) => ({ entry: entryOf(one), previous: one.previous && entryOf(one.previous) })),

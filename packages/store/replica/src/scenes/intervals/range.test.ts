@@ -67,7 +67,7 @@ describe('an etcd-style range read', () => {
     ask(writeAll([['p/b', null]]));
     ask(set('q', '2'));
     expect(lastChange()).toBe(4);
-    world.until(() => world.replica('n1').partitionsForTests[0]?.state.read('p/b') === null);
+    world.until(() => world.core('n1').replicasForTests[0]?.state.read('p/b') === null);
     expect(lastChange()).toBe(4);
     expect(read(ask, { key: 'p/a' }, { lastChange: true }).summary?.lastChange).toBe(2);
     expect(read(ask, { key: 'none' }, { lastChange: true }).summary?.lastChange).toBe(5);

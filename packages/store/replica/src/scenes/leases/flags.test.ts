@@ -71,7 +71,7 @@ describe('the flags of a value, in one region', () => {
     world.run(1_000);
     world.start('n3');
     world.until(() => flagsAt(world, 'n3') === most);
-    expect(world.replica(world.awaitLeader()).partitionsForTests[0]?.turn.counters.snapshotBytesSent).toBeGreaterThan(
+    expect(world.core(world.awaitLeader()).replicasForTests[0]?.nodeContext.counters.snapshotBytesSent).toBeGreaterThan(
       0,
     );
   });

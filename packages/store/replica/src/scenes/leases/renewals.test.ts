@@ -82,7 +82,7 @@ describe('the renewals of a fleet', () => {
     const calls = [world.call(leader, renew(leases[1]!)), world.call(follower, renew(leases[2]!))];
     let busyMs = 0;
     world.until(() => {
-      for (const node of [leader, follower]) if (world.replica(node).idleTicks() === 0) busyMs++;
+      for (const node of [leader, follower]) if (world.core(node).idleTicks() === 0) busyMs++;
       return calls.every(isRenewed);
     });
     expect(busyMs).toBeLessThan(80);

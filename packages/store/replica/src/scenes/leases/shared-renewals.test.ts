@@ -8,7 +8,7 @@ import { set, type World } from '../../testing/world.ts';
 
 const renewAll = (leases: readonly string[]) => ({ kind: 'renewLeases', leases, key: 'k' }) as const;
 const expiryAt = (world: World, node: string, lease = 'l0') => stateAt(world, node).leases.find(lease)?.expiresMs;
-const partitionsIn = (world: World) => world.names.flatMap((node) => world.replica(node).partitionsForTests);
+const partitionsIn = (world: World) => world.names.flatMap((node) => world.core(node).replicasForTests);
 const notFound = { code: 'LEASE_NOT_FOUND' };
 
 function pagesAt(world: World, node: string): number {
@@ -43,7 +43,7 @@ describe('the expiry of a renewed lease', () => {
     world.run(3_000);
     world.start(follower);
     world.until(() => expiryAt(world, follower) === expiryAt(world, leader));
-    expect(partitionsIn(world).some(({ turn }) => turn.counters.snapshotBytesSent > 0)).toBe(true);
+    expect(partitionsIn(world).some(({ nodeContext }) => nodeContext.counters.snapshotBytesSent > 0)).toBe(true);
     world.run(5_000);
     world.settle(world.call(follower, renewAll(leases.slice(2))));
     expect(
@@ -106,9 +106,9 @@ describe('a shared renewal', () => {
   it('has no response before its commit, and no ticket at its timeout', () => {
     const { world, leader } = withLeases(1, 15_000);
     world.passes = (_, to) => to !== leader;
-    const { writes, turn } = world.replica(leader).partitionsForTests[0]!;
+    const { writes, nodeContext } = world.core(leader).replicasForTests[0]!;
     const call = world.call(leader, renew('l0'), { timeoutMs: 100, needsTicket: false });
-    const arrivedMs = turn.now.monoMs;
+    const arrivedMs = nodeContext.now.monoMs;
     world.run(90);
     expect([call.answer, writes.oldestRenewalMs, writes.hasWork]).toEqual([undefined, arrivedMs, false]);
     expect(world.settle(call, 40)).toEqual({ kind: 'lease', timeout: true, outcome: 'undecided', ttlMs: 0 });
@@ -140,7 +140,7 @@ describe('a shared renewal', () => {
 
   it('continues on the reserve of full disks', () => {
     const { world, follower } = withLeases(1, 15_000);
-    for (const node of world.names) world.linkEvent(node, (replica, now) => replica.setStorageFull(true, now, false));
+    for (const node of world.names) world.linkEvent(node, (core, now) => core.setStorageFull(true, now, false));
     world.run(50);
     expect(world.settle(world.call(follower, set('k', 'v')))).toMatchObject({ code: 'STORAGE_FULL' });
     expect(world.settle(world.call(follower, renew('l0')))).toMatchObject({ outcome: 'applied' });
@@ -165,9 +165,7 @@ describe('a shared renewal', () => {
     world.settle(world.call(leader, { kind: 'leaseRevoke', lease: 'l0', key: noKey }));
     world.settle(world.call(leader, grant('l0'), { author: 'second' }));
     const expiresMs = expiryAt(world, leader);
-    const { reports, request } = world
-      .replica(follower)
-      .localLeaseKeys({ operation: renewAll(['l0']), timeoutMs: null })!;
+    const { reports, request } = world.core(follower).localLeaseKeys({ operation: renewAll(['l0']), timeoutMs: null })!;
     expect(reports).toMatchObject([{ owned: { owner: 'first' } }]);
     const call = world.call(follower, request.operation, { authorizedAtMs: request.authorizedAtMs! });
     world.passes = () => true;

@@ -8,7 +8,7 @@ const partition = 1;
 
 it('an acknowledgement that a node sent before it deleted its replica is ignored after it rejoins the group', () => {
   const world = region({ nodeCount: 4, replication: 3, timing: { replaceAfterMs: 1_000 } });
-  const isHere = (name: string): boolean => world.replica(name).partitionsForTests[partition]!.hasState;
+  const isHere = (name: string): boolean => world.core(name).replicasForTests[partition]!.hasState;
   world.until(() => world.names.filter(isHere).length === 3 && world.leader(partition) !== null, 60_000);
   // Wait until leadership has settled.
   world.run(20_000);
@@ -35,15 +35,15 @@ it('an acknowledgement that a node sent before it deleted its replica is ignored
   // The node receives no snapshot, so any progress that the leader records for it stems from its earlier membership.
   world.passes = (_, to, { kind }) => to !== gone || kind !== 'chunk';
   world.until(() => membersOf(world, leader).includes(gone), 60_000, 'that it is wanted again');
-  world.linkEvent(leader, (replica, now) => replica.receive(nodeId(gone), said!, now));
-  const { peers } = world.replica(leader).partitionsForTests[partition]!.raft.status();
+  world.linkEvent(leader, (core, now) => core.receive(nodeId(gone), said!, now));
+  const { peers } = world.core(leader).replicasForTests[partition]!.raft.status();
   expect(peers.find(({ id }) => id === gone)?.match).toBe(0);
 });
 
 function votersOf(world: World, leader: string): readonly string[] {
-  return world.replica(leader).status.node().partitions[partition]!.voters;
+  return world.core(leader).status.node().partitions[partition]!.voters;
 }
 
 function membersOf(world: World, leader: string): readonly string[] {
-  return [...votersOf(world, leader), ...world.replica(leader).status.node().partitions[partition]!.learners];
+  return [...votersOf(world, leader), ...world.core(leader).status.node().partitions[partition]!.learners];
 }

@@ -3,7 +3,7 @@ import { k1, region } from '../../testing/spanning.ts';
 import { get, set, valueOf, type World } from '../../testing/world.ts';
 
 const partition = 1;
-const isHere = (world: World, name: string): boolean => world.replica(name).partitionsForTests[partition]!.hasState;
+const isHere = (world: World, name: string): boolean => world.core(name).replicasForTests[partition]!.hasState;
 
 function placed(): World {
   const world = region({ nodeCount: 7, replication: 3, timing: { replaceAfterMs: 3_000 } });
@@ -18,10 +18,10 @@ describe('gossip', () => {
     const world = placed();
     const others = world.names.filter((name) => name !== 'n4');
     const told = (count: number) => (): boolean =>
-      others.every((name) => world.replica(name).status.metrics()['members_dead'] === count);
+      others.every((name) => world.core(name).status.metrics()['members_dead'] === count);
     world.passes = (from, to) => from !== 'n4' && to !== 'n4';
     world.until(told(1), 2_000, 'the news');
-    for (const name of others) expect(world.replica(name).status.node().peers).not.toContain('n4');
+    for (const name of others) expect(world.core(name).status.node().peers).not.toContain('n4');
     world.passes = () => true;
     world.until(told(0), 2_000, 'that it is back');
   });
@@ -37,8 +37,8 @@ describe('gossip', () => {
     expect(world.leader(0)).toBe(first);
     expect(
       world
-        .replica(first)
-        .partitionsForTests[0]!.state.placement.table()!
+        .core(first)
+        .replicasForTests[0]!.state.placement.table()!
         .holders.get(partition as never),
     ).toContain(holder);
   });
@@ -51,7 +51,7 @@ describe('gossip', () => {
     const next = world.names.find((name) => name !== leader && isHere(world, name))!;
     world.cut(asked, next);
     world.settle(world.call(leader, { kind: 'transferLeadership', partition, to: next }));
-    world.until(() => world.replica(asked).status.node().partitions[partition]!.leader === next, 2_000, 'the news');
+    world.until(() => world.core(asked).status.node().partitions[partition]!.leader === next, 2_000, 'the news');
     expect(valueOf(world.settle(world.call(asked, get(k1))))).toBe('there');
   });
 

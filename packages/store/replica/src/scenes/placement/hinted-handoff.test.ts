@@ -11,7 +11,7 @@ const others = Array.from({ length: partitionCount - 1 }, (_, i) => i + 1);
 function placed(options: WorldOptions = {}): { world: World; holders: string[]; rest: string[] } {
   const world = region({ nodeCount: 7, replication: 3, ...options });
   const holdersOf = (id: number): string[] =>
-    world.names.filter((name) => world.replica(name).partitionsForTests[id]!.hasState);
+    world.names.filter((name) => world.core(name).replicasForTests[id]!.hasState);
   world.until(() => others.every((id) => holdersOf(id).length === 3 && world.leader(id) !== null), 60_000);
   world.run(1_500);
   const holders = holdersOf(partition);
@@ -20,7 +20,7 @@ function placed(options: WorldOptions = {}): { world: World; holders: string[]; 
 
 /** The number of hints that each node has in memory, which after a restart equals the number on its disk. */
 function kept(world: World, names: readonly string[]): number[] {
-  return names.map((name) => world.replica(name).partitionsForTests[partition]!.pending.count);
+  return names.map((name) => world.core(name).replicasForTests[partition]!.pending.count);
 }
 
 function crashAll(world: World, names: readonly string[]): void {
@@ -105,7 +105,7 @@ describe('a region in which all replicas of a partition are down', () => {
     (ms, seed) => {
       const world = region({ nodeCount: 7, replication: 3, seed });
       const voters = (): readonly string[] =>
-        world.replica(world.leader(partition) ?? nodeId('n1')).status.node().partitions[partition]?.voters ?? [];
+        world.core(world.leader(partition) ?? nodeId('n1')).status.node().partitions[partition]?.voters ?? [];
       world.until(() => voters().length === 3, 60_000);
       world.run(ms);
       const holders = voters();
@@ -187,7 +187,7 @@ describe('a region in which all replicas of a partition are down', () => {
   it('eventually drops every hint, even if only the replica that accepted the write confirms it', () => {
     const world = region({ nodeCount: 4, replication: 2 });
     const holders = (): string[] =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.hasState);
+      world.names.filter((name) => world.core(name).replicasForTests[partition]!.hasState);
     world.until(() => holders().length === 2 && world.leader(partition) !== null, 60_000);
     world.run(1_500);
     const [holder, other] = holders() as [string, string];
@@ -290,7 +290,7 @@ describe('a region in which all replicas of a partition are down', () => {
     // With two of three replicas, the group has a quorum and moves to available nodes.
     startAll(world, [first, second]);
     const voters = (): readonly string[] =>
-      world.replica(world.leader(partition) ?? first).status.node().partitions[partition]?.voters ?? [];
+      world.core(world.leader(partition) ?? first).status.node().partitions[partition]?.voters ?? [];
     world.until(() => voters().length === 3 && !voters().includes(nodeId(third)), 60_000, 'another holder');
     for (const name of [first, ...rest]) expect(valueOf(world.settle(world.call(name, get(k1))))).toBe('kept');
     world.until(() => kept(world, [first, second, ...rest]).every((count) => count === 0), 5_000, 'no hints');

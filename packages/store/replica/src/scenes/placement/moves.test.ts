@@ -33,12 +33,12 @@ function grown(options: Partial<WorldOptions> = {}): World {
 }
 
 function holdersOf(world: World, partition: number): NodeId[] {
-  return world.names.filter((name) => world.replica(name).partitionsForTests[partition]?.hasState === true);
+  return world.names.filter((name) => world.core(name).replicasForTests[partition]?.hasState === true);
 }
 
 function isSpread(world: World): boolean {
   return Array.from({ length: partitionCount - 1 }, (_, i) => i + 1).every((partition) => {
-    const voters = world.replica(world.leader(partition) ?? 'n1').status.node().partitions[partition]?.voters ?? [];
+    const voters = world.core(world.leader(partition) ?? 'n1').status.node().partitions[partition]?.voters ?? [];
     return holdersOf(world, partition).join() === [...voters].sort().join();
   });
 }
@@ -57,7 +57,7 @@ function addAll(world: World): void {
 }
 
 function heldBy(world: World, name: string): number {
-  return world.replica(name).partitionsForTests.filter(({ hasState: isHere }) => isHere).length;
+  return world.core(name).replicasForTests.filter(({ hasState: isHere }) => isHere).length;
 }
 
 function entriesOf(answer: Answer): readonly string[] {
@@ -67,9 +67,7 @@ function entriesOf(answer: Answer): readonly string[] {
 
 it('a partition stays on its current replicas while a majority of its target replicas is unavailable', () => {
   const world = new World({ partitionCount, replication: 2 });
-  world.until(
-    () => world.leader() !== null && world.replica('n1').partitionsForTests[0]?.state.placement.table() != null,
-  );
+  world.until(() => world.leader() !== null && world.core('n1').replicasForTests[0]?.state.placement.table() != null);
   world.crash('n3');
   world.run(5_000);
   const served = keys.filter((key) => {
@@ -165,7 +163,7 @@ describe('a region that grows', () => {
       ).toBe('done');
     for (const node of ['n4', 'n5', 'n6']) world.crash(node);
     for (const key of keys) expect(valueOf(world.settle(world.call('n3', get(key))))).toBe('v');
-    for (const { voters, learners } of world.replica('n2').status.node().partitions)
+    for (const { voters, learners } of world.core('n2').status.node().partitions)
       expect([...voters, ...learners].sort()).toEqual(['n1', 'n2', 'n3']);
   });
 
@@ -176,7 +174,7 @@ describe('a region that grows', () => {
     world.crash(gone);
     const isWhole = (): boolean =>
       world
-        .replica('n1')
+        .core('n1')
         .status.node()
         .partitions.every(
           ({ partition, voters }) => partition === 0 || (voters.length === 3 && !voters.includes(nodeId(gone))),
@@ -214,10 +212,10 @@ describe('a node that is assigned a partition again before it has deleted its ol
 
 /** The number of partitions whose requests the node forwards to other nodes. */
 function forwardedPartitionCount(world: World, name: string): number {
-  return world.replica(name).status.metrics()['partitions_elsewhere'] ?? 0;
+  return world.core(name).status.metrics()['partitions_elsewhere'] ?? 0;
 }
 
 function votesIn(world: World, name: string, key: string): boolean {
-  const partition = world.replica(name).partitionsForTests[partitionOf(key, partitionCount)];
-  return partition?.config.voters.includes(nodeId(name)) === true;
+  const replica = world.core(name).replicasForTests[partitionOf(key, partitionCount)];
+  return replica?.config.voters.includes(nodeId(name)) === true;
 }

@@ -3,7 +3,7 @@ import { k0, k1, k2, partitionCount, put, read, region, txn, valuesOf } from '..
 import { get, set, valueOf, type World, type WorldOptions } from '../../testing/world.ts';
 
 const holdersOf = (world: World, partition: number): string[] =>
-  world.names.filter((name) => world.isUp(name) && world.replica(name).partitionsForTests[partition]!.hasState);
+  world.names.filter((name) => world.isUp(name) && world.core(name).replicasForTests[partition]!.hasState);
 
 /** A region of four nodes. Partition 0 is on all of them, and every other partition has one replica. */
 function placed(options: WorldOptions = {}): World {

@@ -33,12 +33,12 @@ describe('a partition that splits', () => {
       for (const name of world.names) world.start(name);
       for (const name of world.names) {
         expect(keysIn(ask(world, name, listAll))).toEqual(manyKeys.toSorted());
-        for (const { id, state } of world.replica(name).partitionsForTests) {
+        for (const { id, state } of world.core(name).replicasForTests) {
           const stored = [...state.store.scan(state.keys.range('k'))].map(({ key }) => key.slice(11));
           expect(stored).toEqual(manyKeys.filter((key) => hashText(key) % count === id).toSorted());
         }
       }
-      const { stored } = world.replica('n1').status;
+      const { stored } = world.core('n1').status;
       expect(storedFacts(stored, 1 as never)).toMatchObject({ partitionCount: 1, isWhole: true });
       expect(storedPartitions(stored).flatMap((one) => [...storedEntries(stored, one, '')])).toHaveLength(
         manyKeys.length,
@@ -50,11 +50,11 @@ describe('a partition that splits', () => {
     const world = filled();
     const leader = world.awaitLeader();
     for (const name of world.names.filter((one) => one !== leader))
-      world.linkEvent(name, (replica, now) => replica.setStorageFull(true, now, false));
-    world.linkEvent(leader, (replica) =>
-      replica.partitionsForTests[0]!.proposals.proposeOwn({ kind: 'partitionsWanted', count: 2 }),
+      world.linkEvent(name, (core, now) => core.setStorageFull(true, now, false));
+    world.linkEvent(leader, (core) =>
+      core.replicasForTests[0]!.proposals.proposeOwn({ kind: 'partitionsWanted', count: 2 }),
     );
-    world.until(() => world.replica(leader).partitionsForTests.length === 2);
+    world.until(() => world.core(leader).replicasForTests.length === 2);
     for (const key of [stays, goes])
       expect(ask(world, leader, { kind: 'delete', key, consistent: true })).toMatchObject({ outcome: 'applied' });
     world.until(() => isSplit(world, 2));
@@ -70,7 +70,7 @@ describe('a partition that splits', () => {
       world.run(3);
     }
     for (const call of calls) expect(world.settle(call)).toMatchObject({ valid: true });
-    world.until(() => world.names.every((name) => world.replica(name).status.metrics()['pending_writes'] === 0));
+    world.until(() => world.names.every((name) => world.core(name).status.metrics()['pending_writes'] === 0));
     for (const key of [a!, b!]) expect(totalOf(world, key)).toMatchObject({ view: { total: `${calls.length / 2}` } });
   });
 
@@ -83,7 +83,7 @@ describe('a partition that splits', () => {
     const later = ask(world, 'n1', set(goes, 'third'), { sequence: 2 });
     const ticket = (sequence: number): string =>
       ticketText({
-        region: world.replica('n1').status.regions()[0]!.region,
+        region: world.core('n1').status.regions()[0]!.region,
         partition: 0,
         client: world.clientIdOf('a'),
         sequence,
@@ -101,11 +101,11 @@ describe('a partition that splits', () => {
       (key) => (ask(world, away, set(key, 'offline', false)) as { receipt: string }).receipt,
     );
     const at = world.awaitLeader();
-    world.until(() => world.replica(at).status.node().peers.length === 1);
+    world.until(() => world.core(at).status.node().peers.length === 1);
     // A split is refused while a member is down.
     expect(split(world, 2, at)).toMatchObject({ code: 'UPGRADE_FIRST' });
-    world.linkEvent(at, (replica) =>
-      replica.partitionsForTests[0]!.proposals.proposeOwn({ kind: 'partitionsWanted', count: 2 }),
+    world.linkEvent(at, (core) =>
+      core.replicasForTests[0]!.proposals.proposeOwn({ kind: 'partitionsWanted', count: 2 }),
     );
     world.until(() => world.leader(1) !== null);
     for (let i = 0; i < 30; i++) ask(world, at, set(`later${i}`, ''));
@@ -113,7 +113,7 @@ describe('a partition that splits', () => {
     for (const receipt of receipts)
       expect(ask(world, at, { kind: 'receipt', receipt, wait: true })).toMatchObject({ state: 'promoted' });
     for (const key of [stays, goes]) expect(valueOf(ask(world, away, get(key)))).toBe('offline');
-    for (const { context } of world.replica(at).partitionsForTests)
+    for (const { context } of world.core(at).replicasForTests)
       world.until(() => context.prefixEndOf((world.names.indexOf(away) + 1) as never) === 2);
   });
 
@@ -125,8 +125,8 @@ describe('a partition that splits', () => {
     split(world, 2, leader);
     for (let i = 0; i < 40; i++) ask(world, leader, set(stays, `${i}`));
     world.passes = (_, to, message) => to !== late || !('partition' in message) || message.partition !== 1;
-    world.until(() => world.replica(late).partitionsForTests.length === 2);
-    expect(world.replica(late).partitionsForTests[1]!.hasState).toBe(false);
+    world.until(() => world.core(late).replicasForTests.length === 2);
+    expect(world.core(late).replicasForTests[1]!.hasState).toBe(false);
     world.crash(world.awaitLeader(1));
     world.passes = () => true;
     expect(valueOf(ask(world, world.isUp(other) ? other : leader, get(goes)))).toBe(goes);
@@ -181,9 +181,9 @@ describe('a partition that splits', () => {
       if (sequence % 200 === 0) world.run(20);
     }
     world.heal();
-    world.until(() => world.names.every((name) => world.replica(name).status.metrics()['pending_writes'] === 0));
+    world.until(() => world.names.every((name) => world.core(name).status.metrics()['pending_writes'] === 0));
     expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
-    const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
+    const { sessions } = world.core('n1').replicasForTests[partition]!.state;
     expect(sessions.find(world.clientIdOf('a'))!.done.rangeCount).toBeLessThan(1_100);
   });
 });
@@ -193,7 +193,7 @@ describe('a split combined with other faults', () => {
     const world = filled({ limits: { logKeepEntries: 4 } });
     const a = world.awaitLeader();
     const [b, c] = world.names.filter((name) => name !== a) as unknown as [string, string];
-    const hasSplit = (name: string): boolean => world.replica(name).partitionsForTests.length === 2;
+    const hasSplit = (name: string): boolean => world.core(name).replicasForTests.length === 2;
     // Node c lags. Node b acknowledges the split entry, and then receives nothing more.
     world.passes = (_, to) => to !== c;
     for (let i = 0; i < 30; i++) ask(world, a, set(stays, `${i}`));

@@ -12,14 +12,14 @@ function started(options: WorldOptions): World {
 }
 
 function copiesOf(world: World, name: string): number | undefined {
-  return world.replica(name).partitionsForTests[0]!.state.placement.table()?.copies;
+  return world.core(name).replicasForTests[0]!.state.placement.table()?.copies;
 }
 
 /** Waits until placement has settled, and returns the nodes that host each partition except partition 0. */
 function holders(world: World, copies = copiesOf(world, 'n1')): string[][] {
   const found = (): string[][] =>
     Array.from({ length: partitionCount - 1 }, (_, i) =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[i + 1]!.hasState),
+      world.names.filter((name) => world.core(name).replicasForTests[i + 1]!.hasState),
     );
   let before = '';
   let sinceMs = 0;

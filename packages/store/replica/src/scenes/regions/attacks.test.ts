@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { PeerMessage } from '../../messages/peer-message.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
-import { defaultLimits } from '../../replica-api.ts';
+import { defaultLimits } from '../../core-api.ts';
 import type { Operation } from '@skerry/api';
 import { del, hasRecord, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
@@ -53,7 +53,7 @@ function bringsWhatWasDeleted(writes: readonly Operation[], value: string, read:
   world.cut('r1', 'r3');
   let l3 = 0;
   // For a while, r2 does not relay r3's log to r1.
-  for (const { region, origin } of [...world.world('r3').replica('n1').partitionsForTests][0]!.state.regions.list())
+  for (const { region, origin } of [...world.world('r3').core('n1').replicasForTests][0]!.state.regions.list())
     if (region === 'r3') l3 = origin;
   world.passes = (from, to, m) => !(from === 'r2' && to === 'r1' && m.kind === 'entries' && m.origin === l3);
   for (const write of writes) world.ask('r3', write);
@@ -129,7 +129,7 @@ it('I11: values that arrive by anti-entropy after a newer heartbeat from the sam
   const took = world.nowMs - t0;
   expect(took).toBeLessThan(18_000);
   for (const frame of frames)
-    world.world('r1').linkEvent('n1' as never, (replica, now) => replica.receiveFrame('r2' as never, frame, now));
+    world.world('r1').linkEvent('n1' as never, (core, now) => core.receiveFrame('r2' as never, frame, now));
   world.run(500);
   world.passes = () => true;
   world.heal();
@@ -181,8 +181,7 @@ it('a read with r: 2 ignores responses about another key that were requested bef
   world.start('n1');
   world.passes = () => true;
   const call = world.call('n1', { kind: 'get', key: 'b', consistent: false, r: 2 }, { client: 'd' });
-  for (const { from, message } of late)
-    world.linkEvent('n1', (replica, now) => replica.receive(from as never, message, now));
+  for (const { from, message } of late) world.linkEvent('n1', (core, now) => core.receive(from as never, message, now));
 
   expect(valueOf(world.settle(call))).toBe(null);
 });

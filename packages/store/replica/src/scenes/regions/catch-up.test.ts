@@ -15,7 +15,7 @@ function worldWithout(away: readonly string[]) {
   return world;
 }
 
-const metricsOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').status.metrics();
+const metricsOf = (world: RegionsWorld, region: string) => world.world(region).core('n1').status.metrics();
 const hasAll = (world: RegionsWorld, region: string) =>
   valueOf(world.ask(region, get(`k${count - 1}`, false))) !== null;
 

@@ -22,7 +22,7 @@ import { get, set, valueOf, type Call } from '../../testing/world.ts';
 const ledger = (world: RegionsWorld, region: string) =>
   answerOf(world.ask(region, { kind: 'conflicts', prefix: '', limit: 100 }), 'conflicts').entries.map(({ key }) => key);
 const metric = (world: RegionsWorld, name: string) =>
-  world.regions.map((region) => world.world(region).replica('n1').status.metrics()[name]);
+  world.regions.map((region) => world.world(region).core('n1').status.metrics()[name]);
 
 describe('deadlines in several regions', () => {
   it('a renewal through a partition brings back a whole cart, but undoes neither a logout nor a new write', () => {

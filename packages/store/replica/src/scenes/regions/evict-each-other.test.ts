@@ -164,7 +164,7 @@ function runRandomScenario(seed: number, used: readonly Type[]): string[] {
   // An eviction switches the regions to causal-context merge.
   if (backups !== null) world.ask('r1', { kind: 'evictRegion', region: world.regions[1]! });
   const sees = (region: string, key: string): boolean =>
-    [...world.world(region).replica('n1').partitionsForTests].some(({ state }) => {
+    [...world.world(region).core('n1').replicasForTests].some(({ state }) => {
       const value = state.read(key)?.value ?? null;
       return value !== null && (typeOf(key) !== 'counter' || counterTotal(value) === 3n);
     });

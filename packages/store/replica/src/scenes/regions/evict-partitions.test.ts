@@ -10,7 +10,7 @@ it('a second eviction of a region takes effect in all partitions and regions, ev
   const isOut = (): boolean[] =>
     ['r2', 'r3'].flatMap((at) =>
       Array.from(
-        world.world(at).replica('n1').partitionsForTests,
+        world.world(at).core('n1').replicasForTests,
         ({ state }) => state.header.regions.get('r1' as RegionId)!.outSince !== null,
       ),
     );

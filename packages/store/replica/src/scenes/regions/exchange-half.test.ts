@@ -88,7 +88,7 @@ const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;
 /** Returns a function that reads `k` in a session that has seen the current state of `region`. */
 function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer {
   expect(elements(world, region)).toBeNull();
-  const { positions } = world.world(region).replica('n1').status.seen().partitions[0]!;
+  const { positions } = world.world(region).core('n1').status.seen().partitions[0]!;
   return (at) =>
     world.settle(world.world(at).callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 }));
 }

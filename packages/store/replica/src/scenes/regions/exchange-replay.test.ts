@@ -33,7 +33,7 @@ it('I9: a rebuilt region ignores the response to a request that its previous inc
   world.passes = (from, _, { kind }) => {
     if (from !== 'r2' || kind !== 'keysAsk' || isLost) return true;
     isLost = true;
-    world.world('r1').linkEvent('n1', (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
+    world.world('r1').linkEvent('n1', (core, now) => core.receiveFrame(regionId('r2'), frame, now));
     return false;
   };
   writeAndRebuild(world, 'b');

@@ -95,7 +95,7 @@ describe('I29: anti-entropy', () => {
   it('is reported as one catch-up across an interruption, and then as completed', () => {
     const world = start(2);
     const r2 = world.world('r2');
-    const catchUps = () => r2.replica(r2.leader()!).status.catchUps();
+    const catchUps = () => r2.core(r2.leader()!).status.catchUps();
     world.cut('r1', 'r2');
     writeMuch(world, 'r1');
     expect(catchUps()).toEqual([]);
@@ -184,7 +184,7 @@ describe('I29: anti-entropy', () => {
     world.passes = (from, to, message, partition) => {
       if (message.kind !== 'keys' && message.kind !== 'values') return record(from, to, message, partition);
       const frame = encodeLinkFrame(partitionId(0), { ...message, fields: { release: 5 } });
-      world.world(to).linkEvent('n1', (replica, now) => replica.receiveFrame(from, frame, now));
+      world.world(to).linkEvent('n1', (core, now) => core.receiveFrame(from, frame, now));
       return false;
     };
     world.heal();

@@ -14,7 +14,7 @@ describe('faults of a region', () => {
         world.until(() =>
           world.names.some(
             (name) =>
-              name !== leader && world.isUp(name) && world.replica(name).status.node().partitions[0]?.role === 'leader',
+              name !== leader && world.isUp(name) && world.core(name).status.node().partitions[0]?.role === 'leader',
           ),
         );
         return world.nowMs - start;
@@ -33,9 +33,7 @@ describe('faults of a region', () => {
     const call = world.call(other, set('k', 'v'));
     world.until(
       () =>
-        world.names.some(
-          (name) => name !== leader && world.replica(name).status.node().partitions[0]?.role === 'leader',
-        ),
+        world.names.some((name) => name !== leader && world.core(name).status.node().partitions[0]?.role === 'leader'),
       2_000,
     );
     expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
@@ -80,12 +78,11 @@ describe('faults of a region', () => {
     );
     for (let i = 0; i < 200; i++) world.settle(world.call('n1', set(`k${i % 50}`, `v${i}`), { client: 'b' }));
     world.run(500);
-    expect(world.replica('n1').status.node().partitions[0]?.firstIndex).toBeGreaterThan(100);
+    expect(world.core('n1').status.node().partitions[0]?.firstIndex).toBeGreaterThan(100);
     world.start('n3');
     world.until(
       () =>
-        world.replica('n3').status.node().partitions[0]?.applied ===
-        world.replica('n1').status.node().partitions[0]?.applied,
+        world.core('n3').status.node().partitions[0]?.applied === world.core('n1').status.node().partitions[0]?.applied,
     );
     expect(valueOf(world.settle(world.call('n3', get('k49', false))))).toBe('v199');
     for (const name of ['n1', 'n2']) world.crash(name);
@@ -116,7 +113,7 @@ describe('faults of a region', () => {
         clientUrl: `ws://${node}/client`,
         adminUrl: `http://${node}/admin`,
       }) as never;
-    const voters = (name: string): readonly string[] => world.replica(name).status.node().partitions[0]?.voters ?? [];
+    const voters = (name: string): readonly string[] => world.core(name).status.node().partitions[0]?.voters ?? [];
     world.run(1_000);
     expect(
       world.settle(world.call('n1', { kind: 'changeMembers', add: [member('n4', 4), member('n5', 5)], remove: [] })),
@@ -145,7 +142,7 @@ describe('faults of a region', () => {
     const lost = world.names.find((name) => name !== leader) as string;
     world.wipe(lost);
     world.settle(world.call(leader, set('k', 'v')));
-    const voters = (name: string): readonly string[] => world.replica(name).status.node().partitions[0]?.voters ?? [];
+    const voters = (name: string): readonly string[] => world.core(name).status.node().partitions[0]?.voters ?? [];
     const urls = { peerUrl: 'ws://p', clientUrl: 'ws://c', adminUrl: 'http://a' };
     world.run(1_000);
     const spec = { node: lost, replica: 100 + Number(lost.slice(1)), learner: false, ...urls } as never;
@@ -309,7 +306,7 @@ describe('faults of a region', () => {
       world.cut(follower, leader);
       world.heal();
       world.settle(call, 100);
-      world.until(() => world.replica(follower).status.node().partitions[0]?.pending === 0, 100);
+      world.until(() => world.core(follower).status.node().partitions[0]?.pending === 0, 100);
     }
     expect(world.awaitLeader()).toBe(leader);
   });

@@ -4,7 +4,7 @@ import { set } from '../../testing/world.ts';
 
 it('conflicts that a full ledger drops are counted, and those that age out are not', () => {
   const world = started(2, { limits: { ledgerCountMax: 3, ledgerAgeMs: 8_000 } });
-  const dropped = (): unknown => world.world('r1').replica('n1').status.metrics()['conflicts_dropped_total'];
+  const dropped = (): unknown => world.world('r1').core('n1').status.metrics()['conflicts_dropped_total'];
   connectOnly(world);
   for (const region of world.regions) for (let i = 0; i < 5; i++) world.ask(region, set(`k${i}`, region));
   expect(dropped()).toBe(0);

@@ -49,7 +49,7 @@ class Session {
 
   #reportOf(at: string) {
     const [region = '', node = ''] = at.split('/');
-    return this.#world.world(region).replica(node).status.seen().partitions;
+    return this.#world.world(region).core(node).status.seen().partitions;
   }
 }
 
@@ -84,7 +84,7 @@ describe('a session whose write another region has received but holds back (I13)
     world.passes = (_from, _to, { kind }, partition) => kind !== 'entries' || partition !== 2;
     session.ask('r1/n1', txn([put(k1, 'new'), put(k2, 'new')]));
     const there = world.world('r2');
-    world.until(() => !there.replica(there.leader(1)!).partitionsForTests[1]!.state.regions.arrivals.isEmpty);
+    world.until(() => !there.core(there.leader(1)!).replicasForTests[1]!.state.regions.arrivals.isEmpty);
     const operations = [get(k1, false), get(k1), list, watch(k1), read(k1, k0), swap(k1, 'v', 'neither')];
     for (const node of there.names)
       for (const operation of [...operations, ...operations])
@@ -103,9 +103,9 @@ describe('a session whose write another region has received but holds back (I13)
     world.until(() => world.regions.every((region) => isSplit(world.world(region), 2 * partitionCount)));
     const late = world
       .world('r1')
-      .replica('n1')
-      .partitionsForTests.find(({ state }) => state.owns(k2))!;
-    const number = late.turn.slices.numberOf(late.id);
+      .core('n1')
+      .replicasForTests.find(({ state }) => state.owns(k2))!;
+    const number = late.nodeContext.slices.numberOf(late.id);
     const session = new Session(world);
     world.passes = (_, __, { kind }, partition) => kind !== 'entries' || partition !== number;
     session.ask('r1/n1', txn([put(k1, 'new'), put(k2, 'new')]));
@@ -137,7 +137,7 @@ it('once held-back entries of a lost region are discarded, only the sessions tha
   evict(world, 'r2', 'r1');
   world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
   expect(world.ask('r2', { kind: 'removeRegion', region: regionId('r1') })).toEqual({ kind: 'done' });
-  const { state } = world.world('r2').replica('n1').partitionsForTests[1]!;
+  const { state } = world.world('r2').core('n1').replicasForTests[1]!;
   for (const isReached of [() => state.regions.arrivals.isEmpty, () => state.header.retired !== undefined]) {
     world.until(isReached, 45_000);
     const startMs = world.nowMs;
@@ -202,7 +202,7 @@ describe('a session that began in a region which holds back entries', () => {
 it('a forwarded watch does not send an older state than its node has reported, without `behind`', () => {
   const world = regions({ nodes: [4], replication: 3 });
   const region = world.world('r1');
-  const hosts = (name: string): boolean => region.replica(name).partitionsForTests[1]!.hasState;
+  const hosts = (name: string): boolean => region.core(name).replicasForTests[1]!.hasState;
   world.until(() => !region.names.every(hosts));
   const [outsider, leader] = [region.names.find((name) => !hosts(name))!, region.leader(1)!];
   const [lagging, current] = region.names.filter((name) => hosts(name) && name !== leader);
@@ -239,7 +239,7 @@ it.each<[string, (i: number) => string[]]>([
     for (let i = 0; i < count; i++) world.ask('r1', txn(keysOf(i).map((key) => put(key, `${i}`))));
     there.syncEveryMs = 20;
     world.passes = () => true;
-    const { state } = there.replica(there.leader(2)!).partitionsForTests[2]!;
+    const { state } = there.core(there.leader(2)!).replicasForTests[2]!;
     world.until(() => !state.regions.arrivals.isEmpty);
     const attempts = new Set<string>();
     world.until(() => {

@@ -11,11 +11,11 @@ import { get, set, valueOf } from '../../testing/world.ts';
 const isEvicted = (world: RegionsWorld, at: string, region: string): boolean =>
   header(world, at).regions.get(regionId(region))!.evicted;
 
-const partitionOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').partitionsForTests[0]!;
+const partitionOf = (world: RegionsWorld, region: string) => world.world(region).core('n1').replicasForTests[0]!;
 
 function deliver(world: RegionsWorld, { from, to }: { from: string; to: string }, message: LinkMessage): void {
   const frame = encodeLinkFrame(partitionId(0), message);
-  world.world(to).linkEvent('n1', (replica, now) => replica.receiveFrame(regionId(from), frame, now));
+  world.world(to).linkEvent('n1', (core, now) => core.receiveFrame(regionId(from), frame, now));
 }
 
 function lock(world: RegionsWorld, region: string): void {
@@ -103,13 +103,13 @@ it('a deposed leader that resumes from a pause does not make its healthy region 
   const { origin } = header(world, 'r1');
   const stale = r1.leader() as NodeId;
   const other = r1.names.find((name) => name !== stale)!;
-  const leads = (name: string): boolean => r1.isUp(name) && r1.replica(name).partitionsForTests[0]!.isLeader;
+  const leads = (name: string): boolean => r1.isUp(name) && r1.core(name).replicasForTests[0]!.isLeader;
   r1.pause(stale);
   world.until(() => r1.names.some((name) => name !== stale && leads(name)));
   world.ask('r1', set('k', 'x'), { node: other });
   world.run(2_000);
   const frame = encodeLinkFrame(partitionId(0), heartbeatOf(partitionOf(world, 'r2')));
-  r1.linkEvent(stale, (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
+  r1.linkEvent(stale, (core, now) => core.receiveFrame(regionId('r2'), frame, now));
   r1.resume(stale);
   world.run(2_000);
   // Leaders restart until that node leads again.

@@ -177,8 +177,8 @@ it("I12: a returning region's register does not win over its successor, even if 
   world.until(() => world.isConverged(), 60_000, 'convergence');
   world.run(5_000);
   for (const region of world.regions) {
-    const [partition] = world.world(region).replica('n1').partitionsForTests;
-    const register = partition?.state.read('k')?.value.parts.find(({ type }) => type === 'register');
+    const [replica] = world.world(region).core('n1').replicasForTests;
+    const register = replica?.state.read('k')?.value.parts.find(({ type }) => type === 'register');
     expect([region, register]).toMatchObject([region, { value: utf8Encode('y') }]);
   }
 });

@@ -76,9 +76,9 @@ describe('a key attached to a lease of a lost region', () => {
     world.until(() => world.isConverged());
     world.stopRegion('r1');
     for (const name of world.world('r2').names) {
-      const { state, turn } = world.world('r2').replica(name).partitionsForTests[0]!;
+      const { state, nodeContext } = world.world('r2').core(name).replicasForTests[0]!;
       // The record starts like a set, and the rest of it cannot be decoded.
-      turn.store.put(state.keys.user('a set'), Uint8Array.of(0, ...setBegins, 0xff, 0xff));
+      nodeContext.store.put(state.keys.user('a set'), Uint8Array.of(0, ...setBegins, 0xff, 0xff));
     }
     evict(world, 'r2', 'r1');
     world.until(() => see(world, 'r2', 'lock') === null, 5_000, 'a free lock');
@@ -223,10 +223,10 @@ describe('a lease in a cluster of two regions', () => {
     const world = started({ nodes: [1, 1] });
     grant(world);
     world.ask('r1', onLease(set('lock', 'r1')));
-    const [partition] = world.world('r1').replica('n1').partitionsForTests;
+    const [replica] = world.world('r1').core('n1').replicasForTests;
     const id = { client: world.world('r1').clientIdOf('late'), sequence: 1, answeredBelow: 1 };
-    partition!.proposals.proposeOwn({ kind: 'fence', id });
-    partition!.proposals.proposeOwn({ kind: 'leaseRevoke', id, lease: 'l' });
+    replica!.proposals.proposeOwn({ kind: 'fence', id });
+    replica!.proposals.proposeOwn({ kind: 'leaseRevoke', id, lease: 'l' });
     world.run(200);
     expect(see(world, 'r1', 'lock')).toBe('r1');
   });
@@ -239,7 +239,7 @@ it('the keys that an eviction would delete can be listed beforehand', () => {
   world.ask('r1', set('plain', 'r1'));
   world.until(() => world.isConverged());
   const leased = (region: string): string[] =>
-    [...world.world('r2').replica('n1').status.leasedKeys(regionId(region))].flat();
+    [...world.world('r2').core('n1').status.leasedKeys(regionId(region))].flat();
   expect([leased('r1'), leased('r3')]).toEqual([['lock'], []]);
 });
 
@@ -250,7 +250,7 @@ it.each([[[]], [['r1', 'r2']]])(
     grant(world);
     for (const operation of [onLease(set('leased', 'v')), set('plain', 'v')]) world.ask('r1', operation);
     world.run(1_000);
-    const { stored } = world.world('r2').replica('n1').status;
+    const { stored } = world.world('r2').core('n1').status;
     const entries = storedPartitions(stored).flatMap((partition) => [...storedEntries(stored, partition, '')]);
     expect(entries.map(({ key, lease }) => [key, lease])).toEqual([
       ['leased', 'remote'],

@@ -30,7 +30,7 @@ describe("I29: entries that the link's log carries", () => {
     world.logsStall = true;
     world.ask('r1', set('k', 'v'));
     for (let step = 0; step < 20; step++) {
-      far.linkEvent(far.names[0]!, (replica, now) => replica.receiving(regionId('r1'), now));
+      far.linkEvent(far.names[0]!, (core, now) => core.receiving(regionId('r1'), now));
       world.run(300);
     }
     expect(pulled.count).toBe(0);

@@ -10,7 +10,7 @@ import { get, set, valueOf, World } from '../../testing/world.ts';
 function rules(world: World): ('causal' | 'legacy')[] {
   return world.names
     .filter((name) => world.isUp(name))
-    .flatMap((name) => world.replica(name).partitionsForTests)
+    .flatMap((name) => world.core(name).replicasForTests)
     .map(({ state }) => (usesLegacyMerge(state.header) ? 'legacy' : 'causal'));
 }
 
@@ -22,7 +22,7 @@ describe('a new cluster', () => {
     world.crash('n3');
     const calls = Array.from({ length: 20 }, (_, i) => world.call('n1', set(`k${i}`, 'v'), { client: `c${i}` }));
     world.until(() => {
-      for (const { state } of world.replica('n1').partitionsForTests)
+      for (const { state } of world.core('n1').replicasForTests)
         if (state.header.origin !== 0) expect(usesLegacyMerge(state.header)).toBe(false);
       return calls.every(({ answer }) => answer !== undefined);
     });

@@ -61,7 +61,7 @@ it('I9, I11, I12: two regions that evicted each other, diverged for a month and 
     for (const { bytes } of header(world, region).origins.values()) expect(bytes).toBe(0);
 
   const exchanges = (): number[] =>
-    world.regions.map((region) => world.world(region).replica('n1').partitionsForTests[0]!.linkCounters.exchanges);
+    world.regions.map((region) => world.world(region).core('n1').replicasForTests[0]!.linkCounters.exchanges);
   const before = exchanges();
   healed(world);
   expect(exchanges()).toEqual(before.map((done) => done + 1));

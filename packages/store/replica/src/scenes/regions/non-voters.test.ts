@@ -17,7 +17,7 @@ function started(count: number, options: RegionsOptions = {}): RegionsWorld {
 }
 
 function votersOf(world: RegionsWorld, region: string): VotersAnswer {
-  return world.world(region).replica('n1').status.votingRegions();
+  return world.world(region).core('n1').status.votingRegions();
 }
 
 /** A voter that does not count is shown in parentheses. */

@@ -12,7 +12,7 @@ function started(options: RegionsOptions): RegionsWorld {
 }
 
 /** The status of r2, as a node of r1 reports it. */
-const seenBy = (world: RegionsWorld, node = 'n1'): RegionStatus => world.world('r1').replica(node).status.regions()[1]!;
+const seenBy = (world: RegionsWorld, node = 'n1'): RegionStatus => world.world('r1').core(node).status.regions()[1]!;
 
 describe('the writes that another region has not confirmed', () => {
   it.each([

@@ -4,12 +4,12 @@ import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.t
 import { get, set, valueOf } from '../../testing/world.ts';
 
 function statusOf(world: RegionsWorld, from: string, region: string, node = 'n1'): RegionStatus {
-  const statuses = world.world(from).replica(node).status.regions();
+  const statuses = world.world(from).core(node).status.regions();
   return statuses.find((one) => one.region === region)!;
 }
 
 function stateOf(world: RegionsWorld, region: string) {
-  return world.world(region).replica('n1').partitionsForTests[0]!.state;
+  return world.world(region).core('n1').replicasForTests[0]!.state;
 }
 
 function retainedBytes(world: RegionsWorld, region: string): number {

@@ -15,13 +15,13 @@ import { get, set, valueOf } from '../../testing/world.ts';
 
 /** Every name in the region's status, in its partitions and in its list of other regions. */
 function listedIn(world: RegionsWorld, at: string): string[] {
-  const replica = world.world(at).replica('n1');
-  const inPartitions = [...replica.partitionsForTests].flatMap(({ state, regionState }) => [
+  const core = world.world(at).core('n1');
+  const inPartitions = [...core.replicasForTests].flatMap(({ state, regionState }) => [
     ...state.header.regions.keys(),
     ...(state.header.uncompared?.keys() ?? []),
     ...regionState.otherRegions({ withEvicted: true }),
   ]);
-  return [...new Set([...replica.status.regions().map(({ region }) => region), ...inPartitions])].sort();
+  return [...new Set([...core.status.regions().map(({ region }) => region), ...inPartitions])].sort();
 }
 
 const read = (world: RegionsWorld, at: string, key: string): string | null => valueOf(world.ask(at, get(key)));
@@ -85,7 +85,7 @@ describe('removing a region', () => {
       world.heal();
       world.cut('r1', 'r3');
       for (const at of ['r1', 'r2'])
-        world.world(at).linkEvent('n1', (replica, now) => replica.admit(rememberingCaller(world, 'r3', at), now));
+        world.world(at).linkEvent('n1', (core, now) => core.admit(rememberingCaller(world, 'r3', at), now));
       world.run(4_000);
       for (const at of ['r1', 'r2']) {
         expect(listedIn(world, at)).toEqual(['r1', 'r2']);

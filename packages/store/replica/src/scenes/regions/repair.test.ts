@@ -1,8 +1,8 @@
 import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange } from '@skerry/api';
-import type { Partition } from '../../partition.ts';
-import { defaultLimits } from '../../replica-api.ts';
+import type { Replica } from '../../replica.ts';
+import { defaultLimits } from '../../core-api.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 
@@ -18,7 +18,7 @@ const metric = (world: RegionsWorld, region: string, name: string): number =>
     .world(region)
     .names.reduce(
       (sum, node) =>
-        sum + (world.world(region).isUp(node) ? (world.world(region).replica(node).status.metrics()[name] ?? 0) : 0),
+        sum + (world.world(region).isUp(node) ? (world.world(region).core(node).status.metrics()[name] ?? 0) : 0),
       0,
     );
 
@@ -212,7 +212,7 @@ describe('I11: deleted keys stay deleted', () => {
     world.run(10_000);
     world.ask('r1', set('other', '1'), { node: 'n2' });
     region.heal();
-    world.until(() => region.replica('n1').status.node().partitions[0]?.pending === 0, 10_000, 'promotion');
+    world.until(() => region.core('n1').status.node().partitions[0]?.pending === 0, 10_000, 'promotion');
     expect(valueOf(world.ask('r1', get('k'), { node: 'n2' }))).toBeNull();
     expect(valueOf(world.ask('r1', get('fresh'), { node: 'n2' }))).toBe('kept');
     const ledger = world.ask('r1', { kind: 'conflicts', prefix: 'k', limit: 10 }, { node: 'n2' });
@@ -249,7 +249,7 @@ describe('sessions across regions (I13)', () => {
     world.until(() => world.isConverged());
     world.cut('r1', 'r2');
     world.ask('r1', set('k', 'new'));
-    const seen = world.world('r1').replica('n1').status.seen().partitions[0]!;
+    const seen = world.world('r1').core('n1').status.seen().partitions[0]!;
     const after = { positions: seen.positions, dots: [] };
     const late = world.world('r2').callAfter('n1', get('k', false), { after, timeoutMs: 300 });
     expect(world.settle(late)).toMatchObject({ valid: true, behind: true, value: utf8Encode('old') });
@@ -265,8 +265,8 @@ describe('sessions across regions (I13)', () => {
 });
 
 /** Gives direct access to a node's partitions, because no operation can corrupt the state. */
-function* partitionsOf(world: RegionsWorld, region: string): Generator<Partition> {
-  yield* world.world(region).replica('n1').partitionsForTests;
+function* partitionsOf(world: RegionsWorld, region: string): Generator<Replica> {
+  yield* world.world(region).core('n1').replicasForTests;
 }
 
 describe('an evicted region', () => {

@@ -30,9 +30,7 @@ describe('a region whose nodes were all restored from an old backup', () => {
       world.ask('r2', { kind: 'delete', key: 'deleted', consistent: true });
       const isGone = (): boolean =>
         ['r1', 'r2'].every((region) =>
-          [...world.world(region).replica('n1').partitionsForTests].every(
-            ({ state }) => state.read('deleted') === null,
-          ),
+          [...world.world(region).core('n1').replicasForTests].every(({ state }) => state.read('deleted') === null),
         );
       world.until(() => isGone() && world.isConverged(), 30_000, 'collection');
       world.stopRegion('r1');
@@ -58,7 +56,7 @@ describe('a region whose nodes were all restored from an old backup', () => {
         expect(valueOf(world.ask(region, get('new')))).toBe('mine');
       }
       const setBacks = old.names.reduce(
-        (sum, name) => sum + (old.replica(name).status.metrics()['region_set_back_total'] ?? 0),
+        (sum, name) => sum + (old.core(name).status.metrics()['region_set_back_total'] ?? 0),
         0,
       );
       expect(setBacks).toBeGreaterThan(0);
@@ -72,7 +70,7 @@ describe('a region whose nodes were all restored from an old backup', () => {
 
 describe('a region whose nodes were all restored from a backup that predates its current region log', () => {
   const headers = (world: RegionsWorld, region: string): readonly StateHeader[] =>
-    Array.from(world.world(region).replica('n1').partitionsForTests, ({ state }) => state.header);
+    Array.from(world.world(region).core('n1').replicasForTests, ({ state }) => state.header);
   const origins = (world: RegionsWorld): readonly number[] => headers(world, 'r1').map(({ origin }) => origin);
   const isIn = (world: RegionsWorld, at: string): boolean =>
     headers(world, at).every(({ regions }) => regions.get('r1' as RegionId)!.outSince === null);
@@ -179,9 +177,7 @@ describe('a region whose nodes were all restored from a backup that predates its
       const late = [encodeLinkFrame(partitionId(0), old)];
       const deliver = (): void => {
         for (const frame of late)
-          world
-            .world('r2')
-            .linkEvent('n1' as never, (replica, now) => replica.receiveFrame('r1' as RegionId, frame, now));
+          world.world('r2').linkEvent('n1' as never, (core, now) => core.receiveFrame('r1' as RegionId, frame, now));
       };
       let evictions = 0;
       const watch = (): void => {

@@ -12,7 +12,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 type Token = Causality['positions'];
 
 const tokenOf = (world: RegionsWorld, at: string): Token =>
-  world.world(at).replica('n1').status.seen().partitions[0]!.positions;
+  world.world(at).core('n1').status.seen().partitions[0]!.positions;
 
 function readAfter(world: RegionsWorld, at: string, { key, token }: { key: string; token: Token }): Answer {
   const after = { positions: token, dots: [] };

@@ -238,7 +238,7 @@ describe('a region that is permanently lost and evicted', () => {
     evict(world, 'r1', 'r2');
     for (const message of [...said, ...said]) {
       const frame = encodeLinkFrame(partitionId(0), message);
-      world.world('r1').linkEvent('n1' as never, (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
+      world.world('r1').linkEvent('n1' as never, (core, now) => core.receiveFrame(regionId('r2'), frame, now));
       world.run(100);
     }
     expect(header(world, 'r1').regions.get(regionId('r2'))).toMatchObject({ evicted: true });
@@ -311,8 +311,8 @@ describe('regions on the legacy merge rule', () => {
       const { origin, context, clock } = header(world, 'r2');
       const values = [{ key: 'third', value: null }];
       // Simulate that r2 has merged a page of r1's state, which lacks r3's write, and has collected later tombstones.
-      for (const name of r2.names) r2.replica(name).partitionsForTests[0]!.state.header.collected = clock;
-      r2.replica(r2.leader()!).partitionsForTests[0]!.proposals.proposeTogether([
+      for (const name of r2.names) r2.core(name).replicasForTests[0]!.state.header.collected = clock;
+      r2.core(r2.leader()!).replicasForTests[0]!.proposals.proposeTogether([
         { kind: 'reseed', from: regionId('r1'), ended: origin, outSince: clock, yields: false },
         ...(stage === 'waits'
           ? []

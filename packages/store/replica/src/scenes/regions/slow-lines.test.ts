@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RegionsWorld, type RegionsOptions, type SlowLine } from '../../testing/regions-world.ts';
 import { idleTraffic } from '../../testing/scenarios/many-regions.ts';
 import { set } from '../../testing/world.ts';
-import { defaultLimits } from '../../replica-api.ts';
+import { defaultLimits } from '../../core-api.ts';
 
 const narrow: SlowLine = { kbitPerSecond: 512, roundTripMs: 40 };
 const satellite: SlowLine = { kbitPerSecond: 1_000, roundTripMs: 700 };
@@ -26,7 +26,7 @@ function write(world: RegionsWorld, count: number, bytes = largeBytes): number {
 }
 
 function statusOf(world: RegionsWorld, from: string, region: string) {
-  const statuses = world.world(from).replica('n1').status.regions();
+  const statuses = world.world(from).core('n1').status.regions();
   return statuses.find((one) => one.region === region)!;
 }
 
@@ -40,7 +40,7 @@ function converge(world: RegionsWorld, each = (_elapsedMs: number): void => {}):
     world.run(100);
     for (const from of world.regions)
       for (const node of world.world(from).names)
-        for (const { region, state } of world.world(from).replica(node).status.regions())
+        for (const { region, state } of world.world(from).core(node).status.regions())
           if (state === 'down') down.add(`${region} at ${from}/${node}`);
   }
   return { ms, down: [...down] };
@@ -74,8 +74,8 @@ describe('large values on a slow line (I29)', () => {
     const world = started(satellite);
     const bytes = write(world, 1);
     const report = (event: 'regionDown' | 'regionUp'): void => {
-      world.world('r1').linkEvent('n1', (replica, now) => replica[event](regionId('r2'), now));
-      world.world('r2').linkEvent('n1', (replica, now) => replica[event](regionId('r1'), now));
+      world.world('r1').linkEvent('n1', (core, now) => core[event](regionId('r2'), now));
+      world.world('r2').linkEvent('n1', (core, now) => core[event](regionId('r1'), now));
     };
     converge(world, (elapsedMs) => {
       if (elapsedMs === 1_000) world.stallLines(12_000);
@@ -172,7 +172,7 @@ describe('the timeout of a region', () => {
         ([from, node]) =>
           world
             .world(from)
-            .replica(node)
+            .core(node)
             .status.regions()
             .find(({ region }) => region === 'r1')?.state,
       );

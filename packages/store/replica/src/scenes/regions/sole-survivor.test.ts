@@ -62,7 +62,7 @@ it.each([
     world.run(1_000);
     r1.passes = (from) => from !== 'n1';
     for (let i = 0; i < stale; i++) world.call('r1', add(1), { client: `stale${i}` });
-    world.until(() => r1.replica('n1').status.node().partitions[0]?.role !== 'leader');
+    world.until(() => r1.core('n1').status.node().partitions[0]?.role !== 'leader');
     world.run(20);
     r1.passes = () => true;
     surviveWithout(world, [add(100), ...Array.from({ length: real - 1 }, (_, i) => addElement('s', `${i}`))]);

@@ -48,7 +48,7 @@ function hold(world: RegionsWorld, ...partitions: readonly number[]): void {
 function isSettled(world: RegionsWorld): boolean {
   return world.regions.every((region) => {
     const one = world.world(region);
-    return one.names.every((name) => one.replica(name).partitionsForTests.every(({ state }) => state.isSettled));
+    return one.names.every((name) => one.core(name).replicasForTests.every(({ state }) => state.isSettled));
   });
 }
 
@@ -141,7 +141,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x')]));
     world.passes = () => true;
     world.until(() => isSettled(world) && world.isConverged(), 8_000);
-    const exchanges = world.world('r2').replica('n1').status.metrics()['region_exchanges_total'];
+    const exchanges = world.world('r2').core('n1').status.metrics()['region_exchanges_total'];
     expect(exchanges).toBeGreaterThan(0);
     expect(valueOf(world.ask('r2', get(k0)))).toBe('x');
   });
@@ -235,7 +235,7 @@ describe("a cross-partition transaction whose region was lost after replicating 
     world.stopRegion('r1');
     world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
     expect(world.ask('r2', { kind: 'removeRegion', region: regionId('r1') })).toEqual({ kind: 'done' });
-    const node = world.world('r2').replica('n1');
+    const node = world.world('r2').core('n1');
     world.until(() => node.status.seen().partitions.every(({ positions }) => positions.length === 1), 45_000);
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('old', 'old'));
     const ledger = world.ask('r2', { kind: 'conflicts', prefix: '', limit: 10 });

@@ -17,7 +17,7 @@ function regions(linkHasLog = false, nodes = [3, 1]): RegionsWorld {
 
 const mismatches = (all: RegionsWorld): number[] =>
   all.regions.flatMap((region) =>
-    all.world(region).names.map((name) => all.world(region).replica(name).status.metrics()['region_exchanges_total']!),
+    all.world(region).names.map((name) => all.world(region).core(name).status.metrics()['region_exchanges_total']!),
   );
 
 /** r1 splits while r2 receives no write from it. The link opens only for the report that the first split needs. */
@@ -67,13 +67,13 @@ describe('regions whose partitions split', () => {
     const full = all.world('r2');
     all.ask('r1', set(goes, 'x'));
     all.until(() => all.isConverged());
-    const disk = full.replica('n1').partitionsForTests[0]!.turn.store.durableSource;
-    full.linkEvent('n1', (replica, now) => replica.setStorageFull(true, now, false));
+    const disk = full.core('n1').replicasForTests[0]!.nodeContext.store.durableSource;
+    full.linkEvent('n1', (core, now) => core.setStorageFull(true, now, false));
     Object.assign(disk, { isReserveLow: true });
     expect(all.ask('r1', { kind: 'splitPartitions', count: 2 })).toEqual({ kind: 'done' });
     all.ask('r1', { kind: 'delete', key: goes, consistent: true });
     all.run(2_000);
-    expect(full.replica('n1').partitionsForTests).toHaveLength(1);
+    expect(full.core('n1').replicasForTests).toHaveLength(1);
 
     Object.assign(disk, { isReserveLow: false });
     all.until(() => isSplit(full, 2));
@@ -129,7 +129,7 @@ describe('regions whose partitions split', () => {
       all.cut('r1', 'r2');
       if (!isBefore) splitApart(all, 2);
       all.ask('r1', set(goes, 'seen'));
-      const [{ positions }] = all.world('r1').replica('n1').status.seen().partitions as unknown as [Causality];
+      const [{ positions }] = all.world('r1').core('n1').status.seen().partitions as unknown as [Causality];
       if (isBefore) splitApart(all, 2);
       const readAfter = (key: string) =>
         all.settle(
@@ -147,7 +147,7 @@ describe('regions whose partitions split', () => {
       all.until(() => all.isConverged());
       expect(readAfter(stays)).not.toHaveProperty('behind');
       expect(valueOf(readAfter(goes))).toBe('seen');
-      const [shown] = all.world('r2').replica('n1').status.seen().partitions;
+      const [shown] = all.world('r2').core('n1').status.seen().partitions;
       for (const { origin, sequence } of positions.filter((one) => one.sequence > 0))
         expect(shown!.positions.find((one) => one.origin === origin)!.sequence).toBeGreaterThanOrEqual(sequence);
     },

@@ -98,7 +98,7 @@ interface Fork {
 
 function fork(world: RegionsWorld, { stale, real }: Fork): void {
   const r1 = world.world('r1');
-  const leader = r1.names.find((name) => r1.replica(name).status.node().partitions[0]?.role === 'leader') ?? 'n1';
+  const leader = r1.names.find((name) => r1.core(name).status.node().partitions[0]?.role === 'leader') ?? 'n1';
   r1.passes = (from, to) => from !== leader || to === 'n1';
   for (const write of stale) world.call('r1', write, { node: leader, client: 'stale' });
   world.run(30);

@@ -6,7 +6,7 @@ import { get, set, valueOf, type Call } from '../../testing/world.ts';
 
 function synchronized(world: RegionsWorld, region: string): (boolean | undefined)[] {
   const nodes = world.world(region);
-  return nodes.names.map((name) => nodes.replica(name).status.regions()[0]?.synchronized);
+  return nodes.names.map((name) => nodes.core(name).status.regions()[0]?.synchronized);
 }
 
 /** r2 wrote `k`, and was then rebuilt empty while its link was down. */
@@ -46,7 +46,7 @@ describe('a region that starts empty', () => {
     restart();
     world.run(2_000);
     expect(synchronized(world, 'r2')).toEqual([false, false, false]);
-    world.world('r2').linkEvent('n2', (replica, now) => replica.declareFirstRegion(now));
+    world.world('r2').linkEvent('n2', (core, now) => core.declareFirstRegion(now));
     world.run(500);
     restart();
     expect(synchronized(world, 'r2')).toEqual([true, true, true]);

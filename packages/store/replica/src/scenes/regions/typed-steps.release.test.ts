@@ -50,7 +50,7 @@ describe('the share that a vote has reserved', () => {
     world.run(3_000);
     home.start('n3');
     world.until(() => hasVoted(home, 'n3'));
-    expect(home.replica('n3').partitionsForTests[0]!.state.header.feedFirst).toBeGreaterThan(votedAt);
+    expect(home.core('n3').replicasForTests[0]!.state.header.feedFirst).toBeGreaterThan(votedAt);
     world.ask('r2', alone(gather(stock, 10)));
     world.run(500);
     resume();
@@ -90,8 +90,8 @@ describe('another region', () => {
       () =>
         world
           .world('r2')
-          .replica('n1')
-          .partitionsForTests.every(({ state }) => state.isSettled),
+          .core('n1')
+          .replicasForTests.every(({ state }) => state.isSettled),
       3_000,
     );
   });
@@ -104,7 +104,7 @@ describe('another region', () => {
     world.run(1_500);
     expect(shownIn(world, 'r2', [order, sold])).toEqual([null, null]);
     expectEverywhere(world, [order, sold], ['paid', '1']);
-    expect(world.world('r2').replica('n1').status.metrics()['region_exchanges_total']).toBeGreaterThan(0);
+    expect(world.world('r2').core('n1').status.metrics()['region_exchanges_total']).toBeGreaterThan(0);
   });
 
   it('has all steps when a call with the option regions returns', () => {

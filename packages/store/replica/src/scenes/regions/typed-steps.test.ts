@@ -81,7 +81,7 @@ describe('a transaction that takes from a bounded counter', () => {
     world.until(() => hasVoted(world.world('r1')));
     world.ask('r2', alone(gather(stock, 10)));
     expect(world.settle(call)).toMatchObject({ outcome: 'notApplied' });
-    world.until(() => world.world('r1').replica('n1').partitionsForTests[0]!.state.isSettled);
+    world.until(() => world.world('r1').core('n1').replicasForTests[0]!.state.isSettled);
     world.run(200);
     expect(world.ask('r2', alone(take(stock, 10)))).toMatchObject({ outcome: 'applied' });
   });
@@ -152,7 +152,7 @@ describe('another region', () => {
     const world = twoPartitions({ partitionCount: 3 });
     world.ask('r1', txn([add(k0, 1), add(k1, 1), element(k2, 'remove', 'absent')]));
     world.run(300);
-    const { partitionsForTests } = world.world('r2').replica('n1');
-    expect(partitionsForTests.map(({ state }) => state.isSettled)).toEqual([true, true, true]);
+    const { replicasForTests } = world.world('r2').core('n1');
+    expect(replicasForTests.map(({ state }) => state.isSettled)).toEqual([true, true, true]);
   });
 });

@@ -157,7 +157,7 @@ describe('a call with the option `regions`', () => {
       return world.nowMs - startMs;
     };
     const requests = (): number =>
-      world.world('r1').replica('n1').status.metrics()['region_position_requests_total'] ?? NaN;
+      world.world('r1').core('n1').status.metrics()['region_position_requests_total'] ?? NaN;
     const commitMs = timed([set('k', 'plain')]);
     expect(requests()).toBe(0);
     world.run(100);
@@ -273,8 +273,8 @@ describe('the voting regions', () => {
     expect(world.ask('r1', set('lone', 'v'), majority)).toMatchObject({ replicatedTo: ['r1'] });
     const r1 = world.world('r1');
     const follower = r1.names.find((name) => name !== r1.leader(0)) ?? 'n1';
-    r1.linkEvent(follower, (replica, now) => replica.admit(rememberingCaller(world, 'r2', 'r1'), now));
-    world.until(() => r1.replica('n1').status.regions().length > 1);
+    r1.linkEvent(follower, (core, now) => core.admit(rememberingCaller(world, 'r2', 'r1'), now));
+    world.until(() => r1.core('n1').status.regions().length > 1);
     expect(votersOf(world, 'r1')).toMatchObject({ version: 0, mayVote: false });
     world.heal();
     expect(valueOf(world.ask('r1', get('k'), majority))).toBe('kept');

@@ -23,7 +23,7 @@ function setClocks(world: RegionsWorld, region: string, offsetMs: number): void 
 describe('a clock that jumps a year ahead in a running region', () => {
   it.each([1, 2, 3])('does not reach the timestamps of a region of %i nodes, and is reported', (size) => {
     const world = started(2, { nodes: [size, 1] });
-    const node = world.world('r1').replica('n1');
+    const node = world.world('r1').core('n1');
     setClocks(world, 'r1', yearMs);
     for (const waitMs of [0, 3_000]) {
       world.run(waitMs);
@@ -45,7 +45,7 @@ describe('a clock that jumps a year ahead in a running region', () => {
     world.run(1_000);
     setClocks(world, 'r1', 0);
     world.run(2_000);
-    const { jump, nowMs } = world.world('r1').replica('n1').status.clockStatus();
+    const { jump, nowMs } = world.world('r1').core('n1').status.clockStatus();
     expect([jump, inYears(nowMs - trueMs(world))]).toEqual([null, 0]);
   });
 });
@@ -67,7 +67,7 @@ describe('after a region has started with its clock a year ahead', () => {
   it('the timestamps of all regions stay ahead, and every region reports it', () => {
     const world = afterWrongClock();
     for (const region of world.regions) {
-      const seconds = world.world(region).replica('n1').status.metrics()['timestamps_ahead_seconds'] ?? 0;
+      const seconds = world.world(region).core('n1').status.metrics()['timestamps_ahead_seconds'] ?? 0;
       expect([inYears(1_000 * seconds), yearsAhead(world, region)]).toEqual([1, 1]);
     }
   });
@@ -94,7 +94,7 @@ describe('after a region has started with its clock a year ahead', () => {
     world.ask('r2', set('k', 'later'));
     healed(world);
     expect(world.regions.map((at) => valueOf(world.ask(at, get('k'))))).toEqual(['earlier', 'earlier']);
-    expect(world.world('r2').replica('n1').status.conflictCounts()).toMatchObject([{ count: 1 }]);
+    expect(world.world('r2').core('n1').status.conflictCounts()).toMatchObject([{ count: 1 }]);
   });
 
   it('leases and tombstones expire on time', () => {

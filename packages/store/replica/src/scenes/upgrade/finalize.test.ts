@@ -15,7 +15,7 @@ describe('a new cluster', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.run(100);
-    expect(world.replica('n1').status.upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.8' });
+    expect(world.core('n1').status.upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.8' });
   });
 
   it('of several regions finalizes its cluster version by itself, once all of them have started', () => {

@@ -24,8 +24,8 @@ const layoutOf04 = tagged<{ clusterVersion?: ClusterVersion; lineage?: 'new' | '
 
 /** A key's record has its author only from cluster version 0.4. */
 function storedAuthor(world: RegionsWorld, region: string): string | undefined {
-  const { partitionsForTests } = world.world(region).replica('n1');
-  return partitionsForTests.flatMap(({ state }) => state.read('k')?.attributes?.note?.author ?? [])[0];
+  const { replicasForTests } = world.world(region).core('n1');
+  return replicasForTests.flatMap(({ state }) => state.read('k')?.attributes?.note?.author ?? [])[0];
 }
 
 function restart(world: RegionsWorld, regions: readonly string[] = world.regions): void {
@@ -58,8 +58,8 @@ function finalizedBy07(): RegionsWorld {
   region.start(follower);
   world.run(1_000);
   const fields = { clusterVersion: { release: 7, isOrdered: true } };
-  region.linkEvent(region.leader() as NodeId, (replica, now) =>
-    replica.receive(follower, { kind: 'announcement', fields }, now),
+  region.linkEvent(region.leader() as NodeId, (core, now) =>
+    core.receive(follower, { kind: 'announcement', fields }, now),
   );
   world.run(3_000);
   expect(versionsIn(world)).toEqual([7]);
@@ -106,8 +106,8 @@ describe('a cluster of version 0.7', () => {
     region.start('n3', { join });
     for (const node of ['n1', 'n2']) region.start(node);
     world.run(5_000);
-    expect(region.names.map((node) => region.replica(node).status.clusterVersion)).toEqual([7, 7, 7]);
-    expect(region.replica('n3').status.upgradeStatus().state).toBe('waiting');
+    expect(region.names.map((node) => region.core(node).status.clusterVersion)).toEqual([7, 7, 7]);
+    expect(region.core('n3').status.upgradeStatus().state).toBe('waiting');
   });
 
   it('is not finalized while a node runs 0.7', () => {
@@ -144,11 +144,11 @@ describe('a cluster of version 0.7', () => {
     };
     expect(storedVersion()).toBe(7);
     world.call(leader, finalize);
-    world.until(() => world.replica(leader).status.clusterVersion === 8);
+    world.until(() => world.core(leader).status.clusterVersion === 8);
     // The leader receives no acknowledgement, so the entry is not committed.
     world.passes = (_, to) => to !== leader;
     world.run(50);
-    expect([world.replica(follower).status.upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.7', 8]);
+    expect([world.core(follower).status.upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.7', 8]);
   });
 });
 
@@ -239,7 +239,7 @@ describe.each([3, 5, 7, 8])('at cluster version 0.%i, a caller of 0.5 or earlier
   function verdictIn(world: RegionsWorld): unknown {
     const caller = { region: regionId('r2'), introduction: null, address: '', remembersUs: true };
     let verdict: unknown;
-    world.world('r1').linkEvent('n1', (replica, now) => void (verdict = replica.admit(caller, now)));
+    world.world('r1').linkEvent('n1', (core, now) => void (verdict = core.admit(caller, now)));
     return verdict;
   }
 
@@ -288,7 +288,7 @@ describe('the stored record of the cluster version', () => {
     options.initialRelease = 8;
     world.start('n1');
     world.run(3_000);
-    expect(world.replica('n1').status.upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
+    expect(world.core('n1').status.upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
   });
 
   it('stops a node from starting if it names a later version than the node supports, even before any partition has applied that version', () => {

@@ -95,7 +95,7 @@ it('an entry with an unknown field is applied, and relayed unchanged', () => {
     const entries = message.entries.map((entry) => Uint8Array.of(...entry, 0, 0, 1, 99, 3, 7, 8, 9));
     for (const entry of entries) sent.add(toHex(entry));
     const frame = encodeLinkFrame(partitionId(0), { ...message, entries });
-    world.world('r2').linkEvent('n1', (replica, now) => replica.receiveFrame(from, frame, now));
+    world.world('r2').linkEvent('n1', (core, now) => core.receiveFrame(from, frame, now));
     return false;
   };
   world.ask('r1', set('k', 'v'));

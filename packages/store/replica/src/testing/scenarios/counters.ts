@@ -21,8 +21,8 @@ export function runCounters(seed: number): { readonly totals: readonly bigint[];
     delayMsMax: pick([1, 20]),
   });
   const totalOf = (region: string): bigint => {
-    const [partition] = world.world(region).replica('n1').partitionsForTests;
-    return counterTotal(partition?.views.latestView('k') ?? null) ?? 0n;
+    const [replica] = world.world(region).core('n1').replicasForTests;
+    return counterTotal(replica?.views.latestView('k') ?? null) ?? 0n;
   };
   world.awaitLeaders();
   world.run(1_000);

@@ -29,8 +29,8 @@ function storedForOneWrite(world: RegionsWorld): number {
   world.ask('r2', set('lone', 'write'));
   world.run(2_500);
   for (const region of world.regions) {
-    const [partition] = world.world(region).replica('n1').partitionsForTests;
-    expect(sum(Array.from(partition!.state.header.origins.values(), ({ bytes }) => bytes))).toBe(0);
+    const [replica] = world.world(region).core('n1').replicasForTests;
+    expect(sum(Array.from(replica!.state.header.origins.values(), ({ bytes }) => bytes))).toBe(0);
   }
   return stored() - before;
 }

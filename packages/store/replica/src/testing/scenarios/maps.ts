@@ -42,8 +42,8 @@ export function mapBytesAfter(counts: readonly number[]): number[] {
 }
 
 function storedBytes(world: RegionsWorld, region: string): number {
-  const [partition] = world.world(region).replica('n1').partitionsForTests;
+  const [replica] = world.world(region).core('n1').replicasForTests;
   const writer = new ByteWriter();
-  encodeValue(writer, assertPresent(partition?.state.read('k'), 'the map').value);
+  encodeValue(writer, assertPresent(replica?.state.read('k'), 'the map').value);
   return writer.finish().length;
 }

@@ -116,7 +116,7 @@ export function checkAgainstModel(
             all +
             world
               .world(region)
-              .replica(name)
+              .core(name)
               .status.node()
               .partitions.reduce((n, one) => n + one.pending, 0),
           0,

@@ -68,7 +68,7 @@ class RecordedRun {
   }
 
   register(region: string, key: string): RegisterState | null {
-    for (const { state } of this.world.world(region).replica('n1').partitionsForTests) {
+    for (const { state } of this.world.world(region).core('n1').replicasForTests) {
       const part = state.read(key)?.value.parts.find(({ type }) => type === 'register');
       if (part?.type === 'register') return part;
     }
@@ -76,7 +76,7 @@ class RecordedRun {
   }
 
   elements(region: string, key: string): string[] {
-    for (const { state } of this.world.world(region).replica('n1').partitionsForTests) {
+    for (const { state } of this.world.world(region).core('n1').replicasForTests) {
       const part = state.read(key)?.value.parts.find(({ type }) => type === 'set');
       if (part?.type === 'set')
         return [...part.writes.entries.values()].map(({ payload }) => utf8Decode(payload) ?? '').sort();
@@ -271,7 +271,7 @@ class RecordedRun {
 /** Lists leftover tombstones and region-log entries, which must all be dropped once no region is evicted. */
 function uncollectedRecords(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
-    [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => {
+    [...world.world(region).core('n1').replicasForTests].flatMap(({ state }) => {
       const { origins, regions } = state.header;
       const out = [...regions.values()].filter(({ outSince }) => outSince !== null);
       return [

@@ -102,7 +102,7 @@ class Story {
   }
 
   parts(region: string, key: string): readonly Part[] {
-    for (const { state } of this.world.world(region).replica('n1').partitionsForTests) {
+    for (const { state } of this.world.world(region).core('n1').replicasForTests) {
       const record = state.read(key);
       if (record !== null) return record.value.parts;
     }
@@ -273,7 +273,7 @@ class Story {
 /** Lists the leftover records that must be dropped once every region has applied every log. */
 function uncollectedRecords(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
-    [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => [
+    [...world.world(region).core('n1').replicasForTests].flatMap(({ state }) => [
       ...keys.flatMap((key) => {
         const value = state.read(key)?.value ?? null;
         return value !== null && isTombstone(value) ? [`${region}: tombstone of ${key}`] : [];

@@ -135,8 +135,8 @@ export class RuleStage {
   }
 
   /**
-   * Waits here, and not in the replica, until the write's partition has a quorum. The node then learns of the rules that it has missed
-   * before it passes the write on. A write that runs out of time meanwhile gets its timeout from the replica.
+   * Waits here, and not in the core, until the write's partition has a quorum. The node then learns of the rules that it has missed
+   * before it passes the write on. A write that runs out of time meanwhile gets its timeout from the core.
    */
   async #catchUp(operation: Operation, { ask, leftMs }: RuleContext): Promise<void> {
     // A program runs in a region with one partition, and a listing needs all of them.

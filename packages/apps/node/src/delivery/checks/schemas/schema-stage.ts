@@ -66,7 +66,7 @@ export class SchemaStage {
     return valuesOf(operation).some(({ key }) => table.matching(key).length > 0 || prefixOfStart(key) !== null);
   }
 
-  /** Returns the response to the request, or null if the request may proceed to the replica. */
+  /** Returns the response to the request, or null if the request may proceed to the core. */
   async check(request: ClientRequest, context: StageContext): Promise<Answer | null> {
     const { operation } = request;
     if (operation.kind === 'validate') return this.#validate(operation, context);

@@ -1,11 +1,11 @@
 import type { NodeId } from '@skerry/base';
-import type { PartitionCore } from '../group/core.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 import type { PendingWriteBarriers } from './pending-write-barriers.ts';
 import type { PendingWrites } from './pending.ts';
 import type { NewerRemoteValues } from './newer-remote-values.ts';
 
-/** Extends `PartitionCore` with the members that the components for quorum-less writes share. */
-export interface OfflineCore extends PartitionCore {
+/** Extends `ReplicaContext` with the members that the components for quorum-less writes share. */
+export interface OfflineContext extends ReplicaContext {
   readonly pending: PendingWrites;
   readonly pendingWriteBarriers: PendingWriteBarriers;
   readonly newerRemoteValues: NewerRemoteValues;

@@ -5,7 +5,7 @@ import type { ClusterTime } from './cluster-time.ts';
 import type { Command } from '../state/command.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { OutOfService } from '../turn/out-of-service.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { NodeContext } from '../turn/node-context.ts';
 import type { Slice } from '../state/slice.ts';
 import type { RegionState } from './region-state.ts';
 
@@ -16,13 +16,13 @@ export type RaftState = Pick<
 >;
 
 /**
- * The view of a partition that its components share: its status in the Raft group, and its applied state.
- * `partition.ts` creates the components and keeps this up to date. A component only reads it, and knows other
+ * The view of a replica that its components share: its status in the Raft group, and its applied state.
+ * `replica.ts` creates the components and keeps this up to date. A component only reads it, and knows other
  * components only if they are passed to it.
  */
-export interface PartitionCore {
+export interface ReplicaContext {
   readonly id: PartitionId;
-  readonly turn: Turn;
+  readonly nodeContext: NodeContext;
   readonly regionState: RegionState;
   readonly clock: HybridClock;
   readonly clusterTime: ClusterTime;

@@ -17,7 +17,7 @@ import type {
   StorageWrite,
 } from '@skerry/replica';
 import { isSystemKey } from '../callers/rights.ts';
-import type { CoreStatusLike, ReplicaLike } from '../loop/replica-like.ts';
+import type { CoreStatusLike, NodeCoreLike } from '../loop/core-like.ts';
 import { currentRelease } from '@skerry/replica';
 
 export type FakeEvent =
@@ -43,8 +43,8 @@ export type FakeEvent =
   | { readonly kind: 'storageFull'; readonly full: boolean }
   | { readonly kind: 'saveApplied' };
 
-/** A replica that records its calls and responds as scripted. Ticks and flushes are only counted. */
-export class FakeReplica implements ReplicaLike {
+/** A core that records its calls and responds as scripted. Ticks and flushes are only counted. */
+export class FakeCore implements NodeCoreLike {
   readonly events: FakeEvent[] = [];
   ticks = 0;
   rest = 0;
@@ -192,7 +192,7 @@ export class FakeReplica implements ReplicaLike {
     return Uint8Array.of(0);
   }
 
-  admit(): ReturnType<ReplicaLike['admit']> {
+  admit(): ReturnType<NodeCoreLike['admit']> {
     return { pairing: 'any' };
   }
 
@@ -225,7 +225,7 @@ export class FakeReplica implements ReplicaLike {
     throw new Error('a fake replica has no partitions to record');
   }
 
-  prepareRestore({ answer }: Parameters<ReplicaLike['prepareRestore']>[0]): void {
+  prepareRestore({ answer }: Parameters<NodeCoreLike['prepareRestore']>[0]): void {
     answer({ kind: 'done' });
   }
 

@@ -1,7 +1,7 @@
 import { ByteReader, type NodeId } from '@skerry/base';
 import {
   decodeCommand,
-  Replica,
+  NodeCore,
   type ClientRequest,
   type Effects,
   type Now,
@@ -10,7 +10,7 @@ import {
   type TimeSlice,
 } from '@skerry/replica';
 
-export type Partition = Replica['partitionsForTests'][number];
+export type Replica = NodeCore['replicasForTests'][number];
 
 /** A renewal that a node has received from a client, or from a peer that forwards it. */
 export interface Renewal {
@@ -23,19 +23,19 @@ export interface Renewal {
   readonly partition?: number;
 }
 
-export interface ReplicaWatcher {
-  onRenewal(replica: Replica, renewal: Renewal, now: Now): void;
+export interface CoreWatcher {
+  onRenewal(core: NodeCore, renewal: Renewal, now: Now): void;
   onRevocation(lease: string): void;
-  onCancel(replica: Replica, handle: RequestHandle): void;
+  onCancel(core: NodeCore, handle: RequestHandle): void;
   /** Called after each turn, before its responses are sent. */
-  onTurn(replica: Replica): void;
+  onTurn(core: NodeCore): void;
 }
 
-/** The production replica, which also shows its renewals and turns to the checkers. */
-export class WatchedReplica extends Replica {
-  readonly #watcher: ReplicaWatcher;
+/** The production core, which also shows its renewals and turns to the checkers. */
+export class WatchedCore extends NodeCore {
+  readonly #watcher: CoreWatcher;
 
-  constructor(watcher: ReplicaWatcher, ...options: ConstructorParameters<typeof Replica>) {
+  constructor(watcher: CoreWatcher, ...options: ConstructorParameters<typeof NodeCore>) {
     super(...options);
     this.#watcher = watcher;
   }
@@ -60,7 +60,7 @@ export class WatchedReplica extends Replica {
   }
 
   #reportForwarded(message: Extract<PeerMessage, { kind: 'forward' }>, now: Now): void {
-    const partition = this.partitionsForTests[0]?.turn.slices.idOf(message.partition) ?? null;
+    const partition = this.replicasForTests[0]?.nodeContext.slices.idOf(message.partition) ?? null;
     if (partition === null) return;
     for (const bytes of message.commands) {
       const command = decodeCommand(new ByteReader(bytes));

@@ -3,7 +3,7 @@ import { Clocks } from '../timing/clocks.ts';
 import { DiskHealth } from '../timing/disk-health.ts';
 import { Epoch } from '../node-records/epoch.ts';
 import { isRaftGroupMessage, type PeerMessage } from '../messages/peer-message.ts';
-import type { Now, ReplicaOptions, RequestHandle, TimeSlice } from '../replica-api.ts';
+import type { Now, CoreOptions, RequestHandle, TimeSlice } from '../core-api.ts';
 import type { Answer } from '@skerry/api';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import { HistoryConflictRecord } from '../node-records/history-conflict.ts';
@@ -51,11 +51,11 @@ interface DeferredEffect {
  * during a turn (one iteration of the event loop). An effect that must wait for durability is registered with
  * {@link whenDurable}.
  *
- * One instance serves all turns of a node. Each turn ends with a *flush* (`Replica.flush`), which does the queued work
+ * One instance serves all turns of a node. Each turn ends with a *flush* (`NodeCore.flush`), which does the queued work
  * and takes the effects. A *tick* is the periodic timer event, due every `timing.tickMs`.
  */
-export class Turn {
-  readonly options: ReplicaOptions;
+export class NodeContext {
+  readonly options: CoreOptions;
   readonly store: StagedStore;
   /** The hash range of each partition. */
   readonly slices: HashRanges;
@@ -129,7 +129,7 @@ export class Turn {
   /** The last slot whose callbacks have run. */
   #deadlineSlot: number;
 
-  constructor(options: ReplicaOptions, store: StagedStore, now: Now) {
+  constructor(options: CoreOptions, store: StagedStore, now: Now) {
     this.options = options;
     this.store = store;
     this.slices = new HashRanges(options.partitionCount, store);

@@ -15,12 +15,12 @@ export interface Now {
 }
 
 /**
- * Identifies an open client request. The caller of `Replica.request` chooses it, and keeps it unique while the request
+ * Identifies an open client request. The caller of `NodeCore.request` chooses it, and keeps it unique while the request
  * is open.
  */
 export type RequestHandle = number;
 
-/** `more` means that the watcher is still catching up, and that its next page waits for {@link Replica.watchReady}. */
+/** `more` means that the watcher is still catching up, and that its next page waits for {@link NodeCore.watchReady}. */
 export type WatchPage = WatchAnswer & { readonly more?: true };
 
 /** A response to `resolve` or `receipt`. `subject` is the written key, which the server uses for access control. */
@@ -32,7 +32,7 @@ export type NodeAnswer = Exclude<Answer, WatchAnswer> | WatchPage;
 /**
  * The output of a turn. The event loop submits the batch to storage, sends the messages (one frame per peer and turn),
  * and delivers the responses. The node itself holds back every effect that depends on durability, and returns it in a
- * turn after {@link Replica.onDurable}. The event loop therefore only has to submit batches in order, report each one
+ * turn after {@link NodeCore.onDurable}. The event loop therefore only has to submit batches in order, report each one
  * when it is durable, and preserve the order of messages per peer.
  */
 export interface Effects {
@@ -92,7 +92,7 @@ export interface DirectoryEntry {
   readonly replica: ReplicaId | null;
 }
 
-export interface ReplicaOptions {
+export interface CoreOptions {
   readonly node: NodeId;
   readonly region: RegionId;
   readonly replica: ReplicaId;
@@ -144,11 +144,11 @@ export interface ReplicaOptions {
    */
   readonly isPurgeable: (key: string) => boolean;
   readonly random: Random;
-  readonly timing: ReplicaTiming;
-  readonly limits: ReplicaLimits;
+  readonly timing: NodeTiming;
+  readonly limits: NodeLimits;
 }
 
-export interface ReplicaTiming {
+export interface NodeTiming {
   readonly tickMs: number;
   readonly heartbeatTicks: number;
   readonly electionTicksMin: number;
@@ -183,7 +183,7 @@ export interface ReplicaTiming {
   readonly replaceAfterMs: number;
 }
 
-export interface ReplicaLimits {
+export interface NodeLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
   readonly txnOperationsMax: number;
@@ -229,7 +229,7 @@ export interface ReplicaLimits {
   readonly splitAboveWritesPerSecond: number;
 }
 
-export const defaultTiming: ReplicaTiming = {
+export const defaultTiming: NodeTiming = {
   tickMs: 10,
   heartbeatTicks: 5,
   electionTicksMin: 20,
@@ -249,7 +249,7 @@ export const defaultTiming: ReplicaTiming = {
   replaceAfterMs: 300_000,
 };
 
-export const defaultLimits: ReplicaLimits = {
+export const defaultLimits: NodeLimits = {
   keyBytesMax: 1_024,
   valueBytesMax: 512 * 1_024,
   txnOperationsMax: 512,
