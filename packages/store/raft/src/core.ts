@@ -61,8 +61,8 @@ export class RaftCore {
   electionTimeoutTicks: number;
   /** Ticks since a leader sent a heartbeat, a quiet follower received one, or a waking follower asked for one. */
   heartbeatElapsed = 0;
-  /** See `quiet.ts`. A follower is `waking` from the end of the quiet until the next heartbeat. A node without a leader is awake. */
-  pace: 'awake' | 'quiet' | 'waking' = 'awake';
+  /** See `quiet.ts`. A follower is `waking` from the end of the quiet until the next heartbeat. A node without a leader has the ordinary pace. */
+  pace: 'ordinary' | 'quiet' | 'waking' = 'ordinary';
   /** True if the transport reported a broken connection to the leader, and no leader has been heard from since. */
   leaderSuspected = false;
   /** The number of campaigns that this node has started since it last knew a leader or granted a vote. */

@@ -39,7 +39,7 @@ export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null
   }
   if (core.leader !== leader || core.role === 'leader') failReads(core);
   core.role = 'follower';
-  core.pace = 'awake';
+  core.pace = 'ordinary';
   core.leader = leader;
   core.peers.clear();
   core.replicationDue = false;
@@ -300,7 +300,7 @@ function countPreVotes(core: RaftCore): void {
 function leaveLeader(core: RaftCore): void {
   failReads(core);
   core.leader = null;
-  core.pace = 'awake';
+  core.pace = 'ordinary';
   core.preVotes.clear();
 }
 

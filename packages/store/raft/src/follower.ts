@@ -62,7 +62,7 @@ export function handleHeartbeat(core: RaftCore, message: HeartbeatMessage): void
     core.outdatedBy = message.from;
     return;
   }
-  core.pace = message.isQuiet === true ? 'quiet' : 'awake';
+  core.pace = message.isQuiet === true ? 'quiet' : 'ordinary';
   core.heartbeatElapsed = 0;
   core.log.commitTo(message.commit);
   core.send({ kind: 'heartbeatResponse', from: core.id, to: message.from, term: core.term, round: message.round });

@@ -17,7 +17,7 @@ const lateShareMax = 1 / 2;
 
 /** Makes a leader announce the quiet heartbeat. It has no effect while the group needs the ordinary one. */
 export function beginQuiet(core: RaftCore): void {
-  if (core.pace !== 'awake' || !core.quorumActive || core.transferee !== null) return;
+  if (core.pace !== 'ordinary' || !core.quorumActive || core.transferee !== null) return;
   core.pace = 'quiet';
   core.round++;
   broadcastHeartbeat(core);
@@ -27,7 +27,7 @@ export function beginQuiet(core: RaftCore): void {
 export function wake(core: RaftCore): void {
   if (core.pace !== 'quiet') return;
   if (core.role === 'leader') {
-    core.pace = 'awake';
+    core.pace = 'ordinary';
     return broadcastHeartbeat(core);
   }
   core.pace = 'waking';
@@ -42,7 +42,7 @@ function askToWake(core: RaftCore): void {
     if (to !== core.id) core.send({ kind: 'wake', from: core.id, to, term: core.term });
 }
 
-/** Advances the timers of a follower that is not awake. Returns true if its election timer is suspended. */
+/** Advances the timers of a follower that is quiet or waking. Returns true if its election timer is suspended. */
 export function tickQuietFollower(core: RaftCore): boolean {
   core.heartbeatElapsed++;
   if (core.pace === 'waking') {

@@ -11,7 +11,7 @@ import { appendAsLeader, maybeCommit, peerUnreachable, snapshotReported } from '
 import { countElectionWrite } from './slow-election.ts';
 import { statusOf } from './status.ts';
 import { step } from './step.ts';
-import { restTicks, tick } from './tick.ts';
+import { idleTicks, tick } from './tick.ts';
 import { beginTransfer, standDown } from './transfer.ts';
 import type {
   ConfigChange,
@@ -71,8 +71,8 @@ export class Raft {
    * Returns how many ticks an idle caller may batch: unless another event occurs, only the last of them can have an
    * effect. Returns 0 if the caller must tick at the normal rate.
    */
-  restTicks(): number {
-    return restTicks(this.#core);
+  idleTicks(): number {
+    return idleTicks(this.#core);
   }
 
   /**

@@ -16,7 +16,7 @@ export function tick(core: RaftCore): void {
 }
 
 function tickElection(core: RaftCore): void {
-  if (core.pace !== 'awake' && tickQuietFollower(core)) return;
+  if (core.pace !== 'ordinary' && tickQuietFollower(core)) return;
   if (awaitsSlowElection(core)) return;
   core.electionElapsed += core.tickWeight;
   if (core.electionElapsed < core.electionTimeoutTicks) return;
@@ -50,7 +50,7 @@ function tickLeader(core: RaftCore): void {
  * effect. The caller must deliver the elapsed ticks before any other event. Returns 0 if it must tick at the normal
  * rate.
  */
-export function restTicks(core: RaftCore): number {
+export function idleTicks(core: RaftCore): number {
   const { heartbeatTicks } = core.settings;
   // After two heartbeat intervals without contact, the node stops batching ticks. An election may follow, and the exact
   // moment at which each timer expires decides the winner.
@@ -68,6 +68,6 @@ export function restTicks(core: RaftCore): number {
     );
   }
   if (core.role !== 'follower' || core.leader === null || core.leaderSuspected) return 0;
-  if (core.pace !== 'awake') return core.pace === 'quiet' ? ticksToLateHeartbeat(core) : 0;
+  if (core.pace !== 'ordinary') return core.pace === 'quiet' ? ticksToLateHeartbeat(core) : 0;
   return Math.max(0, Math.floor(Math.min(silentTicksMax, core.electionTimeoutTicks) - core.electionElapsed));
 }

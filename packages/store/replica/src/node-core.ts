@@ -89,7 +89,7 @@ export class NodeCore {
   #fullnessChanges = 0;
   /** True if the state of partition 0 includes the region's first entry. */
   #isFounded: boolean;
-  /** The generation of partition 0's history setting for which the other partitions were last woken. */
+  /** The generation of partition 0's history setting for which the other partitions were last scheduled. */
   #historyGeneration = 0;
   readonly #saveSchedule: SaveSchedule;
 
@@ -238,7 +238,7 @@ export class NodeCore {
         if (batch.regionsChanged && replica.id === 0) this.#regions.changed();
         if (replica.id === 0) {
           this.#recordFounding(replica);
-          this.#wakeOnHistoryChange();
+          this.#scheduleOnHistoryChange();
           this.#upgrade.applied();
         }
         this.#regions.applied();
@@ -301,9 +301,9 @@ export class NodeCore {
     this.#nodeContext.epoch.onRegionFounded(header.origin);
   }
 
-  #wakeOnHistoryChange(): void {
+  #scheduleOnHistoryChange(): void {
     const { generation } = this.#host.regionState.history;
-    if (generation !== this.#historyGeneration) this.#nodeContext.schedule.keepAllAwake();
+    if (generation !== this.#historyGeneration) this.#nodeContext.schedule.keepAllBusy();
     this.#historyGeneration = generation;
   }
 
@@ -390,7 +390,7 @@ export class NodeCore {
       case 'slowDisk':
         return this.#nodeContext.disks.recordSlowPeer(from, message.syncMs);
       case 'outOfService':
-        this.#nodeContext.schedule.keepAllAwake();
+        this.#nodeContext.schedule.keepAllBusy();
         return this.#nodeContext.outOfService.record(from, message.replicas);
       case 'receivingFrom':
         return this.#nodeContext.routes.recordData(message.region);
@@ -475,7 +475,7 @@ export class NodeCore {
     this.#restoreWait.peerUp(node);
     this.#upgrade.sendLineage(node);
     this.#nodeContext.send(node, { kind: 'peerState', storageFull: this.#nodeContext.storageFull });
-    this.#nodeContext.schedule.keepAllAwake();
+    this.#nodeContext.schedule.keepAllBusy();
     for (const replica of this.#replicas) replica.peerUp(node);
     if (!this.#nodeContext.outOfService.isEmpty) this.#onServiceChanged();
     this.#places.peerUp();
@@ -498,7 +498,7 @@ export class NodeCore {
     this.#nodeContext.versions.peerDown(node);
     this.#nodeContext.roundTrips.peerDown(node);
     this.#nodeContext.disks.peerDown(node);
-    this.#nodeContext.schedule.keepAllAwake();
+    this.#nodeContext.schedule.keepAllBusy();
     for (const replica of this.#replicas) replica.peerDown(node, wasClosedByPeer);
     this.#router.subRequests.peerDown(node);
   }
@@ -540,14 +540,14 @@ export class NodeCore {
 
   regionUp(region: RegionId, now: Now): void {
     this.#nodeContext.now = now;
-    this.#nodeContext.schedule.keepAllAwake();
+    this.#nodeContext.schedule.keepAllBusy();
     this.#nodeContext.routes.setConnected(region, true);
     for (const { links } of this.#replicas) links.regionUp(region);
   }
 
   regionDown(region: RegionId, now: Now): void {
     this.#nodeContext.now = now;
-    this.#nodeContext.schedule.keepAllAwake();
+    this.#nodeContext.schedule.keepAllBusy();
     this.#nodeContext.routes.setConnected(region, false);
     for (const { links } of this.#replicas) links.regionDown(region);
   }
@@ -585,16 +585,16 @@ export class NodeCore {
     return this.#replicas;
   }
 
-  /** Tests call this after a flush. It fails if code gave a partition work without waking it. */
-  assertNoMissedWakeUp(): void {
+  /** Tests call this after a flush. It fails if code gave a replica work without marking it busy. */
+  assertWorkIsScheduled(): void {
     const { schedule, slices, options } = this.#nodeContext;
-    for (const { id, hasWork: isBusy } of this.#replicas)
-      if (isBusy && slices.has(id))
-        assert(schedule.isAwake(id), 'a partition with work is awake', { node: options.node, partition: id });
+    for (const { id, hasWork } of this.#replicas)
+      if (hasWork && slices.has(id))
+        assert(schedule.isBusy(id), 'a replica with work is marked busy', { node: options.node, partition: id });
   }
 
   /**
-   * The number of ticks for which the node can stay idle if no event arrives, or 0 if it has work. The caller may sleep
+   * The number of ticks for which the node can stay idle if no event arrives, or 0 if it has work. The caller may wait
    * that long and then deliver all ticks in one `tick(now, count)`. If an event arrives earlier, the caller first
    * delivers the ticks that have elapsed. Periodic work without a timer of its own is delayed by up to one heartbeat
    * interval, which is half a second if the node {@link isQuiet}.
@@ -625,7 +625,7 @@ export class NodeCore {
   readonly #idleTicksOf = (id: PartitionId): number => {
     const replica = this.#replicas[id] as Replica;
     const ticks = replica.idleTicks();
-    return ticks === 0 && this.#places.isDormant(replica) ? Number.POSITIVE_INFINITY : ticks;
+    return ticks === 0 && this.#places.isPlaceholder(replica) ? Number.POSITIVE_INFINITY : ticks;
   };
 
   /**

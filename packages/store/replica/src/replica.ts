@@ -196,7 +196,7 @@ export class Replica implements OfflineContext {
   }
 
   driveRaft(): Raft {
-    this.nodeContext.schedule.touch(this.id);
+    this.nodeContext.schedule.markRaftDriven(this.id);
     return this.raft as Raft;
   }
 
@@ -233,13 +233,13 @@ export class Replica implements OfflineContext {
    */
   linearize(read: WaitingRead): void {
     this.#reads.add(read);
-    this.nodeContext.schedule.wake(this.id);
+    this.nodeContext.schedule.markBusy(this.id);
   }
 
   receive(from: NodeId, message: PartitionMessage): void {
-    // These messages are mostly heartbeats, so Raft's output and the links wake the partition only when necessary.
+    // These messages are mostly heartbeats, so Raft's output and the links mark the replica busy only when necessary.
     if (message.kind !== 'raft' && message.kind !== 'raftOf' && message.kind !== 'relay')
-      this.nodeContext.schedule.wake(this.id);
+      this.nodeContext.schedule.markBusy(this.id);
     switch (message.kind) {
       case 'raft':
       // A Raft message that also carries the sender's membership generation (see `ReplicaRemoval`).
@@ -376,8 +376,8 @@ export class Replica implements OfflineContext {
 
   /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
   idleTicks(): number {
-    if (this.nodeContext.schedule.isAwake(this.id) && this.hasWork) return 0;
-    const ticks = this.#raft.restTicks();
+    if (this.nodeContext.schedule.isBusy(this.id) && this.hasWork) return 0;
+    const ticks = this.#raft.idleTicks();
     return this.quiet.isQuiet ? Math.min(ticks, this.quiet.ticksToTimer) : ticks;
   }
 
@@ -404,7 +404,7 @@ export class Replica implements OfflineContext {
   setOutOfService(reason: OutOfService | null): void {
     this.outOfService = reason;
     if (reason?.kind === 'diverged') this.#snapshotSender.abortAll();
-    this.nodeContext.schedule.keepAwake(this.id);
+    this.nodeContext.schedule.keepBusy(this.id);
     this.#setLeader(this.raft.status().leader);
     this.#events.onServiceChanged(this);
     this.#standBy.review();
@@ -413,11 +413,11 @@ export class Replica implements OfflineContext {
   /** Performs the work that the events of this turn have caused. */
   flush(): void {
     const { schedule, now, options } = this.nodeContext;
-    if (schedule.isKeptAwake(this.id)) this.quiet.wake();
+    if (schedule.isKeptBusy(this.id)) this.quiet.wake();
     this.quiet.review();
-    // Heartbeats and their responses need only this step. Any other output of Raft wakes the partition.
-    if (!schedule.isAwake(this.id)) this.#takeOutput();
-    if (schedule.isAwake(this.id)) this.#flushComponents();
+    // Heartbeats and their responses need only this step. Any other output of Raft marks the replica busy.
+    if (!schedule.isBusy(this.id)) this.#takeOutput();
+    if (schedule.isBusy(this.id)) this.#flushComponents();
     if (!this.isLeader) return;
     const ticksToQuietHeartbeat = ticksToMultiple(quietHeartbeatMs, now.monoMs, options.timing.tickMs);
     this.#raft.heartbeatWithin(schedule.ticksToHeartbeat, ticksToQuietHeartbeat);
@@ -462,7 +462,7 @@ export class Replica implements OfflineContext {
   }
 
   onDurable(effect: AfterDisk): void {
-    this.nodeContext.schedule.wake(this.id);
+    this.nodeContext.schedule.markBusy(this.id);
     runAfterDisk(this, effect);
     if (effect.kind === 'packWritten') for (const { write } of effect.writes) this.#events.onLocalChange(write.key);
   }
@@ -497,8 +497,8 @@ export class Replica implements OfflineContext {
   #processOutput(output: Output): void {
     const { schedule } = this.nodeContext;
     const isChange = output.persist !== null || output.committed.length > 0 || output.config !== null;
-    if (output.soft !== null) schedule.keepAwake(this.id);
-    else if (isChange || output.readStates.length > 0) schedule.wake(this.id);
+    if (output.soft !== null) schedule.keepBusy(this.id);
+    else if (isChange || output.readStates.length > 0) schedule.markBusy(this.id);
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
       if (snapshot !== null) this.#installSnapshot(snapshot, { keepsLog: false });
@@ -547,7 +547,7 @@ export class Replica implements OfflineContext {
     if (!this.#committed.apply((entry, config) => this.#applyOrHalt(entry, config))) return false;
     // Renewals leave `changedIndex` alone.
     if (this.isLeader && this.state.changedIndex !== changedIndex) {
-      this.nodeContext.schedule.keepAwake(this.id);
+      this.nodeContext.schedule.keepBusy(this.id);
       this.quiet.wake();
     }
     this.driveRaft().applied(logIndex(this.#committed.takenIndex));
@@ -703,7 +703,7 @@ export class Replica implements OfflineContext {
    */
   leave(leader: NodeId | null): void {
     if (this.pending.count + this.writes.waitingCount + this.#snapshotSender.activeCount > 0) return;
-    this.nodeContext.schedule.wake(this.id);
+    this.nodeContext.schedule.markBusy(this.id);
     if (this.receiver.clearStaging()) this.removal.requestRemoval(leader);
   }
 

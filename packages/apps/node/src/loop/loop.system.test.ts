@@ -119,7 +119,7 @@ test('an idle tick causes one flush and schedules no further turn', async () => 
 
 test('an idle node responds to a peer immediately, unless it has just written', async () => {
   const { core, loop } = setUp({ tickMs: 2 });
-  core.rest = 1_000_000;
+  core.idleTicksAhead = 1_000_000;
   loop.start();
   await until('the rest', () => core.ticks >= 3);
   await turn();

@@ -101,7 +101,7 @@ export class TurnLoop {
       tickMs: options.tickMs,
       onDue: () => this.#tick(),
       // A quiet node's work, such as the sync of renewals, ends too soon to be worth regular ticks.
-      restTicks: () => this.#core.idleTicks() || (this.#core.isQuiet ? 1 : 0),
+      idleTicks: () => this.#core.idleTicks() || (this.#core.isQuiet ? 1 : 0),
     });
   }
 

@@ -9,9 +9,9 @@ beforeEach(() =>
 );
 afterEach(() => vi.useRealTimers());
 
-/** Simulates the turn loop that owns a ticker. `owner.rest` is the value that `restTicks` returns. */
+/** Simulates the turn loop that owns a ticker. `owner.idleTicks` is the value that `idleTicks` returns. */
 function setUp() {
-  const owner = { rest: 0, wakeUps: 0, ticks: 0, log: [] as number[] };
+  const owner = { idleTicks: 0, wakeUps: 0, ticks: 0, log: [] as number[] };
   const take = (byTimer: boolean): void => {
     const count = ticker.take(performance.now(), byTimer);
     if (byTimer) owner.wakeUps++;
@@ -19,7 +19,12 @@ function setUp() {
     if (count > 0) owner.log.push(count);
     ticker.scheduleNext(performance.now(), count > 0);
   };
-  const ticker = new Ticker({ runtime: systemRuntime, tickMs, onDue: () => take(true), restTicks: () => owner.rest });
+  const ticker = new Ticker({
+    runtime: systemRuntime,
+    tickMs,
+    onDue: () => take(true),
+    idleTicks: () => owner.idleTicks,
+  });
   ticker.start();
   /** Simulates an event other than the timer. */
   const event = (): void => take(false);
@@ -34,7 +39,7 @@ test('a busy node wakes up for every tick', () => {
 
 test('an idle node wakes up only for ticks that may have work, and counts the skipped ticks', () => {
   const { owner, ticker } = setUp();
-  owner.rest = 5;
+  owner.idleTicks = 5;
   vi.advanceTimersByTime(30);
   expect([owner.ticks, ticker.isIdle]).toEqual([3, true]);
   vi.advanceTimersByTime(1_000);
@@ -43,18 +48,18 @@ test('an idle node wakes up only for ticks that may have work, and counts the sk
 
 test('a single tick with work to do postpones the switch to idle mode', () => {
   const { owner, ticker } = setUp();
-  owner.rest = 5;
+  owner.idleTicks = 5;
   vi.advanceTimersByTime(20);
-  owner.rest = 0;
+  owner.idleTicks = 0;
   vi.advanceTimersByTime(10);
-  owner.rest = 5;
+  owner.idleTicks = 5;
   vi.advanceTimersByTime(20);
   expect(ticker.isIdle).toBe(false);
 });
 
 test('an event in idle mode first counts the elapsed ticks, and then restarts the sleep', () => {
   const { owner, event } = setUp();
-  owner.rest = 10;
+  owner.idleTicks = 10;
   vi.advanceTimersByTime(30);
   owner.log = [];
   vi.advanceTimersByTime(57);
@@ -70,9 +75,9 @@ test('an event in idle mode first counts the elapsed ticks, and then restarts th
 
 test('work that arrives in idle mode restores regular ticks immediately', () => {
   const { owner, ticker, event } = setUp();
-  owner.rest = 10;
+  owner.idleTicks = 10;
   vi.advanceTimersByTime(120);
-  owner.rest = 0;
+  owner.idleTicks = 0;
   event();
   expect(ticker.isIdle).toBe(false);
   const before = owner.ticks;
@@ -82,7 +87,7 @@ test('work that arrives in idle mode restores regular ticks immediately', () => 
 
 test('after a pause of the process, the ticker makes up at most the ticks of one planned sleep', () => {
   const { owner, event } = setUp();
-  owner.rest = 5;
+  owner.idleTicks = 5;
   vi.advanceTimersByTime(100);
   owner.log = [];
   const now = performance.now();
@@ -95,7 +100,7 @@ test('after a pause of the process, the ticker makes up at most the ticks of one
 
 test('a stopped ticker delivers no ticks', () => {
   const { owner, ticker, event } = setUp();
-  owner.rest = 5;
+  owner.idleTicks = 5;
   vi.advanceTimersByTime(200);
   ticker.stop();
   const before = owner.ticks;
@@ -106,7 +111,7 @@ test('a stopped ticker delivers no ticks', () => {
 
 test('events that postpone a long sleep rarely replace its timer, and cause no wake-up', () => {
   const { owner, event } = setUp();
-  owner.rest = 30;
+  owner.idleTicks = 30;
   vi.advanceTimersByTime(30);
   // A spy would be restored again by a later file in this process, and leave it with the fake timer.
   const fake = setTimeout;
@@ -123,7 +128,7 @@ test('events that postpone a long sleep rarely replace its timer, and cause no w
 
 test('the timer of a quiet follower never fires between its heartbeats', () => {
   const { owner, event } = setUp();
-  owner.rest = 75;
+  owner.idleTicks = 75;
   vi.advanceTimersByTime(30);
   for (let heartbeat = 0; heartbeat < 20; heartbeat++) {
     vi.advanceTimersByTime(500);

@@ -1,7 +1,7 @@
 import type { CancelTimer, NodeRuntime } from '../runtime/runtime.ts';
 
 /**
- * The node starts to rest after about this many consecutive idle ticks. Switching timers for shorter pauses is not
+ * The node stops its regular ticks after about this many without work. Switching timers for shorter pauses is not
  * worth the cost.
  */
 const idleTicksMin = 3;
@@ -9,16 +9,16 @@ const idleTicksMin = 3;
  * A postponed timer is replaced only once it is due within this many ticks, which is more than the heartbeat interval.
  */
 const spareTicks = 7;
-/** Only a quiet node rests this long. Its next heartbeat comes too late to replace a postponed timer. */
+/** Only a quiet node is idle this long. Its next heartbeat comes too late to replace a postponed timer. */
 const quietTicksMin = 40;
 /** Node.js timers may fire early by this much. */
 const earlyMsMax = 1;
 
 /**
- * Generates a node's ticks. A busy node gets one every `tickMs`. An idle node *rests*: it wakes up only for a tick that
- * may have an effect, because waking up 100 times a second would cost more CPU than all its other work. The ticks that
- * elapsed during a rest are delivered before the next event, so tick counts are always current when they are used.
- * After a process pause, missed ticks beyond the planned rest are dropped, so that a pause does not by itself trigger
+ * Generates a node's ticks. A busy node gets one every `tickMs`. An idle node sets a timer only for a tick that
+ * may have an effect, because running 100 times a second would cost more CPU than all its other work. The ticks that
+ * elapsed meanwhile are delivered before the next event, so tick counts are always current when they are used.
+ * After a process pause, missed ticks beyond the planned idle time are dropped, so that a pause does not by itself trigger
  * an election timeout on this node.
  */
 export class Ticker {
@@ -27,28 +27,28 @@ export class Ticker {
   readonly #onDue: () => void;
   readonly #idleTicksAhead: () => number;
   #cancelTimer: CancelTimer | null = null;
-  /** The monotonic time up to which ticks were delivered, or null if the node is not resting. */
+  /** The monotonic time up to which ticks were delivered, or null if the node is busy. */
   #tickedMs: number | null = null;
-  /** The length of the current rest, in ticks. */
+  /** The length of the current idle time, in ticks. */
   #plannedTicks = 1;
-  /** When the timer of the current rest is due. Null if there is no such timer, or it has fired. */
+  /** When the timer of an idle node is due. Null if there is no such timer, or it has fired. */
   #dueMs: number | null = null;
   #idleStreak = 0;
 
   /**
-   * `restTicks` returns the number of ticks until the first one that may have an effect, or 0 if the node is busy.
+   * `idleTicks` returns the number of ticks until the first one that may have an effect, or 0 if the node is busy.
    * `onDue` is called when the timer fires, and must call {@link take}.
    */
   constructor({
     runtime,
     tickMs,
     onDue,
-    restTicks: idleTicks,
+    idleTicks,
   }: {
     readonly runtime: NodeRuntime;
     readonly tickMs: number;
     readonly onDue: () => void;
-    readonly restTicks: () => number;
+    readonly idleTicks: () => number;
   }) {
     this.#runtime = runtime;
     this.#tickMs = tickMs;
@@ -86,7 +86,7 @@ export class Ticker {
     return count;
   }
 
-  /** Schedules the next wake-up after a flush. `ticked` is true if that turn included a tick. */
+  /** Schedules the next tick after a flush. `ticked` is true if that turn included a tick. */
   scheduleNext(nowMs: number, ticked: boolean): void {
     if (this.#cancelTimer === null || (this.#tickedMs === null && !ticked)) return;
     const ticks = this.#idleTicksAhead();

@@ -47,7 +47,7 @@ export type FakeEvent =
 export class FakeCore implements NodeCoreLike {
   readonly events: FakeEvent[] = [];
   ticks = 0;
-  rest = 0;
+  idleTicksAhead = 0;
   flushes = 0;
   /** The result of `request`. */
   needsFlush = true;
@@ -205,7 +205,7 @@ export class FakeCore implements NodeCoreLike {
   observeAt(): void {}
 
   idleTicks(): number {
-    return this.rest;
+    return this.idleTicksAhead;
   }
 
   tick(_now: Now, count = 1): void {

@@ -147,10 +147,10 @@ export class RandomNetwork {
   #tick(node: TestNode): void {
     this.#run(node);
     if (node.raft.isQuiet) this.events.quietTicks++;
-    const rest = node.raft.restTicks();
+    const idleTicks = node.raft.idleTicks();
     node.raft.tick();
-    if (rest > 1 && node.raft.takeOutput() !== null)
-      throw new Error(`${node.id} was to rest for ${rest} ticks, and the first came to something`);
+    if (idleTicks > 1 && node.raft.takeOutput() !== null)
+      throw new Error(`${node.id} was to be idle for ${idleTicks} ticks, and the first came to something`);
   }
 
   /** Advances the simulation by one tick: the node clocks (which drift), the disk writes and the message delivery. */

@@ -42,7 +42,7 @@ export class Upgrade {
   #lastAnnounceMs = Number.NEGATIVE_INFINITY;
   #changeCount = 0;
   #lastRejections = '';
-  /** The cluster version of partition 0 for which the other partitions were last woken. */
+  /** The cluster version of partition 0 for which the other partitions were last scheduled. */
   #committed: ClusterVersion | null = null;
 
   constructor(nodeContext: NodeContext, parts: UpgradeParts) {
@@ -76,7 +76,7 @@ export class Upgrade {
   /** Partition 0 has applied an entry or a snapshot. */
   applied(): void {
     const { clusterVersion } = this.#partitionZero.state.header;
-    if (clusterVersion !== this.#committed) this.#nodeContext.schedule.keepAllAwake();
+    if (clusterVersion !== this.#committed) this.#nodeContext.schedule.keepAllBusy();
     this.#committed = clusterVersion;
   }
 
@@ -100,7 +100,7 @@ export class Upgrade {
     if (isChanged || !isAtLeast(versions.cluster, versions.lineage ?? unversionedRelease))
       for (const node of connected) this.sendLineage(node);
     if (!isLaterVersion(versions.cluster, state.header.clusterVersion) || leader === null) return;
-    if (isLeader) schedule.keepAwake(id);
+    if (isLeader) schedule.keepBusy(id);
     else this.#nodeContext.send(leader, { kind: 'announcement', fields: { clusterVersion: versions.cluster } });
   }
 

@@ -61,7 +61,7 @@ export class DiskFailover {
   #append(stall: number, stalledMs: number): number {
     const { lastIndex } = this.#replica.raft.status();
     const last = this.#appended;
-    // Storing a probe stalls a slow disk again. An idle region would never come to rest if that caused the next probe.
+    // Storing a probe stalls a slow disk again. If that caused the next probe, a region without writes would probe forever.
     const isEcho = last?.index === lastIndex && last.stall !== stall && stalledMs < 2 * last.stalledMs;
     if (!isEcho && this.#replica.driveRaft().proposeNoop().ok)
       this.#appended = { index: lastIndex + 1, stall, stalledMs };

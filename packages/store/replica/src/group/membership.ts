@@ -75,7 +75,7 @@ export class Membership {
   setDesired(wanted: readonly MemberRecord[], desiredVoters: readonly NodeId[] | null = null): void {
     this.#desiredMembers = wanted;
     this.#desiredVoters = desiredVoters;
-    this.#replica.nodeContext.schedule.keepAwake(this.#replica.id);
+    this.#replica.nodeContext.schedule.keepBusy(this.#replica.id);
   }
 
   /** True while {@link replaceRemovedLeader} waits for this member's turn. */

@@ -107,6 +107,6 @@ export class PartitionSplit {
     this.#copy?.stop();
     this.#copy = null;
     this.#sweep = new MovedKeySweep(this.#replica.state);
-    this.#replica.nodeContext.schedule.wake(this.#replica.id);
+    this.#replica.nodeContext.schedule.markBusy(this.#replica.id);
   }
 }

@@ -6,7 +6,7 @@ import type { ReplicaContext } from './replica-context.ts';
 
 /** A partition falls quiet after this long without activity. */
 const quietAfterMs = 1_000;
-/** A partition is awake from this long before a lease or a key expires, so that a frozen leader is replaced in time. */
+/** A partition is not quiet for this long before a lease or a key expires, so that a frozen leader is replaced in time. */
 const expiryLeadMs = 2_000;
 
 interface QuietHost extends ReplicaContext {
@@ -19,7 +19,7 @@ interface QuietHost extends ReplicaContext {
 }
 
 /**
- * Decides when a partition is *quiet*: its Raft group then exchanges slow heartbeats, and its nodes sleep between them.
+ * Decides when a partition is *quiet*: its Raft group then exchanges slow heartbeats, and its nodes are idle between them.
  * Every request and all background work count as activity, except for renewals and watches. The leader does not see all
  * activity, such as local reads, so a follower that is still active declines the quiet by waking the group again.
  */
@@ -39,7 +39,7 @@ export class Quiet {
   }
 
   /** The time since the replica was last quiet. Only a silence within this time says anything about the leader. */
-  get awakeMs(): number {
+  get msSinceQuiet(): number {
     return this.#wasQuiet || this.isQuiet ? 0 : this.#replica.nodeContext.now.monoMs - this.#wokeMs;
   }
 
@@ -68,7 +68,7 @@ export class Quiet {
     if (this.isQuiet && (this.#isActive || this.#renewalOverdueInMs <= 0)) this.#replica.driveRaft().wake();
     if (this.#wasQuiet && !this.isQuiet) {
       this.#wokeMs = nodeContext.now.monoMs;
-      // On a follower, this would make the members keep each other awake.
+      // On a follower, this would make the members wake each other forever.
       if (isLeader) this.#activeMs = this.#wokeMs;
     }
     this.#wasQuiet = this.isQuiet;
@@ -81,7 +81,7 @@ export class Quiet {
     return (writes.oldestRenewalMs ?? Infinity) + electionTicksMax * tickMs - nodeContext.now.monoMs;
   }
 
-  /** The ticks until a quiet replica has a timer due that an awake one would check with its heartbeats. */
+  /** The ticks until a quiet replica has a timer due that it would otherwise check with its ordinary heartbeats. */
   get ticksToTimer(): number {
     const { isLeader, links, nodeContext } = this.#replica;
     const renewalTicks = Math.max(1, Math.ceil(this.#renewalOverdueInMs / nodeContext.options.timing.tickMs));

@@ -63,7 +63,7 @@ export class SnapshotSender {
     const { keys, meta } = found;
     this.#prefix = keys.from;
     this.#events.onProgress(to, meta.index);
-    this.#nodeContext.schedule.wake(this.#partition);
+    this.#nodeContext.schedule.markBusy(this.#partition);
     this.#transfers.set(to, {
       id: this.#nextId++,
       term,

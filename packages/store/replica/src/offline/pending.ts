@@ -332,7 +332,7 @@ export class PendingWrites {
     const heldSinceMs = this.#nodeContext.now.monoMs;
     const held = new HeldWrite(pending, { pack, start, end: writer.length, durable: false, heldSinceMs });
     writes.push(held);
-    this.#nodeContext.schedule.wake(this.#partition);
+    this.#nodeContext.schedule.markBusy(this.#partition);
     this.#index(held);
     return held;
   }

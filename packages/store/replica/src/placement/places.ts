@@ -146,8 +146,8 @@ export class Places {
     return hasLiveLeader && this.#replicas[partition]?.hasState === true;
   }
 
-  /** True if the partition needs no work, because this node has no data of it and is not assigned a replica. */
-  isDormant(replica: Replica): boolean {
+  /** True if the replica needs no ticks, because this node has no data of the partition and is not assigned to it. */
+  isPlaceholder(replica: Replica): boolean {
     const { slices, options } = this.#nodeContext;
     if (!slices.has(replica.id)) return true;
     if (this.isHosted(replica.id) || replica.hasState) return false;

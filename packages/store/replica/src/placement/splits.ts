@@ -72,7 +72,7 @@ export class Splits {
   flush(): void {
     const { schedule } = this.#nodeContext;
     for (const id of schedule.active) {
-      if (!schedule.isAwake(id)) continue;
+      if (!schedule.isBusy(id)) continue;
       const parent = this.#parts.replicas[id] as Replica;
       const { split } = parent;
       if (!split.isDue) continue;

@@ -208,7 +208,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       overwritten,
     );
     sendingState.add(this);
-    this.#host.wake(this);
+    this.#host.schedule(this);
     return this.state;
   }
 

@@ -56,7 +56,7 @@ export function whenReadable(
 export function whenWithoutQuorum(replica: Replica, startedMs: number, wait: Wait): void {
   const { nodeContext, staleness, quiet } = replica;
   const leftMs = (): number =>
-    noQuorumAfterMs - Math.min(quiet.awakeMs, staleness.ms ?? nodeContext.now.monoMs - startedMs);
+    noQuorumAfterMs - Math.min(quiet.msSinceQuiet, staleness.ms ?? nodeContext.now.monoMs - startedMs);
   const check = (): void => {
     if (!wait.isOpen()) return;
     if (leftMs() <= 0) wait.run();

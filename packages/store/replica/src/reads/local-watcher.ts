@@ -61,7 +61,7 @@ export class LocalWatcher extends FeedWatcher {
   touch(key: string): void {
     if (!this.#covers(key)) return;
     this.#touched.add(key);
-    this.#host.wake(this);
+    this.#host.schedule(this);
   }
 
   /** A committed change of the key was applied, which the watcher skips if its cursor is ahead of this node. */

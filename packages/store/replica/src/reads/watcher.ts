@@ -60,7 +60,7 @@ export interface WatchHost {
   /** The watchers that are partway through building a replayed page. They add and remove themselves. */
   readonly replaying: Set<Watcher<unknown>>;
   /** The watcher has something to send. */
-  wake(watcher: Watcher<unknown>): void;
+  schedule(watcher: Watcher<unknown>): void;
   /** Ends the watch with a last response. */
   end(watcher: Watcher<unknown>, answer: Answer): void;
 }

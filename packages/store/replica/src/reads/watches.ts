@@ -102,7 +102,7 @@ export class Watches {
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
       replaying: new Set(),
-      wake: (watcher) => this.#wake(watcher),
+      schedule: (watcher) => this.#schedule(watcher),
       end: (watcher, answer) => this.#end(watcher, answer),
     };
   }
@@ -140,7 +140,7 @@ export class Watches {
     this.#feedWatchers.add(watcher, watcher);
     if (whole !== undefined && whole.seen.length > 0) this.#awaitingFinal.add(watcher);
     watcher.startProgress();
-    this.#wake(watcher);
+    this.#schedule(watcher);
     return true;
   }
 
@@ -151,7 +151,7 @@ export class Watches {
     this.#byHandle.set(handle, watcher);
     this.#revisionWatchers.add(operation, watcher);
     if (operation.progressEveryMs !== undefined) this.#periodic.add(watcher);
-    this.#wake(watcher);
+    this.#schedule(watcher);
   }
 
   stop(handle: RequestHandle): void {
@@ -180,7 +180,7 @@ export class Watches {
     if (watcher === undefined) return;
     watcher.isWaiting = false;
     this.#backedUp.delete(watcher);
-    if (watcher.hasWork) this.#wake(watcher);
+    if (watcher.hasWork) this.#schedule(watcher);
   }
 
   /** A watcher of revisions sends a progress page once it has sent all that this node has applied. */
@@ -188,7 +188,7 @@ export class Watches {
     const watcher = this.#byHandle.get(handle);
     if (!(watcher instanceof RevisionWatcher)) return;
     watcher.isProgressDue = true;
-    this.#wake(watcher);
+    this.#schedule(watcher);
   }
 
   /** Ends the watches of a partition that has left this node, or all after a split (null). Returns operations that resume them. */
@@ -328,7 +328,7 @@ export class Watches {
   #restartRevisions(replica: Replica): void {
     for (const watcher of this.#revisionWatchers.all) {
       watcher.restartAfter(this.#mark.revision);
-      this.#wake(watcher);
+      this.#schedule(watcher);
     }
     this.#mark = markOf(replica);
   }
@@ -374,7 +374,7 @@ export class Watches {
       this.#nodeContext.countResponse(pageBytes(page));
       this.#nodeContext.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
     }
-    if (watcher.hasWork) this.#wake(watcher);
+    if (watcher.hasWork) this.#schedule(watcher);
   }
 
   #hasLaggingSource(watcher: Watcher<unknown>): boolean {
@@ -385,10 +385,10 @@ export class Watches {
   /** Sends a page even without events. */
   #forcePage(watcher: Watcher<unknown>): void {
     watcher.isReportDue = true;
-    this.#wake(watcher);
+    this.#schedule(watcher);
   }
 
-  #wake(watcher: Watcher<unknown>): void {
+  #schedule(watcher: Watcher<unknown>): void {
     if (watcher.isOpen && !watcher.isWaiting) this.#sendQueue.add(watcher);
   }
 

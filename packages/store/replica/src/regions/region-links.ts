@@ -214,8 +214,8 @@ export class RegionLinks {
   receive(from: RegionId, frame: Uint8Array): void {
     if (this.#awaitsSwitch) return;
     const message = tryDecodeLinkFrame(frame);
-    // An idle beat creates no work, unless it starts anti-entropy or leads to a proposal. Both wake the partition.
-    if (message?.kind !== 'beat' || message.base < message.version) this.#wake();
+    // An idle beat creates no work, unless it starts anti-entropy or leads to a proposal. Both mark the replica busy.
+    if (message?.kind !== 'beat' || message.base < message.version) this.#schedule();
     if (message === null) return void this.#replica.linkCounters.malformed++;
     const { state, isLeader, nodeContext } = this.#replica;
     if (partitionOfFrame(frame) !== linkNumberOf(this.#replica) || isRemoved(state.header, from)) return;
@@ -294,14 +294,14 @@ export class RegionLinks {
   }
 
   onLogBatch(batch: LogBatch): void {
-    this.#wake();
+    this.#schedule();
     if (this.#awaitsSwitch || !this.#replica.nodeContext.regionVersions.isLinked(batch.region)) return;
     if (this.#replica.isLeader && batch.partition === linkNumberOf(this.#replica)) this.logReceiver.onLogBatch(batch);
   }
 
   onPublished(origin: ReplicaId, last: number): void {
     if (origin !== this.#replica.state.header.origin) return;
-    this.#wake();
+    this.#schedule();
     this.#publisher.onAcknowledged(last);
   }
 
@@ -336,7 +336,7 @@ export class RegionLinks {
   /** A call waits for this partition's replication, so latency temporarily matters more than the size of batches. */
   hurry(): void {
     this.#hurryUntilMs = this.#replica.nodeContext.now.monoMs + hurryMs;
-    this.#wake();
+    this.#schedule();
   }
 
   /** True while a later turn may have something to propose or send, even if nothing arrives. */
@@ -378,9 +378,9 @@ export class RegionLinks {
   }
 
   /** Schedules the partition on the leader only, because followers just record what other regions report. */
-  #wake(): void {
+  #schedule(): void {
     const { id, isLeader, nodeContext } = this.#replica;
-    if (isLeader) nodeContext.schedule.wake(id);
+    if (isLeader) nodeContext.schedule.markBusy(id);
   }
 
   get #isAwaited(): boolean {
@@ -514,7 +514,7 @@ export class RegionLinks {
         wallMs,
       );
     this.#compareDigests(from, received);
-    if (this.antiEntropy.isRunning) this.#wake();
+    if (this.antiEntropy.isRunning) this.#schedule();
   }
 
   /** Relays the frame to the followers, because they also report the status of other regions and may become the leader. */

@@ -57,7 +57,7 @@ export class WakeStage {
   }
 
   #awaitsContact({ quiet, staleness }: Replica): boolean {
-    return quiet.awakeMs < this.#heartbeatMs && (staleness.ms ?? 0) > this.#heartbeatMs;
+    return quiet.msSinceQuiet < this.#heartbeatMs && (staleness.ms ?? 0) > this.#heartbeatMs;
   }
 
   flush(): void {

@@ -84,10 +84,10 @@ test('a missed wake-up for a write is detected, and the next periodic upkeep com
   const world = idleWorld(1);
   const leader = world.awaitLeader();
   const core = world.core(leader);
-  for (const { nodeContext } of core.replicasForTests) vi.spyOn(nodeContext.schedule, 'wake').mockReturnValueOnce();
+  for (const { nodeContext } of core.replicasForTests) vi.spyOn(nodeContext.schedule, 'markBusy').mockReturnValueOnce();
   const call = world.call(leader, set('k', 'v'));
-  expect(() => world.run(2)).toThrow('a partition with work is awake');
-  vi.spyOn(core, 'assertNoMissedWakeUp').mockReturnValue();
+  expect(() => world.run(2)).toThrow('a replica with work is marked busy');
+  vi.spyOn(core, 'assertWorkIsScheduled').mockReturnValue();
   expect(world.settle(call, 260)).toMatchObject({ valid: true });
 });
 

@@ -5,7 +5,7 @@ import type { StateHash } from './checkpoints.ts';
 import type { MachineParts } from './machine-parts.ts';
 import type { ScrubBudget } from './values/value-sums.ts';
 
-/** The log must have rested for this long before a scan. Each interrupted scan doubles that, so few are wasted. */
+/** The log must have stayed the same for this long before a scan. Each interrupted scan doubles that, so few are wasted. */
 const restMsMin = 1_000;
 /**
  * Values have their own scrub. The header and the digests are written only when the node saves, and `m` depends on its
@@ -23,7 +23,7 @@ interface Scan {
 
 /**
  * Hashes the stored records other than values, such as leases, the history and the region logs (I36). Keeping that hash
- * current would cost each write further reads. So it is valid only at one index, and needs a log that rests meanwhile.
+ * current would cost each write further reads. So it is valid only at one index, and needs a log that does not grow meanwhile.
  */
 export class RecordScrub {
   /** The hash of the last completed scan. */
@@ -43,13 +43,13 @@ export class RecordScrub {
     return this.#wantedAt === 'any' || this.#wantedAt === this.#parts.header.applied;
   }
 
-  /** Scans as soon as the log rests. */
+  /** Scans as soon as the log stops growing. */
   restart(): void {
     this.#wantedAt = 'any';
     this.#restMs = restMsMin;
   }
 
-  /** Scans only if the log rests at `index`, for which a peer has a hash. A scan at a later index would make that peer scan again. */
+  /** Scans only if the log stays at `index`, for which a peer has a hash. A scan at a later index would make that peer scan again. */
   match(index: number): void {
     if (index === this.#parts.header.applied && this.result?.index !== index && this.#wantedAt !== 'any')
       this.#wantedAt = index;

@@ -47,7 +47,7 @@ interface Machine {
   /** True if the last flush had no effects and left no work, and nothing has reached the node since. */
   isIdle: boolean;
   /** The ticks for which the node needs no turn unless an event arrives, and the ticks that it has skipped so far. */
-  restTicks: number;
+  idleTicks: number;
   owedTicks: number;
   /** True if the storage was replaced with a backup. */
   readonly isRestored?: true;
@@ -61,7 +61,7 @@ interface Frame {
 }
 
 export interface WorldOptions {
-  /** Delivers each tick at its time, also to a node that could rest. */
+  /** Delivers each tick at its time, also to a node that is idle. */
   readonly ticksIdleNodes?: boolean;
   /** By default, an exception in applying an entry fails the test. */
   readonly allowsHalts?: boolean;
@@ -166,7 +166,7 @@ export class World {
         monoOffsetMs: 0,
         paused: false,
         isIdle: false,
-        restTicks: 0,
+        idleTicks: 0,
         owedTicks: 0,
       });
     }
@@ -456,8 +456,8 @@ export class World {
     this.#nowMs++;
     if (this.#frames.length > 0) this.#deliverFrames();
     for (const machine of this.#machines.values()) {
-      // The timer that ends a rest keeps running while the node is frozen.
-      if (this.isThrottled(machine.name)) machine.restTicks = 0;
+      // The timer of an idle node keeps running while the node is frozen.
+      if (this.isThrottled(machine.name)) machine.idleTicks = 0;
       else if (machine.core !== null && !machine.paused) this.#turn(machine, machine.core);
     }
   }
@@ -496,7 +496,7 @@ export class World {
     const isSyncDue = syncedCount > 0;
     const isTickDue = this.#nowMs % defaultTiming.tickMs === 0;
     if (isTickDue) machine.owedTicks++;
-    if (machine.isIdle && !isSyncDue && !(isTickDue && machine.owedTicks >= machine.restTicks)) return;
+    if (machine.isIdle && !isSyncDue && !(isTickDue && machine.owedTicks >= machine.idleTicks)) return;
     const now = this.#now(machine);
     if (isSyncDue) {
       for (const id of machine.batches.splice(0, syncedCount)) {
@@ -506,14 +506,14 @@ export class World {
     }
     const used = { log: 0, listings: 0, watches: 0 };
     const effects = core.flush(now, (slice) => ++used[slice] < this.piecesPerTurn);
-    core.assertNoMissedWakeUp();
+    core.assertWorkIsScheduled();
     for (const { id, outOfService } of core.replicasForTests)
       if (outOfService?.kind === 'halted' && this.#options.allowsHalts !== true)
         throw new Error(`partition ${id} of ${machine.name} has halted: ${outOfService.cause}`);
     if (core.status.outdatedBy !== null && machine.isRestored !== true)
       throw new Error(`${core.status.outdatedBy} shows that ${machine.name} has lost committed entries`);
     machine.isIdle = effects === null && !core.isBehind;
-    machine.restTicks = machine.isIdle && this.#options.ticksIdleNodes !== true ? core.idleTicks() : 0;
+    machine.idleTicks = machine.isIdle && this.#options.ticksIdleNodes !== true ? core.idleTicks() : 0;
     this.deliver(machine.name, effects);
   }
 

@@ -91,9 +91,9 @@ export class RemoteTransactions {
   flush(): void {
     const { schedule, now } = (this.#replicas[0] as Participant).nodeContext;
     const { monoMs } = now;
-    // A partition stays awake while it holds back a part.
+    // A replica stays busy while it holds back a part.
     for (const id of schedule.active) {
-      if (!schedule.isAwake(id)) continue;
+      if (!schedule.isBusy(id)) continue;
       for (const writeSet of (this.#replicas[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
         this.#onPartReady(writeSet);
     }
@@ -109,7 +109,7 @@ export class RemoteTransactions {
     }
     for (const id of this.#waiting.keys()) if (!this.#leadsWithHeldParts(id)) this.#waiting.delete(id);
     for (const id of schedule.active) {
-      if (!schedule.isAwake(id) || !this.#leadsWithHeldParts(id)) continue;
+      if (!schedule.isBusy(id) || !this.#leadsWithHeldParts(id)) continue;
       const replica = this.#replicas[id] as Participant;
       if (isFullCheck)
         for (const writeSet of replica.state.regions.arrivals.unblockedTransactions())

@@ -89,7 +89,7 @@ export class TransactionRelay {
   /** Sends the messages that are due. Returns the local partitions that have new commands to propose as a result. */
   flush(): Iterable<ReplicaContext> {
     const { schedule } = (this.#replicas[0] as ReplicaContext).nodeContext;
-    for (const id of schedule.active) if (schedule.isAwake(id)) this.#sendDue(this.#replicas[id] as ReplicaContext);
+    for (const id of schedule.active) if (schedule.isBusy(id)) this.#sendDue(this.#replicas[id] as ReplicaContext);
     const toFlush = this.#withNewCommands;
     if (toFlush.size > 0) this.#withNewCommands = new Set();
     return toFlush;

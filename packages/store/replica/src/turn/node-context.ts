@@ -32,7 +32,7 @@ const responseBytesMax = 2 * 1_024 * 1_024;
 const responseOverheadBytes = 8 * 1_024;
 /** A distant deadline is checked at this interval for whether its request is still open. */
 const deadlineCheckMs = 10_000;
-/** Bounds the search for the next deadline. By default, it exceeds the longest rest of a quiet node. */
+/** Bounds the search for the next deadline. By default, it exceeds the longest time for which a quiet node is idle. */
 const lookAheadTicksMax = 100;
 
 /** Performs effects once the data that they depend on is durable. `after-disk.ts` lists these effects. */

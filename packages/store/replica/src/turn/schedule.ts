@@ -1,17 +1,22 @@
 import type { PartitionId } from '@skerry/base';
 
-/** An idle partition runs its periodic checks this often. */
+/** An idle replica runs its periodic checks this often. */
 const upkeepEveryMs = 250;
 
-/** `touched`: only its Raft group was used, as by a heartbeat. `awake`: any of its parts may have work. */
-type Activity = 'idle' | 'touched' | 'awake';
+/**
+ * - `idle`: the replica has no work until an event arrives or a timer is due.
+ * - `raftOnly`: only its Raft group may have output, as after a heartbeat.
+ * - `busy`: any of its components may have work.
+ */
+type Activity = 'idle' | 'raftOnly' | 'busy';
 
 /**
- * Tracks which partitions a turn has to visit, so that idle partitions cost nothing.
+ * Tracks which replicas a turn has to visit, so that idle ones cost nothing. This is local to the node, unlike the *quiet* of a
+ * whole Raft group (`group/quiet.ts`).
  *
- * Code that gives a partition work calls {@link wake}. The partition then takes part in every flush and tick until it
- * is idle again. Every partition also wakes for its periodic checks, the *upkeep*, so a missing call delays work but
- * cannot lose it. The simulator and the scenario tests fail on such a delay (`NodeCore.assertNoMissedWakeUp`).
+ * Code that gives a replica work calls {@link markBusy}. The replica then takes part in every flush and tick until it
+ * is idle again. Every replica also runs periodic checks, the *upkeep*, so a missing call delays work but
+ * cannot lose it. The simulator and the scenario tests fail on such a delay (`NodeCore.assertWorkIsScheduled`).
  *
  * The state is kept in arrays indexed by partition, because a node that was idle pays a cache miss for each object that
  * it reads.
@@ -19,16 +24,16 @@ type Activity = 'idle' | 'touched' | 'awake';
 export class Schedule {
   /** Ticks since the node started. */
   ticks = 0;
-  /** The partitions that are not idle, in the order of the next flush. */
+  /** The replicas that are not idle, in the order of the next flush. */
   readonly #active: PartitionId[] = [];
   readonly #activity: Activity[] = [];
-  /** The first tick at which the partition's Raft group can act on its own. */
+  /** The first tick at which the replica's Raft group can act on its own. */
   readonly #raftDueTicks: number[] = [];
   readonly #upkeepDueTicks: number[] = [];
-  /** Until this tick, the partition's upkeep runs in every tick. */
-  readonly #awakeUntilTicks: number[] = [];
+  /** Until this tick, the replica's upkeep runs in every tick. */
+  readonly #busyUntilTicks: number[] = [];
   readonly #heartbeatTicks: number;
-  /** A multiple of the heartbeat interval, so that upkeep needs no wake-up of its own. */
+  /** A multiple of the heartbeat interval, so that upkeep needs no timer of its own. */
   readonly #upkeepEveryTicks: number;
 
   constructor({ tickMs, heartbeatTicks }: { readonly tickMs: number; readonly heartbeatTicks: number }) {
@@ -36,7 +41,7 @@ export class Schedule {
     this.#upkeepEveryTicks = heartbeatTicks * Math.max(1, Math.floor(upkeepEveryMs / (heartbeatTicks * tickMs)));
   }
 
-  /** The list grows when a partition wakes, also during an iteration. */
+  /** The list grows when a replica is scheduled, also during an iteration. */
   get active(): readonly PartitionId[] {
     return this.#active;
   }
@@ -46,42 +51,42 @@ export class Schedule {
     return this.#ticksToNext(this.#heartbeatTicks);
   }
 
-  /** Registers a partition that was just opened, possibly in place of another one. */
+  /** Registers a replica that was just opened, possibly in place of another one. */
   add(id: PartitionId): void {
     this.#activity[id] ??= 'idle';
     this.#raftDueTicks[id] = 0;
-    this.keepAwake(id);
+    this.keepBusy(id);
   }
 
-  touch(id: PartitionId): void {
+  markRaftDriven(id: PartitionId): void {
     if (this.#activity[id] !== 'idle') return;
-    this.#activity[id] = 'touched';
+    this.#activity[id] = 'raftOnly';
     this.#active.push(id);
   }
 
-  /** The partition takes part in the next flush and the next tick. */
-  wake(id: PartitionId): void {
+  /** The replica takes part in the next flush and the next tick. */
+  markBusy(id: PartitionId): void {
     if (this.#activity[id] === 'idle') this.#active.push(id);
-    this.#activity[id] = 'awake';
+    this.#activity[id] = 'busy';
     this.#upkeepDueTicks[id] = 0;
   }
 
-  /** Wakes the partition for all ticks of one upkeep interval, because a change is often followed by steps on short timers. */
-  keepAwake(id: PartitionId): void {
-    this.wake(id);
-    this.#awakeUntilTicks[id] = this.ticks + this.#upkeepEveryTicks;
+  /** Keeps the replica busy for all ticks of one upkeep interval, because a change is often followed by steps on short timers. */
+  keepBusy(id: PartitionId): void {
+    this.markBusy(id);
+    this.#busyUntilTicks[id] = this.ticks + this.#upkeepEveryTicks;
   }
 
-  keepAllAwake(): void {
-    for (let id = 0; id < this.#activity.length; id++) this.keepAwake(id as PartitionId);
+  keepAllBusy(): void {
+    for (let id = 0; id < this.#activity.length; id++) this.keepBusy(id as PartitionId);
   }
 
-  isAwake(id: PartitionId): boolean {
-    return this.#activity[id] === 'awake';
+  isBusy(id: PartitionId): boolean {
+    return this.#activity[id] === 'busy';
   }
 
-  isKeptAwake(id: PartitionId): boolean {
-    return this.ticks < (this.#awakeUntilTicks[id] as number);
+  isKeptBusy(id: PartitionId): boolean {
+    return this.ticks < (this.#busyUntilTicks[id] as number);
   }
 
   isTickDue(id: PartitionId): boolean {
@@ -92,31 +97,31 @@ export class Schedule {
     return (this.#upkeepDueTicks[id] as number) <= this.ticks;
   }
 
-  /** The partition has run its upkeep, and needs the next one after `ticksMax` at the latest. A flush follows. */
+  /** The replica has run its upkeep, and needs the next one after `ticksMax` at the latest. A flush follows. */
   recordUpkeep(id: PartitionId, ticksMax: number): void {
-    this.wake(id);
-    if (this.isKeptAwake(id)) return;
+    this.markBusy(id);
+    if (this.isKeptBusy(id)) return;
     this.#upkeepDueTicks[id] = this.ticks + Math.min(ticksMax, this.#ticksToNext(this.#upkeepEveryTicks));
   }
 
-  /** Ends a turn. A partition for which `idleTicksOf` returns 0 stays awake, and the others become idle. */
+  /** Ends a turn. A replica for which `idleTicksOf` returns 0 stays busy, and the others become idle. */
   endTurn(idleTicksOf: (id: PartitionId) => number): void {
     const active = this.#active;
     let kept = 0;
     for (const id of active) {
       const ticks = idleTicksOf(id);
       this.#raftDueTicks[id] = this.ticks + ticks;
-      this.#activity[id] = ticks === 0 ? 'awake' : 'idle';
+      this.#activity[id] = ticks === 0 ? 'busy' : 'idle';
       if (ticks > 0) continue;
       this.#upkeepDueTicks[id] = 0;
       active[kept++] = id;
     }
     while (active.length > kept) active.pop();
-    // The last partitions of a turn may find no time left, so another one goes first in the next turn.
+    // The last replicas of a turn may find no time left, so another one goes first in the next turn.
     if (kept > 1) active.push(active.shift() as PartitionId);
   }
 
-  /** The ticks until the first partition needs one, as of the last {@link endTurn}. Upkeep waits for that tick. */
+  /** The ticks until the first replica needs one, as of the last {@link endTurn}. Upkeep waits for that tick. */
   idleTicks(): number {
     let first = Number.POSITIVE_INFINITY;
     for (const tick of this.#raftDueTicks) if (tick < first) first = tick;

@@ -38,7 +38,7 @@ interface LeaderState {
   /** An unknown region that remembers an earlier incarnation of this one. */
   rememberedBy: RegionId | null;
   /** The last step left nothing to do. The next one is due at `untilMs`, or once partition 0 has applied more than `applied`. */
-  rest: { readonly applied: number; readonly untilMs: number } | null;
+  idle: { readonly applied: number; readonly untilMs: number } | null;
   /** When roles were last proposed, and the applied index at that time. */
   rolesProposed: { readonly applied: number; readonly atMs: number } | null;
 }
@@ -72,8 +72,8 @@ export class VoterChanges {
     this.#steppedMs = monoMs;
     const { view } = this.#parts;
     const leader = this.#leaderState();
-    if (leader === null || this.#isResting(leader) || view.own.origin === 0) return;
-    leader.rest = null;
+    if (leader === null || this.#isIdle(leader) || view.own.origin === 0) return;
+    leader.idle = null;
     if (this.#proposeRoles(leader)) return;
     if (leader.proposed !== null && !equalBytes(leader.proposed, encoded(voterRecordLayout, view.stored))) return;
     leader.proposed = null;
@@ -84,23 +84,23 @@ export class VoterChanges {
     const isBlank = next.set.version === 0 && next.accepted === null;
     if (next !== view.stored && !isBlank) return this.#propose(next, leader);
     this.#broadcast(next, leader);
-    this.#restIfSettled(next, leader);
+    this.#idleIfSettled(next, leader);
   }
 
-  #isResting({ rest, imposed, rememberedBy }: LeaderState): boolean {
+  #isIdle({ idle, imposed, rememberedBy }: LeaderState): boolean {
     const { view } = this.#parts;
-    if (view.takeHasNews() || rest === null || imposed !== null || rememberedBy !== null) return false;
-    return rest.applied === view.firstPartition.state.applied && this.#nodeContext.now.monoMs < rest.untilMs;
+    if (view.takeHasNews() || idle === null || imposed !== null || rememberedBy !== null) return false;
+    return idle.applied === view.firstPartition.state.applied && this.#nodeContext.now.monoMs < idle.untilMs;
   }
 
   /** A step compares the records of all regions, which is too costly for an idle node. Only ballots and catching up need a timer. */
-  #restIfSettled(own: VoterRecord, leader: LeaderState): void {
+  #idleIfSettled(own: VoterRecord, leader: LeaderState): void {
     const { view } = this.#parts;
     const { now, options } = this.#nodeContext;
     const isVoter = voterIn(own.set, options.region) !== undefined;
     if (isVoter && (own.aged < own.set.version || view.wantedVoters() !== null)) return;
     const sinceMs = view.otherRegions.length === 0 ? now.monoMs : leader.sentMs;
-    leader.rest = { applied: view.firstPartition.state.applied, untilMs: sinceMs + options.timing.linkRetryMs };
+    leader.idle = { applied: view.firstPartition.state.applied, untilMs: sinceMs + options.timing.linkRetryMs };
   }
 
   /** Returns true while roles wait for their commit. No step may act on the outdated ones. */
@@ -157,7 +157,7 @@ export class VoterChanges {
         catchUp: null,
         imposed: null,
         rememberedBy: null,
-        rest: null,
+        idle: null,
         rolesProposed: null,
       };
     return this.#leader;

@@ -44,7 +44,7 @@ export class DeadlineSweep {
     return state.values.expiry.nextDeadlineMs(nowMs) - nowMs;
   }
 
-  /** A resting node ticks only for its heartbeats, which is too rare to work off a backlog. */
+  /** An idle node ticks only for its heartbeats, which is too rare to work off a backlog. */
   get hasBacklog(): boolean {
     const { isLeader, state } = this.#replica;
     return isLeader && (this.#deletion !== null || state.values.expiry.hasUnpublished);

@@ -406,7 +406,7 @@ export class Proposals implements ProposalQueue {
       decodeBytes,
     };
     this.#outboxBytes += item.command.length;
-    this.#replica.nodeContext.schedule.wake(this.#replica.id);
+    this.#replica.nodeContext.schedule.markBusy(this.#replica.id);
     if (this.#leaseExpiry.holdsBack(item.command, head?.kind)) this.#heldBack.push(item);
     else this.#pushToOutbox(item);
     return true;

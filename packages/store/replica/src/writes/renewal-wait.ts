@@ -52,7 +52,7 @@ export class RenewalWait {
     this.#place = place;
   }
 
-  /** True if the queue contains only renewals, and may still wait. The partition is woken when that ends. */
+  /** True if the queue contains only renewals, and may still wait. The replica is marked busy when that ends. */
   get isWaiting(): boolean {
     return this.#renewalCount > 0 && !this.#isOver;
   }
@@ -126,7 +126,7 @@ export class RenewalWait {
     const endMs = Math.max(this.#sinceMs + this.#periodMs, this.#burstEndMs);
     this.#isOver ||= nodeContext.now.monoMs >= endMs || nodeContext.now.monoMs + tickMs > this.#limitMs;
     if (this.#isOver) {
-      nodeContext.schedule.wake(id);
+      nodeContext.schedule.markBusy(id);
       return false;
     }
     // A timer fires up to two ticks late.

@@ -143,7 +143,7 @@ export class Renewals {
     this.#queue = [...batch, ...this.#queue].sort((a, b) => a.arrivedMs - b.arrivedMs);
     this.#parts.wait().end();
     // This turn's flush has already sent its writes.
-    nodeContext.at(nodeContext.now.monoMs, () => nodeContext.schedule.wake(id));
+    nodeContext.at(nodeContext.now.monoMs, () => nodeContext.schedule.markBusy(id));
   }
 
   /** Returns true if it needed a new timer. */

@@ -91,7 +91,7 @@ export class Writes {
     return sharedMs;
   }
 
-  /** A fleet always has renewals waiting for their entry. They need no ticks, so they do not keep the node from resting. */
+  /** A fleet always has renewals waiting for their entry. They need no ticks, so the node can still be idle. */
   get hasWork(): boolean {
     const { size, renewals, queuedCount } = this.#waiting;
     return size > renewals.size || this.#fences.length > 0 || (queuedCount > 0 && !this.#renewalWait.isWaiting);
@@ -132,7 +132,7 @@ export class Writes {
         isResolving: false,
       };
       this.#waiting.add(write);
-      this.#replica.nodeContext.schedule.wake(this.#replica.id);
+      this.#replica.nodeContext.schedule.markBusy(this.#replica.id);
       if (this.#barriers.isEmpty()) this.#release(write);
       else this.#awaitPromotion(write, keys);
     } else {
@@ -186,7 +186,7 @@ export class Writes {
     if (write.isFencing) return;
     write.isFencing = true;
     this.#fences.push(write);
-    this.#replica.nodeContext.schedule.wake(this.#replica.id);
+    this.#replica.nodeContext.schedule.markBusy(this.#replica.id);
   }
 
   /**

@@ -340,7 +340,7 @@ export class Machine {
   #onFlushed(effects: Effects | null): void {
     // Checkers observe the effects, and their reads must not fail.
     this.#allowReadFailures(false);
-    this.core?.assertNoMissedWakeUp();
+    this.core?.assertWorkIsScheduled();
     if (effects === null) return;
     this.cpu?.chargeEffects({ syncCount: effects.batch === null ? 0 : 1, answerCount: effects.answers.length });
     if (effects.batch === null) return;

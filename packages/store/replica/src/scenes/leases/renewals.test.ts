@@ -76,7 +76,7 @@ describe('the renewals of a fleet', () => {
     expect(stateAt(world, leader).applied - before).toBe(12);
   });
 
-  it('let the nodes rest while they wait', () => {
+  it('leave the nodes idle while they wait', () => {
     const { world, leader, follower, leases } = withLeases(3, 15_000);
     world.settle(world.call(leader, renew(leases[0]!)));
     const calls = [world.call(leader, renew(leases[1]!)), world.call(follower, renew(leases[2]!))];
