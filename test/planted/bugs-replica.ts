@@ -142,7 +142,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
     ],
-    caughtBy: plan('keys-13112174'),
+    caughtBy: plan('keys-2003'),
   },
   {
     name: 'quorumless-answer-before-sync',
