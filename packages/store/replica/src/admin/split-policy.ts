@@ -108,6 +108,7 @@ export class SplitPolicy {
     if (this.#loadMeter.isAnyTooLarge(this.#parts.replicas, wanted) && this.#refusalOf(2 * wanted) === null)
       this.#splitAutomatically(2 * wanted);
     if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#lastNotifyMs < repeatEveryMs) return;
+    if (first.links.awaitsSwitch) return;
     // Notify the other regions, so that all split at the same time. Any frame for one of the new hash ranges has that
     // effect.
     this.#lastNotifyMs = now.monoMs;

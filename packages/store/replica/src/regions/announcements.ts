@@ -26,7 +26,7 @@ interface SentAnnouncement {
 export class Announcements {
   readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  /** The regions whose leader has announced that it is on the current merge rule. One of 0.7 also announces itself before that. */
+  /** The regions that have announced the current merge rule. Unlike ours, a leader of 0.7 replicates before it has switched. */
   readonly switched: Set<RegionId> = new Set();
   readonly #sent: Map<RegionId, SentAnnouncement> = new Map();
 

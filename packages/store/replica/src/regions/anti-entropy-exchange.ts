@@ -64,7 +64,7 @@ interface ExchangeOptions {
  * causal context. An exchange only pulls, and the other region runs its own. Tombstones are listed from all buckets,
  * because digests do not cover them and the log entries that created them are skipped.
  *
- * Values are merged by causal context, so an exchange also examines the keys that the other region lacks. A write of x
+ * Values are *joined* by causal context, so an exchange also examines the keys that the other region lacks. A write of x
  * that the other region has applied must not arrive after the page for x, because that region may have deleted x and
  * collected the tombstone. Such log entries are therefore held back while the exchange runs. If one arrives while it is
  * suspended, x is *stale*, and is fetched again before the adoption.

@@ -1,5 +1,4 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
-import { takenPositions } from '../state/regions/region-log.ts';
 import { covers } from '../state/regions/region-record.ts';
 import type { RegionLiveness } from '../traffic/region-liveness.ts';
 import type { Now } from '../core-api.ts';
@@ -9,8 +8,6 @@ import type { Heartbeat } from './link-message.ts';
 export interface ReceivedHeartbeat {
   readonly heartbeat: Heartbeat;
   readonly positions: ReadonlyMap<ReplicaId, number>;
-  /** Like `positions`, but includes the entries that were accepted as legacy offers. */
-  readonly taken: ReadonlyMap<ReplicaId, number>;
   atMs: number;
   /** The positions in the first heartbeat of the region's current log. Under load, the latest positions may never be reached. */
   readonly firstPositions: ReadonlyMap<ReplicaId, number>;
@@ -37,7 +34,6 @@ export class RegionHeartbeats {
     const received = {
       heartbeat,
       positions,
-      taken: heartbeat.positions.some(({ offered }) => offered > 0) ? takenPositions(heartbeat.positions) : positions,
       atMs: now.monoMs,
       firstPositions: known?.heartbeat.origin === heartbeat.origin ? known.firstPositions : positions,
     };

@@ -142,14 +142,14 @@ export class RegionLinks {
     if (nodeContext.historyDefault.wantsHistory || state.header.history.isEnabled) this.#addConfigured();
     this.#publisher.onElected();
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
-    if (!this.#awaitsSwitch) this.logReceiver.openSources();
+    if (!this.awaitsSwitch) this.logReceiver.openSources();
   }
 
   /**
-   * True while this node leads a partition whose data is still on the merge rule of 0.1. The leader then exchanges nothing with other
-   * regions, which repeat what it misses. A new partition does not wait: it learns of other regions only after the switch.
+   * True while this node leads a partition whose data is still on the merge rule of 0.1. The leader then sends nothing to other
+   * regions, and only records their versions. They repeat what it misses. A new partition learns of other regions only after the switch.
    */
-  get #awaitsSwitch(): boolean {
+  get awaitsSwitch(): boolean {
     const { isLeader, state } = this.#replica;
     return isLeader && usesLegacyMerge(state.header) && state.header.regions.size > 0;
   }
@@ -178,7 +178,7 @@ export class RegionLinks {
 
   /** A snapshot or anti-entropy has changed the positions. */
   positionsChanged(): void {
-    if (!this.#replica.isLeader || this.#awaitsSwitch) return;
+    if (!this.#replica.isLeader || this.awaitsSwitch) return;
     this.logReceiver.restart();
     this.logReceiver.openSources();
   }
@@ -191,7 +191,7 @@ export class RegionLinks {
   regionUp(region: RegionId): void {
     this.logReceiver.regionChanged(region);
     if (!this.#replica.isLeader || this.#replica.state.header.regions.get(region)?.outSince !== null) return;
-    if (this.#awaitsSwitch) return;
+    if (this.awaitsSwitch) return;
     this.announcements.announce(region);
     if (this.beats.isUsedFor(region)) this.beats.sendNow(region);
     else this.#sendHeartbeats([region]);
@@ -212,7 +212,6 @@ export class RegionLinks {
    * announcements.
    */
   receive(from: RegionId, frame: Uint8Array): void {
-    if (this.#awaitsSwitch) return;
     const message = tryDecodeLinkFrame(frame);
     // An idle beat creates no work, unless it starts anti-entropy or leads to a proposal. Both mark the replica busy.
     if (message?.kind !== 'beat' || message.base < message.version) this.#schedule();
@@ -224,6 +223,7 @@ export class RegionLinks {
       if (isLeader) this.#relayToFollowers(from, frame);
       return;
     }
+    if (this.awaitsSwitch) return;
     if (message.kind === 'beat') return this.#onBeat(from, message, frame);
     if (message.kind === 'announcement' || !nodeContext.regionVersions.isLinked(from)) return;
     if (message.kind === 'heartbeat') {
@@ -295,7 +295,7 @@ export class RegionLinks {
 
   onLogBatch(batch: LogBatch): void {
     this.#schedule();
-    if (this.#awaitsSwitch || !this.#replica.nodeContext.regionVersions.isLinked(batch.region)) return;
+    if (this.awaitsSwitch || !this.#replica.nodeContext.regionVersions.isLinked(batch.region)) return;
     if (this.#replica.isLeader && batch.partition === linkNumberOf(this.#replica)) this.logReceiver.onLogBatch(batch);
   }
 
@@ -307,7 +307,7 @@ export class RegionLinks {
 
   tick(): void {
     const { isLeader, nodeContext } = this.#replica;
-    if (this.#awaitsSwitch) return this.#reconcileIfDue();
+    if (this.awaitsSwitch) return this.#reconcileIfDue();
     this.outbound.tick();
     this.#removed.tick();
     this.fullRegion.tick();
@@ -377,7 +377,7 @@ export class RegionLinks {
     return this.beats.isIdleBeatDue ? 1 : ticksToMultiple(idleBeatMs(timing), nodeContext.now.monoMs, timing.tickMs);
   }
 
-  /** Schedules the partition on the leader only, because followers just record what other regions report. */
+  /** Schedules only the leader's replica, because followers just record what other regions report. */
   #schedule(): void {
     const { id, isLeader, nodeContext } = this.#replica;
     if (isLeader) nodeContext.schedule.markBusy(id);
@@ -390,7 +390,7 @@ export class RegionLinks {
   /** Proposes the entries received from other regions. */
   proposeReceived(): void {
     const { isLeader, proposals } = this.#replica;
-    if (!isLeader || this.#awaitsSwitch) return;
+    if (!isLeader || this.awaitsSwitch) return;
     // The next tick may be several commands away.
     this.fullRegion.stopIfFull();
     this.#earlierIncarnations.proposeSkipIfNeeded();
@@ -400,7 +400,7 @@ export class RegionLinks {
 
   /** Sends newly applied entries to the other regions. */
   sendApplied(): void {
-    if (!this.#replica.isLeader || this.#awaitsSwitch) return;
+    if (!this.#replica.isLeader || this.awaitsSwitch) return;
     this.#returning.tick();
     this.#transfers.flush();
     // The last entries of a restored log may never have been committed.
@@ -504,15 +504,11 @@ export class RegionLinks {
     if (received === null) return;
     if (id === 0) this.#updateRegions(record, message);
     const { origin } = state.header;
-    const { positions, taken } = received;
-    if (this.#returning.detectRestore(origin, taken.get(origin) ?? 0)) return;
+    const { positions } = received;
+    if (this.#returning.detectRestore(origin, positions.get(origin) ?? 0)) return;
     this.logReceiver.openSources(message.positions);
     if (this.#returning.checkCurrentLog(record, message))
-      this.reports.add(
-        from,
-        { origin: message.origin, head: positions.get(message.origin) ?? 0, positions: taken },
-        wallMs,
-      );
+      this.reports.add(from, { origin: message.origin, head: positions.get(message.origin) ?? 0, positions }, wallMs);
     this.#compareDigests(from, received);
     if (this.antiEntropy.isRunning) this.#schedule();
   }
@@ -555,7 +551,7 @@ export class RegionLinks {
    * Starts anti-entropy if the digests differ at equal positions twice in a row. One mismatch is not enough, because
    * entries that are being applied change both the positions and the digest.
    */
-  #compareDigests(from: RegionId, { heartbeat: { digest }, positions, taken }: ReceivedHeartbeat): void {
+  #compareDigests(from: RegionId, { heartbeat: { digest }, positions }: ReceivedHeartbeat): void {
     const { state } = this.#replica;
     const hasEqualPositions = state.regions.isAt(positions);
     const { root } = state.values.digests;
@@ -564,7 +560,7 @@ export class RegionLinks {
     const isComparable = hasEqualPositions && hasNoHeldEntries;
     const isEqual = root.high === digest.high && root.low === digest.low;
     if (isComparable && isEqual) this.#comparisons.onEqualDigest(from);
-    else if (!isComparable && state.header.uncompared !== undefined) this.#comparisons.onPositions(from, taken);
+    else if (!isComparable && state.header.uncompared !== undefined) this.#comparisons.onPositions(from, positions);
     if (!isComparable || isEqual) {
       this.#mismatchCounts.delete(from);
       return;

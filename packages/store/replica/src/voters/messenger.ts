@@ -1,7 +1,10 @@
 import { partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame, partitionOfFrame, tryDecodeLinkFrame, type VoterMessage } from '../regions/link-message.ts';
+import type { Replica } from '../replica.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+
+type HostedReplicas = { readonly replicas: readonly Replica[]; readonly places: Places };
 
 /** A message with its sender, and the number of the hash range that it is about (see `numberOf`). */
 export interface Delivery<Message extends VoterMessage = VoterMessage> {
@@ -16,13 +19,13 @@ export interface Delivery<Message extends VoterMessage = VoterMessage> {
  */
 export class VoterMessenger {
   readonly #nodeContext: NodeContext;
-  readonly #places: Places;
+  readonly #hosted: HostedReplicas;
   readonly #deliver: (delivery: Delivery) => void;
   #malformedCount = 0;
 
-  constructor(nodeContext: NodeContext, places: Places, deliver: (delivery: Delivery) => void) {
+  constructor(nodeContext: NodeContext, hosted: HostedReplicas, deliver: (delivery: Delivery) => void) {
     this.#nodeContext = nodeContext;
-    this.#places = places;
+    this.#hosted = hosted;
     this.#deliver = deliver;
   }
 
@@ -32,8 +35,7 @@ export class VoterMessenger {
 
   send(to: RegionId, slice: PartitionId, message: VoterMessage): void {
     if (to === this.#nodeContext.options.region) this.#route({ from: to, slice, message });
-    else if (this.#nodeContext.regionVersions.isLinked(to))
-      this.#nodeContext.link.send(to, encodeLinkFrame(slice, message));
+    else if (this.#isLinked(to)) this.#nodeContext.link.send(to, encodeLinkFrame(slice, message));
   }
 
   /**
@@ -41,7 +43,7 @@ export class VoterMessenger {
    * as the recipient.
    */
   receive(from: RegionId, frame: Uint8Array, isRelayed: boolean): void {
-    if (!this.#nodeContext.regionVersions.isLinked(from)) return;
+    if (!this.#isLinked(from)) return;
     const message = tryDecodeLinkFrame(frame) as VoterMessage | null;
     if (message === null) return void this.#malformedCount++;
     const delivery = { from, slice: partitionOfFrame(frame) as PartitionId, message };
@@ -49,19 +51,21 @@ export class VoterMessenger {
     else this.#route(delivery);
   }
 
+  #isLinked(region: RegionId): boolean {
+    return (
+      this.#nodeContext.regionVersions.isLinked(region) &&
+      !this.#hosted.replicas.some(({ links }) => links.awaitsSwitch)
+    );
+  }
+
   #route(delivery: Delivery): void {
     const { options, connected } = this.#nodeContext;
     for (const node of this.#recipients(delivery)) {
       if (node === options.node) this.#deliver(delivery);
       else if (connected.has(node)) {
-        const frame = encodeLinkFrame(delivery.slice, delivery.message);
-        this.#nodeContext.send(node, {
-          kind: 'relay',
-          partition: partitionId(0),
-          region: delivery.from,
-          frame,
-          note: true,
-        });
+        const { from: region, slice, message } = delivery;
+        const frame = encodeLinkFrame(slice, message);
+        this.#nodeContext.send(node, { kind: 'relay', partition: partitionId(0), region, frame, note: true });
       }
     }
   }
@@ -71,7 +75,7 @@ export class VoterMessenger {
     if (message.kind === 'voters') return [options.node, ...connected];
     if (message.kind === 'positions') return [message.node];
     const id = slices.idOf(slice);
-    const leader = id === null ? null : this.#places.leaderOf(id);
+    const leader = id === null ? null : this.#hosted.places.leaderOf(id);
     return leader === null ? [] : [leader];
   }
 }

@@ -38,7 +38,7 @@ export class VotingRegions {
 
   constructor(nodeContext: NodeContext, { replicas, places }: VotingRegionsParts) {
     const view = new VoterView(nodeContext, replicas);
-    const messenger = new VoterMessenger(nodeContext, places, (delivery) => this.#deliver(delivery));
+    const messenger = new VoterMessenger(nodeContext, { replicas, places }, (delivery) => this.#deliver(delivery));
     const rounds = new PositionRounds(nodeContext, { replicas, places, view, messenger });
     this.#nodeContext = nodeContext;
     this.view = view;

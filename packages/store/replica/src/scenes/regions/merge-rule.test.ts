@@ -55,7 +55,7 @@ describe('a new cluster', () => {
 });
 
 describe('a cluster whose data was written under the legacy merge rule', () => {
-  it('switches with the first entry of its new leader, although a node is down', () => {
+  it('switches before its new leader applies a write, although a node is down', () => {
     const release = withholdSwitch();
     const world = new World({ partitionCount: 2 });
     world.awaitLeader();
@@ -79,11 +79,15 @@ describe('a cluster whose data was written under the legacy merge rule', () => {
       markAsLegacy(world.world('r2'));
       const sentByR2: string[] = [];
       world.passes = (from, _to, { kind }) => {
-        if (from === 'r2' && kind !== 'voters') sentByR2.push(kind);
+        if (from === 'r2') sentByR2.push(kind);
         return true;
       };
       for (const region of world.regions) world.ask(region, set(`new-in-${region}`, '1'));
+      const reads = world.regions.map((region) =>
+        world.world(region).call('n1', get('by-r1'), { regions: 'all', timeoutMs: 1_000 }),
+      );
       world.run(3_000);
+      expect(reads.map(({ answer }) => answer)).toMatchObject([{ timeout: true }, { timeout: true }]);
       connectOnly(world);
       world.stopRegion('r2');
       world.heal();

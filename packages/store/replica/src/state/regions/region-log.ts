@@ -70,13 +70,6 @@ export const positionListLayout: Field<readonly OriginPosition[]> = list(
 );
 
 /**
- * The position in each log up to which a region has the entries, either applied directly or accepted as legacy offers.
- */
-export function takenPositions(positions: readonly OriginPosition[]): Map<ReplicaId, number> {
-  return new Map(positions.map(({ origin, applied, offered }) => [origin, Math.max(applied, offered)] as const));
-}
-
-/**
  * Stores the entries of all region logs until every known region has them (docs/internals/replication.md). One record
  * holds the entries of one batch, under the sequence number of the first.
  */
