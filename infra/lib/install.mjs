@@ -51,7 +51,10 @@ async function installNow() {
     ],
     { quiet: true, env },
   );
-  if (code !== 0) throw new CommandError(`the install failed (pnpm exited with code ${code}); its output is above`);
+  if (code !== 0)
+    throw new CommandError(
+      `the install failed (pnpm exited with code ${code}); its output is above. CONTRIBUTING.md explains how to add a dependency`,
+    );
   linkPackages();
   writeFileSync(stampFile, stamp);
 }

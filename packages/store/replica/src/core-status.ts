@@ -1,32 +1,25 @@
 import type { NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
 import type { Latency, NodeId, PartitionId, RegionId } from '@skerry/base';
-import type { Admin } from './admin/admin.ts';
 import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
 import { leasedKeys } from './admin/eviction-preview.ts';
 import type { HistoryGuard } from './admin/history-guard.ts';
 import { lastingKeys, type LastingKey, type LastingKeysQuery } from './admin/lasting-keys.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { mismatchesOf, mismatchMetrics, type Mismatch } from './admin/mismatches.ts';
-import type { RegionDirectory } from './admin/region-directory.ts';
 import type { RestoreWait } from './admin/restore-wait.ts';
 import { seenByInitialPartition } from './admin/seen-by-initial-partition.ts';
 import { spaceStatus, type SpaceStatus } from './admin/space-status.ts';
-import type { Upgrade } from './admin/upgrade.ts';
 import { unsettledWrites, type UnsettledWrites } from './backups/local-state.ts';
 import type { RegionState } from './group/region-state.ts';
 import { isPartitionFull } from './group/space.ts';
 import type { RegionLives } from './lives/region-lives.ts';
 import type { HistoryConflict } from './node-records/history-conflict.ts';
-import type { QuorumlessWrites } from './offline/quorumless.ts';
-import type { Replica } from './replica.ts';
-import type { Places } from './placement/places.ts';
 import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
 import type { StorageSource } from './ports/storage.ts';
 import type { ReadCache } from './reads/read-cache.ts';
-import type { Watches } from './reads/watches.ts';
 import type { CatchUp } from './regions/anti-entropy.ts';
 import type { Seen } from './core-api.ts';
-import type { RequestRouter } from './requests/router.ts';
+import type { RequestRouter, RequestRouterParts } from './requests/router.ts';
 import type { Release } from './state/cluster-version.ts';
 import type { ConflictTotal } from './turn/counters.ts';
 import type { OutOfServiceReplica } from './turn/out-of-service.ts';
@@ -34,24 +27,16 @@ import type { NodeContext } from './turn/node-context.ts';
 import type { VotingRegions } from './voters/voting-regions.ts';
 import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
 
-interface CoreStatusParts {
-  readonly replicas: readonly Replica[];
-  readonly places: Places;
+interface CoreStatusParts extends RequestRouterParts {
   readonly regionState: RegionState;
-  readonly admin: Admin;
-  readonly regions: RegionDirectory;
-  readonly voters: VotingRegions;
   readonly lives: RegionLives;
-  readonly upgrade: Upgrade;
   readonly historyGuard: HistoryGuard;
   readonly restoreWait: RestoreWait;
   readonly router: RequestRouter;
-  readonly quorumless: QuorumlessWrites;
   readonly readCache: ReadCache;
-  readonly watches: Watches;
 }
 
-/** Everything that a node reports about itself, as of its latest event. Reading it changes no state. */
+/** Everything that a node reports about itself, as of its latest event. */
 export class CoreStatus {
   readonly #nodeContext: NodeContext;
   readonly #parts: CoreStatusParts;

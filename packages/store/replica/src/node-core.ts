@@ -27,7 +27,7 @@ import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, CoreOptions, RequestHandle, TimeSlice } from './core-api.ts';
 import type { ClientRequest } from '@skerry/api';
 import { startRecording, type OpenRecording } from './stored-values.ts';
-import { RequestRouter } from './requests/router.ts';
+import { RequestRouter, type RequestRouterParts } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
 import { Transactions } from './transactions/transactions.ts';
 import { randomWriter } from './node-records/restored.ts';
@@ -146,8 +146,9 @@ export class NodeCore {
       voters: () => this.#voters.view.announced,
     });
     this.#upgrade = new Upgrade(nodeContext, { ...hosted, onChange: () => this.#regions.changed() });
-    this.#router = this.#newRouter(peerRequests);
-    this.status = this.#newStatus();
+    const parts = this.#routerParts(peerRequests);
+    this.#router = new RequestRouter(nodeContext, parts);
+    this.status = this.#newStatus(parts);
     this.#resume();
   }
 
@@ -171,8 +172,8 @@ export class NodeCore {
     });
   }
 
-  #newRouter(peerRequests: PeerRequests): RequestRouter {
-    return new RequestRouter(this.#nodeContext, {
+  #routerParts(peerRequests: PeerRequests): RequestRouterParts {
+    return {
       replicas: this.#replicas,
       places: this.#places,
       peerRequests,
@@ -190,25 +191,18 @@ export class NodeCore {
       upgrade: this.#upgrade,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
       onSeen: (seen) => this.#regions.recordRemotePositions(seen),
-    });
+    };
   }
 
-  #newStatus(): CoreStatus {
+  #newStatus(parts: RequestRouterParts): CoreStatus {
     return new CoreStatus(this.#nodeContext, {
-      replicas: this.#replicas,
-      places: this.#places,
+      ...parts,
       regionState: this.#host.regionState,
-      admin: this.#admin,
-      regions: this.#regions,
-      voters: this.#voters,
       lives: this.#lives,
-      upgrade: this.#upgrade,
       historyGuard: this.#historyGuard,
       restoreWait: this.#restoreWait,
       router: this.#router,
-      quorumless: this.#quorumless,
       readCache: this.#readCache,
-      watches: this.#watches,
     });
   }
 
@@ -321,15 +315,15 @@ export class NodeCore {
    * needs no flush of its own, because it is a renewal that has joined a waiting batch.
    */
   request(handle: RequestHandle, request: ClientRequest, now: Now): boolean {
-    const { quietRenewalCount } = this.#nodeContext;
+    const { batchedRenewalCount } = this.#nodeContext;
     this.#nodeContext.now = now;
     this.#router.request(handle, request);
     const { operation } = request;
-    const quietCount = this.#nodeContext.quietRenewalCount - quietRenewalCount;
+    const batchedCount = this.#nodeContext.batchedRenewalCount - batchedRenewalCount;
     // After a split, a renewal goes to several partitions, and any of them may need the flush.
-    if (quietCount === 0 || this.#nodeContext.slices.isSplit) return true;
+    if (batchedCount === 0 || this.#nodeContext.slices.isSplit) return true;
     return operation.kind === 'renewLeases'
-      ? quietCount < operation.leases.length
+      ? batchedCount < operation.leases.length
       : operation.kind !== 'leaseKeepAlive';
   }
 

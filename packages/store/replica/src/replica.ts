@@ -189,7 +189,7 @@ export class Replica implements OfflineContext {
       if (this.state.header.context.has(pendingWrite.write.op.dot)) this.pending.release(pendingWrite.write.op.dot);
   }
 
-  /** An idle partition skips the ticks in which Raft would do nothing. Raft gets them before it is read or driven. */
+  /** An idle replica skips the ticks in which Raft would do nothing. Raft gets them before it is read or driven. */
   get raft(): RaftState {
     for (const { ticks } = this.nodeContext.schedule; this.#raftTick < ticks; this.#raftTick++) this.#raft.tick();
     return this.#raft;
@@ -374,7 +374,7 @@ export class Replica implements OfflineContext {
     return this.receiver.isClearing || this.links.hasWork || !this.state.isSettled;
   }
 
-  /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
+  /** The number of ticks for which the replica can stay idle if no event arrives, or 0 if it has work. */
   idleTicks(): number {
     if (this.nodeContext.schedule.isBusy(this.id) && this.hasWork) return 0;
     const ticks = this.#raft.idleTicks();

@@ -49,7 +49,7 @@ export class ReplicationProgress {
 
   /** True if every partition has reached the positions that some other region once reported. */
   isCaughtUp(): boolean {
-    return this.#existingPartitions().every(({ id, links }) =>
+    return this.#existingReplicas().every(({ id, links }) =>
       !this.#places.isHosted(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
     );
   }
@@ -57,7 +57,7 @@ export class ReplicationProgress {
   unconfirmed(region: RegionId): NonNullable<RegionStatus['unconfirmed']> {
     let writes: number | null = 0;
     let oldestMs: number | null = 0;
-    for (const replica of this.#existingPartitions()) {
+    for (const replica of this.#existingReplicas()) {
       const part = !this.#places.isHosted(replica.id)
         ? this.#reportedProgress(replica.id, region)
         : localProgress(replica, region);
@@ -75,7 +75,7 @@ export class ReplicationProgress {
     );
   }
 
-  #existingPartitions(): Replica[] {
+  #existingReplicas(): Replica[] {
     return this.#replicas.filter(({ id }) => this.#nodeContext.slices.has(id));
   }
 

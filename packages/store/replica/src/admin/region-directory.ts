@@ -199,7 +199,7 @@ export class RegionDirectory {
   noteTraffic(from: RegionId, frame: Uint8Array): void {
     if (!isDataFrame(frame)) return;
     const { now, options } = this.#nodeContext;
-    const replica = this.#partitionOf(partitionOfFrame(frame));
+    const replica = this.#replicaOf(partitionOfFrame(frame));
     const { links } = replica === null || !this.#places.isHosted(replica.id) ? this.#first : replica;
     const beatMs = links.heartbeats.of(from)?.atMs ?? now.monoMs;
     const isOverdue = now.monoMs - beatMs > linkSilenceMs(options.timing) / 2;
@@ -219,7 +219,7 @@ export class RegionDirectory {
   /** Any node accepts a frame, and relays it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array): void {
     const number = partitionOfFrame(frame);
-    const replica = this.#partitionOf(number);
+    const replica = this.#replicaOf(number);
     if (replica === null) {
       if (number === null) this.malformedCount++;
       else this.#splitPolicy.followRegion(from, sliceOf(number, this.#nodeContext.slices.roots).modulus);
@@ -244,11 +244,11 @@ export class RegionDirectory {
   }
 
   receiveEntries(batch: LogBatch): void {
-    this.#partitionOf(batch.partition)?.links.onLogBatch(batch);
+    this.#replicaOf(batch.partition)?.links.onLogBatch(batch);
   }
 
   published(partition: PartitionId, origin: ReplicaId, last: number): void {
-    this.#partitionOf(partition)?.links.onPublished(origin, last);
+    this.#replicaOf(partition)?.links.onPublished(origin, last);
   }
 
   request(
@@ -386,7 +386,7 @@ export class RegionDirectory {
   }
 
   /** `number` identifies a hash range (`Slice`). */
-  #partitionOf(number: PartitionId | null): Replica | null {
+  #replicaOf(number: PartitionId | null): Replica | null {
     const id = number === null ? null : this.#nodeContext.slices.idOf(number);
     return id === null ? null : (this.#replicas[id] ?? null);
   }

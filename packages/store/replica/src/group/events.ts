@@ -5,28 +5,28 @@ import type { RegionState } from './region-state.ts';
 /** The events that a replica reports to its node. */
 export interface ReplicaEvents<Replica> {
   /** A batch was applied, and none of its commands has a response yet. */
-  onChanges(partition: Replica, batch: AppliedBatch): void;
+  onChanges(replica: Replica, batch: AppliedBatch): void;
   /** A batch was applied, and its commands have their responses. */
-  onApplied(partition: Replica, batch: AppliedBatch): void;
+  onApplied(replica: Replica, batch: AppliedBatch): void;
   /** The key's local view may have changed without a change of its committed state. */
   readonly onLocalChange: (key: string) => void;
   /** A half-applied entry was undone. The state is a new object, at the index before that entry. */
-  onRolledBack(partition: Replica): void;
+  onRolledBack(replica: Replica): void;
   /** The applied state was replaced by a snapshot. */
-  onInstalled(partition: Replica): void;
+  onInstalled(replica: Replica): void;
   /**
    * An installed snapshot includes a split that this node has not applied. `hadState` is true if the node already had
    * state for the partition.
    */
-  onMissedSplit(partition: Replica, hadState: boolean): void;
+  onMissedSplit(replica: Replica, hadState: boolean): void;
   /** The group has removed this node. The node must replace this object with an empty replica. */
-  onRemoved(partition: Replica): void;
+  onRemoved(replica: Replica): void;
   /** The replica has left service, or has returned to it. */
-  onServiceChanged(partition: Replica): void;
+  onServiceChanged(replica: Replica): void;
   /** A message of `peer` has proven that its committed entries conflict with this replica's at `index`. */
-  onConflict(partition: Replica, peer: NodeId, index: number): void;
+  onConflict(replica: Replica, peer: NodeId, index: number): void;
   /** The leader or the members changed. */
-  onTopology(partition: Replica): void;
+  onTopology(replica: Replica): void;
 }
 
 /** The services of the node that a replica uses. */

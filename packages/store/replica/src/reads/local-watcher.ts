@@ -66,7 +66,7 @@ export class LocalWatcher extends FeedWatcher {
 
   /** A committed change of the key was applied, which the watcher skips if its cursor is ahead of this node. */
   onCommitted(key: string): void {
-    if (this.#shown.has(key) || this.#partitionOf(key).pending.ofKey(key).length > 0) this.touch(key);
+    if (this.#shown.has(key) || this.#replicaOf(key).pending.ofKey(key).length > 0) this.touch(key);
   }
 
   touchAll(): void {
@@ -82,7 +82,7 @@ export class LocalWatcher extends FeedWatcher {
 
   touchDue(): void {
     for (const [key, { dueMs }] of this.#shown)
-      if (dueMs !== Number.POSITIVE_INFINITY && dueMs <= this.#partitionOf(key).views.timeMs) this.touch(key);
+      if (dueMs !== Number.POSITIVE_INFINITY && dueMs <= this.#replicaOf(key).views.timeMs) this.touch(key);
   }
 
   override beginReset(): WatchState {
@@ -137,7 +137,7 @@ export class LocalWatcher extends FeedWatcher {
   }
 
   #pendingOver(committed: WatchEvent): WatchEvent | null {
-    const replica = this.#partitionOf(committed.key);
+    const replica = this.#replicaOf(committed.key);
     return mayBeHidden(replica, committed) ? this.#events.pending(replica, committed.key) : null;
   }
 
@@ -161,7 +161,7 @@ export class LocalWatcher extends FeedWatcher {
       if (!hasRoom(room)) return;
       this.#touched.delete(key);
       room.events--;
-      const pending = this.#events.pending(this.#partitionOf(key), key);
+      const pending = this.#events.pending(this.#replicaOf(key), key);
       if (pending !== null) this.#addPending(pending, { events, room, dueMs: pending.expiresAtMs });
       else if (this.#shown.has(key)) this.#settled.add(key);
     }
@@ -173,7 +173,7 @@ export class LocalWatcher extends FeedWatcher {
       this.#settled.delete(key);
       if (!this.#shown.has(key)) continue;
       room.events--;
-      const replica = this.#partitionOf(key);
+      const replica = this.#replicaOf(key);
       const event = this.whole ? { key, value: null, version: noVersion } : committedEvent(replica, key);
       // The watcher skips the changes up to its cursor, so the key stays pending until this node has applied them.
       if (this.whole === undefined && this.isAheadOf(replica))
@@ -205,15 +205,15 @@ export class LocalWatcher extends FeedWatcher {
     const events = [...page.events, ...added];
     if (!this.sendsSpans) return { ...page, events };
     const { whole = noProgress } = page;
-    const spans = added.map(({ key }) => ({ count: 1, partition: this.#partitionOf(key).id, txns: [] }));
+    const spans = added.map(({ key }) => ({ count: 1, partition: this.#replicaOf(key).id, txns: [] }));
     return { ...page, events, whole: { ...whole, spans: [...whole.spans, ...spans] } };
   }
 
   #covers(key: string): boolean {
-    return isWatched(key, this) && this.isSource(this.#partitionOf(key));
+    return isWatched(key, this) && this.isSource(this.#replicaOf(key));
   }
 
-  #partitionOf(key: string): Replica {
+  #replicaOf(key: string): Replica {
     const { replicas, nodeContext } = this.#host;
     return replicas[nodeContext.slices.partitionOf(key)] as Replica;
   }

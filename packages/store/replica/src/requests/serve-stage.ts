@@ -151,13 +151,13 @@ export class ServeStage {
       case 'receipt': {
         const receipt = parseLocalReceipt(operation.receipt, region, partitionCount);
         if (receipt === null) return { code: 'RECEIPT_UNKNOWN', detail: 'the receipt was not issued by this region' };
-        readReceipt(this.#partitionOf(open), receipt, { wait: operation.wait, timeoutMs, responder: open.responder() });
+        readReceipt(this.#replicaOf(open), receipt, { wait: operation.wait, timeoutMs, responder: open.responder() });
         return null;
       }
       case 'resolve': {
         const ticket = parseLocalTicket(operation.ticket, region, partitionCount);
         if (ticket === null) return { code: 'TICKET_UNKNOWN', detail: 'the ticket was not issued by this region' };
-        transactions.resolve(ticket.id, this.#partitionOf(open).id, open, timeoutMs);
+        transactions.resolve(ticket.id, this.#replicaOf(open).id, open, timeoutMs);
         return null;
       }
       case 'get':
@@ -213,7 +213,7 @@ export class ServeStage {
     switch (operation.kind) {
       case 'leases': {
         const query = {
-          replica: this.#partitionOf(open),
+          replica: this.#replicaOf(open),
           operation,
           viewer: leaseViewerOf(request),
           responder: open.responder(),
@@ -319,14 +319,14 @@ export class ServeStage {
     if (open.request.operation.kind === 'resolve') return open.request.operation.ticket;
     const { region, partitionCount } = this.#nodeContext.options;
     const id = assertPresent(open.request.id, 'a write has an ID');
-    return ticketText({ region, partition: this.#partitionOf(open).id % partitionCount, ...id });
+    return ticketText({ region, partition: this.#replicaOf(open).id % partitionCount, ...id });
   }
 
   #partitionOfKey({ partitions }: OpenRequest, key: string): Replica {
     return this.#replica(partitions?.[0] ?? this.#nodeContext.slices.partitionOf(key));
   }
 
-  #partitionOf(open: OpenRequest): Replica {
+  #replicaOf(open: OpenRequest): Replica {
     return this.#replica(partitionsOf(open, this.#nodeContext)[0] as PartitionId);
   }
 

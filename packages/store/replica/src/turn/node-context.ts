@@ -59,7 +59,7 @@ export class NodeContext {
   readonly store: StagedStore;
   /** The hash range of each partition. */
   readonly slices: HashRanges;
-  /** The partitions that have work, so that a turn can skip the idle ones. */
+  /** The replicas that have work, so that a turn can skip the idle ones. */
   readonly schedule: Schedule;
   /** The last recovery: from a backup, or as the sole survivor of a region that lost its other nodes. */
   readonly restored: RecoveryRecord;
@@ -103,7 +103,7 @@ export class NodeContext {
   /** False while this region may be a rebuilt one that lacks its data; see `admin/synchronization.ts`. */
   isSynchronized = true;
   /** The renewals that have joined a waiting batch without changing when it is sent. */
-  quietRenewalCount = 0;
+  batchedRenewalCount = 0;
   readonly counters: Counters = new Counters();
   /** Estimates of the peers' wall clocks. */
   readonly clocks: Clocks = new Clocks(this);

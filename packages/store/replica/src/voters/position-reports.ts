@@ -65,7 +65,7 @@ export class PositionReports {
   }
 
   receive(ask: PositionsRequest): void {
-    const replica = this.#partitionOf(ask);
+    const replica = this.#replicaOf(ask);
     if (replica === null) return;
     replica.links.hurry();
     if (this.#hasReached(replica, ask)) this.#report(replica, ask);
@@ -77,7 +77,7 @@ export class PositionReports {
   flush(): void {
     if (this.#waiting.length === 0) return;
     for (const waiting of this.#waiting.splice(0)) {
-      const replica = this.#partitionOf(waiting.ask);
+      const replica = this.#replicaOf(waiting.ask);
       if (replica === null) continue;
       if (this.#hasReached(replica, waiting.ask) || this.#nodeContext.now.monoMs >= waiting.untilMs)
         this.#report(replica, waiting.ask);
@@ -125,7 +125,7 @@ export class PositionReports {
     this.isBehind = true;
   }
 
-  #partitionOf({ slice }: PositionsRequest): Replica | null {
+  #replicaOf({ slice }: PositionsRequest): Replica | null {
     const replica = this.#parts.replicas[this.#nodeContext.slices.idOf(slice) ?? -1];
     return replica?.isLeader === true && linkNumberOf(replica) === slice ? replica : null;
   }

@@ -61,7 +61,7 @@ type LeaseRequest = ClientRequest & {
 };
 type LeaseAnswer = Answer & { readonly leaseKeys?: readonly LeaseKeys[] };
 
-interface Replica extends ReplicaContext {
+interface LeasingReplica extends ReplicaContext {
   readonly writes: Writes;
   linearize(read: WaitingRead): void;
 }
@@ -98,7 +98,7 @@ export function leaseViewerOf({ leaseViewer }: LeaseRequest): LeaseUser | null {
 
 /** Serves a request built by {@link leaseQueryRequest}. Returns false for any other request. */
 export function serveLeaseQuery(
-  replica: Replica,
+  replica: LeasingReplica,
   { leaseQuery, timeoutMs }: LeaseRequest,
   responder: Responder,
 ): boolean {
@@ -121,7 +121,7 @@ export function serveLeaseQuery(
 }
 
 /** Wraps the caller of a write, so that a grant that must record its key responds only after the record is written. */
-export function afterGrantRecord(replica: Replica, request: LeaseRequest, waiter: WriteWaiter): WriteWaiter {
+export function afterGrantRecord(replica: LeasingReplica, request: LeaseRequest, waiter: WriteWaiter): WriteWaiter {
   const { operation, recordsGrantKey, timeoutMs } = request;
   if (recordsGrantKey !== true || operation.kind !== 'leaseGrant' || operation.key === noKey) return waiter;
   const { lease } = operation;
@@ -174,7 +174,7 @@ export function grantKeyOf(state: StateMachine, lease: string): string | null {
  * The system key for the grant record. It must hash to the lease's partition, because a lease holds only keys of that
  * partition. It includes the region, because every region has its own leases.
  */
-function recordKey({ state, nodeContext }: Replica, lease: string): string {
+function recordKey({ state, nodeContext }: LeasingReplica, lease: string): string {
   const { slices, options } = nodeContext;
   for (let number = 0; ; number++) {
     const key = `${recordPrefix}${options.region}/${lease}/${number}`;

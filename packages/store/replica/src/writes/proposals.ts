@@ -29,7 +29,7 @@ import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
-interface Replica extends ReplicaContext {
+interface ProposingReplica extends ReplicaContext {
   readonly writes: { readonly renewals: Pick<Renewals, 'submit' | 'queuedCount'> };
 }
 
@@ -63,7 +63,7 @@ export class Proposals implements ProposalQueue {
   readonly housekeeping: HousekeepingMonitor;
   /** It also covers the leader's own renewals, which enter the outbox only when it ends. */
   readonly renewalWait: RenewalWait;
-  readonly #replica: Replica;
+  readonly #replica: ProposingReplica;
   #outbox: QueuedCommand[] = [];
   #outboxBytes = 0;
   /** The `expire` commands in the outbox. */
@@ -84,7 +84,7 @@ export class Proposals implements ProposalQueue {
   /** The latest cluster version that this leader has put into the log. */
   #proposedVersion: ClusterVersion = initialVersion;
 
-  constructor(replica: Replica) {
+  constructor(replica: ProposingReplica) {
     this.#replica = replica;
     this.renewalWait = new RenewalWait(replica, 'entry');
     this.#lostLeases = new LostLeases(replica);

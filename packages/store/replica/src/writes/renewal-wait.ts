@@ -74,7 +74,7 @@ export class RenewalWait {
     }
     const waitMs = shares[this.#place] * this.#waitMsOf(command.lease);
     const { nodeContext } = this.#replica;
-    if (this.#join(1, waitMs, this.#sinceMs + waitMs - nodeContext.now.monoMs)) nodeContext.quietRenewalCount++;
+    if (this.#join(1, waitMs, this.#sinceMs + waitMs - nodeContext.now.monoMs)) nodeContext.batchedRenewalCount++;
   }
 
   /** Call it for renewals whose command is built when the wait ends. Returns true if they need no flush. */

@@ -81,7 +81,7 @@ export class Renewals {
     const waiting = { request, leases, caller, arrivedMs: nodeContext.now.monoMs };
     this.#queue.push(waiting);
     const hasNewTimer = this.#timeOutBy(deadlineOf(waiting));
-    if (this.#parts.wait().addShared(leases) && !hasNewTimer) nodeContext.quietRenewalCount += leases.length;
+    if (this.#parts.wait().addShared(leases) && !hasNewTimer) nodeContext.batchedRenewalCount += leases.length;
   }
 
   /** Submits the queued renewals, if there is a leader that can commit them. */

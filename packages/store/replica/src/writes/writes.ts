@@ -29,7 +29,7 @@ export interface WriteBarriers {
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
 
-type Replica = ReplicaContext & { readonly proposals: { readonly renewalWait: RenewalWait } };
+type WritingReplica = ReplicaContext & { readonly proposals: { readonly renewalWait: RenewalWait } };
 
 const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
@@ -64,7 +64,7 @@ export class Writes {
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
   readonly #renewalWait: RenewalWait;
 
-  constructor(replica: Replica, barriers: WriteBarriers) {
+  constructor(replica: WritingReplica, barriers: WriteBarriers) {
     this.#replica = replica;
     this.#barriers = barriers;
     this.#renewalWait = new RenewalWait(replica, 'forward');
