@@ -193,6 +193,7 @@ export class Admin {
       const parentStatus = this.#statusOf(this.#replicas[parentOf(replica.id, slices.roots).id] as Replica);
       return { ...parentStatus, ...remoteStatusFields, partition: replica.id, pending: 0 };
     }
+    // This only reads Raft. The flush is not needed for correctness, but the timing of the stored simulator plans includes it.
     const { role, term, commit, firstIndex, lastIndex, config } = replica.driveRaft().status();
     if (!this.#places.isHosted(replica.id)) return this.#remoteStatus(replica);
     return {

@@ -52,6 +52,7 @@ export class Splits {
     this.#proposedMs = now.monoMs;
     for (const replica of replicas) {
       const { isLeader, state, slice, split, proposals } = replica;
+      // This only reads Raft. The flush is not needed for correctness, but the timing of the stored simulator plans includes it.
       const raft = replica.driveRaft();
       if (!isLeader) continue;
       const { stage } = state.header.split;
