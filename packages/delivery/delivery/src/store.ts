@@ -14,10 +14,10 @@ export function limitsOf({ limits }: Pick<Store, 'limits'>): Limits {
   return limits ?? { keyBytesMax: 1_024, valueBytesMax: 2 ** 19, txnOperationsMax: 512, frameBytesMax: 2 ** 22 };
 }
 
-/** The options that go to the client with each request. */
-export function callOptionsOf({ blocking, timeoutMs, signal, failover, regions }: CallOptions): CallOptions {
+/** The options that go to the client with each request. They are explicit about `blocking`, so that a client's timeout does not apply. */
+export function callOptionsOf({ blocking = true, timeoutMs, signal, failover, regions }: CallOptions): CallOptions {
   return {
-    ...(blocking !== undefined && { blocking }),
+    blocking,
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(signal !== undefined && { signal }),
     ...(failover !== undefined && { failover }),

@@ -64,6 +64,7 @@ export {
 export { durationText } from './duration-text.ts';
 export { Fifo } from './fifo.ts';
 export { crc32, hashText, mixHash } from './hash.ts';
+export { interruptible } from './interruptible.ts';
 export { endOfJsonString, fixedShapeProblem, shortened } from './json-text.ts';
 export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';
 export { Latencies, Latency } from './latency.ts';

@@ -3,7 +3,7 @@
  * and a call with more logic delegates to a module in `operations/`. All requests except those of watches go through
  * `CallRunner`.
  */
-import type { NodeId, RegionId } from '@skerry/base';
+import { interruptible, type NodeId, type RegionId } from '@skerry/base';
 import type { ChangeRule, ChangeRuleInput, ChangeRuleName } from '@skerry/delivery-records';
 import type {
   ClientLimits,
@@ -60,7 +60,7 @@ import type { Lease, LeaseOptions } from './operations/lease.ts';
 import { Leases } from './operations/leases.ts';
 import { untilChanged, type MemberChange } from './operations/member-change.ts';
 import { awaitReplication, resolveTicket, trackReceipt, type ResolvedResponse } from './operations/outcomes.ts';
-import { listConflicts, listKeys } from './operations/pages.ts';
+import { entriesOf, listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
 import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/txn-step-types.ts';
 import type { Txn, TxnResponse } from './operations/txn-types.ts';
@@ -146,6 +146,7 @@ export class Client extends TypedValues {
     this.#editors = new DocumentEditors(host.random);
     this.typed = {
       host,
+      timeouts: defaults.timeouts,
       checkOptions: this.#check,
       read: (key, type, options) => {
         const { consistent = true, r } = options;
@@ -316,7 +317,7 @@ export class Client extends TypedValues {
    */
   deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
     this.#check('deletePrefix()', options, names.deletePrefixNames);
-    return deletePrefix({ calls: this.#calls, nowMs: () => this.#host.nowMs() }, prefix, options);
+    return deletePrefix(this.#calls, prefix, options);
   }
 
   /** Lists one page of the keys that start with `prefix`, sorted by their UTF-8 bytes. */
@@ -325,20 +326,13 @@ export class Client extends TypedValues {
     return listKeys(this.#calls, prefix, options);
   }
 
-  /** Yields all entries under `prefix`, page by page, not as one snapshot. Throws `TIMEOUT` if a page times out. */
-  async *entries<F extends Form = 'text'>(
+  /** Yields all entries under `prefix`, page by page, not as one snapshot. Each page has its own timeout, and throws `TIMEOUT`. */
+  entries<F extends Form = 'text'>(
     prefix: string,
     options: ListOptions<F> = {},
   ): AsyncGenerator<Entry<ValueOf<F>>, void, undefined> {
     this.#check('entries()', options, names.listNames);
-    let after: string | null = options.after ?? '';
-    while (after !== null) {
-      const page: Page<ValueOf<F>> = await listKeys(this.#calls, prefix, { ...options, after });
-      if (page.timeout)
-        throw new SkerryError({ code: 'TIMEOUT', detail: `while listing the keys after ${JSON.stringify(after)}` });
-      yield* page.behind === true ? page.entries.map((entry) => ({ ...entry, behind: true as const })) : page.entries;
-      after = page.next;
-    }
+    return interruptible(options, (own) => entriesOf(this.#calls, prefix, own));
   }
 
   /** Starts building an atomic transaction: `db.txn().if(…).then(…).else(…).commit()`. */
@@ -367,7 +361,10 @@ export class Client extends TypedValues {
 
   // Watches
 
-  /** Watches a key, or a prefix with `prefix: true`. The watch resumes automatically after a disconnect. */
+  /**
+   * Watches a key, or a prefix with `prefix: true`. The watch starts when its loop does, and not with this call. It resumes
+   * automatically after a disconnect.
+   */
   watch<F extends Form = 'text'>(
     key: string,
     options: WatchOptions<F> = {},
@@ -375,9 +372,8 @@ export class Client extends TypedValues {
     this.#check('watch()', options, names.watchNames);
     const form = options.as ?? ('text' as F);
     const checked = options.prefix === true ? checkPrefix(key) : checkKey(key);
-    return watchBatches({ regions: this.#regions, host: this.#host }, checked, options, (event) =>
-      toEntry(event, form),
-    );
+    const parts = { regions: this.#regions, host: this.#host };
+    return interruptible(options, (own) => watchBatches(parts, checked, own, (event) => toEntry(event, form)));
   }
 
   /** Watches a key or several prefixes from their current state, so that each transaction arrives entirely or not at all. */
@@ -412,7 +408,7 @@ export class Client extends TypedValues {
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
-  resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<ResolvedResponse> {
+  resolve(ticket: string, options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {}): Promise<ResolvedResponse> {
     this.#check('resolve()', options, names.callNames);
     return resolveTicket(this.#calls, ticket, options);
   }
@@ -449,7 +445,7 @@ export class Client extends TypedValues {
 
   /**
    * Restores the values that a key, or a prefix with `prefix: true`, had at a past revision or time. The rollback is an ordinary
-   * conditional write, which is refused if one of its keys changes meanwhile. A deadline applies to each of its requests.
+   * conditional write, which is refused if one of its keys changes meanwhile. With `blocking: false`, `timeoutMs` applies to each of its requests.
    */
   rollback<F extends Form = 'text'>(
     key: string,
@@ -510,7 +506,12 @@ export class Client extends TypedValues {
   /** Returns the status of the connected node. Rejects with `TIMEOUT` if no node responds within `timeoutMs`. */
   async status(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<NodeStatus> {
     this.#check('status()', options, names.callNames);
-    return answerOf(await this.#calls.ask({ kind: 'status' }, { blocking: false, ...options }), 'status').status;
+    return answerOf(await this.#calls.ask({ kind: 'status' }, this.#neverBlocking(options)), 'status').status;
+  }
+
+  /** The calls that ask how the cluster is doing have a timeout on every client. */
+  #neverBlocking(options: CallOptions): CallOptions {
+    return this.timeoutMs === null ? { blocking: false, ...options } : options;
   }
 
   /**
@@ -547,8 +548,9 @@ export class Client extends TypedValues {
     readonly force?: boolean;
   } & CallOptions): Promise<void> {
     this.#check('changeMembers()', options, names.callNamesAnd('add', 'remove', 'force'));
+    const call = this.#calls.timeouts.start(options);
     const ask = async (change: MemberChange): Promise<void> => {
-      answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change, ...(force && { force }) }, options), 'done');
+      answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change, ...(force && { force }) }, call), 'done');
     };
     await untilChanged({ add, remove: remove as readonly NodeId[] }, ask);
   }
@@ -562,7 +564,7 @@ export class Client extends TypedValues {
   /** Returns the state and replication lag of every region, as seen by the connected node. */
   async regions(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<readonly RegionStatus[]> {
     this.#check('regions()', options, names.callNames);
-    return answerOf(await this.#calls.ask({ kind: 'regions' }, { blocking: false, ...options }), 'regions').regions;
+    return answerOf(await this.#calls.ask({ kind: 'regions' }, this.#neverBlocking(options)), 'regions').regions;
   }
 
   /**
@@ -682,10 +684,22 @@ export class Client extends TypedValues {
     return this.#regions.failover;
   }
 
+  /** The option `timeoutMs` of `connect()`, or null if calls wait indefinitely by default. */
+  get timeoutMs(): number | null {
+    return this.#defaults.timeouts.clientMs;
+  }
+
+  /** The number of calls and watches that are open, including those of the clients from {@link inRegion}. */
+  get openCount(): number {
+    let count = this.#regions.openCount;
+    for (const client of this.#regionClients.values()) count += client.openCount;
+    return count;
+  }
+
   /**
    * Returns a client whose calls, watches and leases all run in `region`, and never fail over. It has its own session
-   * and connection, connects on demand, and closes with this client. The defaults given to `connect()` for `regions`
-   * and `failover` do not apply to it.
+   * and connection, connects on demand, and closes with this client. It has this client's `timeoutMs`, but
+   * the defaults given to `connect()` for `regions` and `failover` do not apply to it.
    */
   inRegion(region: string): RegionClient {
     const id = checkRegion(region);
@@ -748,7 +762,7 @@ export class Client extends TypedValues {
     return this.#host;
   }
 
-  /** Closes the client. Open calls reject with `CLOSED`. Leases are no longer renewed, and expire after their TTL. */
+  /** Closes the client without waiting for open calls, which reject with `CLOSED`. Leases are no longer renewed, and expire after their TTL. */
   close(): Promise<void> {
     this.#leases.stopAll();
     this.#editors.loaded.clear();

@@ -10,8 +10,9 @@ import type { RegionCount } from './types.ts';
 import { connectNames } from './option-names.ts';
 import { optionChecker } from './unknown-options.ts';
 import { Regions } from './failover/regions.ts';
+import { Timeouts } from './operations/timeouts.ts';
 import { SessionToken } from './session/token.ts';
-import { warnOfPlaintext, warningListener } from './warnings.ts';
+import { ignoredTimeoutWarner, warnOfPlaintext, warningListener } from './warnings.ts';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions {
@@ -34,6 +35,12 @@ export interface ConnectOptions {
   /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. The default is 1. */
   readonly regions?: RegionCount;
   /**
+   * How long a call may take, in milliseconds, before it rejects with `TIMEOUT`. A call's own `timeoutMs` overrides the time,
+   * and a call with `blocking` ignores this option. Watches, leases and the libraries that build on the client keep their own
+   * waits. Without this option, calls wait indefinitely.
+   */
+  readonly timeoutMs?: number;
+  /**
    * A session token from another client's `token()`. This client then reads everything that the other had seen. For
    * authentication, use `accessToken`.
    */
@@ -41,7 +48,7 @@ export interface ConnectOptions {
   /** Called with the new region whenever the client fails over or returns to its home region. */
   readonly onMove?: (region: string) => void;
   /**
-   * Called once for each unknown option of a call, and once for an unexpected address without TLS. The default emits a process
+   * Called once for each option that a call ignores, and once for an unexpected address without TLS. The default emits a process
    * warning, or writes to a browser's console. Pass `() => {}` to silence the warnings.
    */
   readonly onWarning?: (message: string) => void;
@@ -183,6 +190,8 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
   checkOptions('connect()', options, connectNames);
   checkOptions('The timing of connect()', options.timing, new Set(Object.keys(defaultTiming)));
   if (options.endpoints.length === 0) throw new SkerryError({ code: 'NO_ENDPOINT', detail: 'no endpoint was given' });
+  // Many libraries take 0 for "no timeout", but here it would fail every call.
+  if (options.timeoutMs === 0) throw new TypeError('timeoutMs: expected more than 0; to wait indefinitely, omit it');
   const token = new SessionToken(options.token);
   const timing = { ...defaultTiming, ...options.timing };
   const regions = new Regions(
@@ -216,7 +225,9 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
   return new Client(host, regions, {
     seenKeysMax: options.seenKeysMax ?? 10_000,
     regions: options.regions ?? 1,
+    timeouts: new Timeouts(options.timeoutMs ?? null, () => host.nowMs()),
     checkOptions,
+    warnOfIgnoredTimeout: ignoredTimeoutWarner(options.onWarning),
   });
 }
 
@@ -302,7 +313,7 @@ function thisHost({ tls, accessToken }: ConnectOptions): Host {
   const nowMs = (): number => performance.now();
   return {
     nowMs,
-    wallMs: Date.now,
+    wallMs: () => Date.now(),
     setTimer,
     endOfTurn: planEndOfTurn(),
     random: strongRandom,

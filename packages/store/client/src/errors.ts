@@ -1,4 +1,4 @@
-import { errorEntry, type ErrorCode, type ErrorDetails, type RetryAdvice } from '@skerry/protocol';
+import { errorEntry, type ErrorCode, type ErrorDetails, type Outcome, type RetryAdvice } from '@skerry/protocol';
 
 /** Options for constructing a {@link SkerryError}. */
 export interface SkerryErrorOptions {
@@ -11,6 +11,10 @@ export interface SkerryErrorOptions {
   readonly definite?: boolean;
   /** The region that returned the error. */
   readonly region?: string | null | undefined;
+  /** The outcome of a write that has timed out. */
+  readonly outcome?: Outcome | null | undefined;
+  /** The regions that had confirmed the call when it timed out. */
+  readonly replicatedTo?: readonly string[] | undefined;
 }
 
 /** The error with which the client's calls reject. docs/reference/errors.md describes each code. */
@@ -30,8 +34,13 @@ export class SkerryError extends Error {
   readonly ticket: string | null;
   /** The region that returned the error, or null if the client itself raised it. */
   readonly region: string | null;
+  /** For the `TIMEOUT` of a write, its outcome as `blocking: false` would have returned it. Otherwise null. */
+  readonly outcome: Outcome | null;
+  /** For the `TIMEOUT` of a call with `regions`, the regions that are known to have the write. Otherwise empty. */
+  readonly replicatedTo: readonly string[];
 
-  constructor({ code, detail = '', details = {}, ticket, definite, region }: SkerryErrorOptions) {
+  constructor(options: SkerryErrorOptions) {
+    const { code, detail = '', details = {}, ticket, definite, region, outcome, replicatedTo } = options;
     const entry = errorEntry(code);
     super(detail === '' ? `${code}: ${entry.text}` : `${code}: ${entry.text} (${detail})`);
     this.code = code;
@@ -41,6 +50,8 @@ export class SkerryError extends Error {
     this.region = region ?? null;
     this.definite = ticket === undefined && (definite ?? entry.definite);
     this.retry = entry.retry;
+    this.outcome = outcome ?? null;
+    this.replicatedTo = replicatedTo ?? [];
   }
 }
 

@@ -4,7 +4,7 @@ import type { Random } from '@skerry/base';
 export interface Host {
   /** Returns monotonic time in milliseconds, from any origin. */
   readonly nowMs: () => number;
-  /** Returns Unix time in milliseconds. It only aligns the renewals of different processes, so it may be wrong or absent. */
+  /** Returns Unix time in milliseconds. No guarantee of the client depends on it, so it may be wrong or absent. */
   readonly wallMs?: () => number;
   /** Calls `run` after `delayMs` milliseconds, and returns a function that cancels the timer. */
   readonly setTimer: (delayMs: number, run: () => void) => () => void;
@@ -17,7 +17,7 @@ export interface Host {
 }
 
 /** The part of a {@link Host} that does no I/O. */
-export type Runtime = Pick<Host, 'nowMs' | 'setTimer' | 'random'>;
+export type Runtime = Pick<Host, 'nowMs' | 'wallMs' | 'setTimer' | 'random'>;
 
 /** TLS options for connections from Node.js. Each field holds the contents of a PEM file, not its path. */
 export interface ClientTls {

@@ -16,6 +16,7 @@ export const connectNames: OptionNames = new Set([
   'region',
   'failover',
   'regions',
+  'timeoutMs',
   'token',
   'onMove',
   'onWarning',
@@ -43,7 +44,7 @@ export const watchNames: OptionNames = new Set([...follow, ...atHome, 'as', 'pre
 export const wholeWatchNames: OptionNames = new Set(['prefix', 'tokens', 'consistent', 'signal', 'failover']);
 export const leaseNames: OptionNames = new Set([...atHome, 'key', 'id', 'signal']);
 export const conflictsNames: OptionNames = new Set([...call, 'as', 'limit', 'before']);
-export const signalNames: OptionNames = new Set(['signal']);
+export const waitNames: OptionNames = new Set(['blocking', 'timeoutMs', 'signal']);
 
 // The handles of the data types
 export const readNames: OptionNames = new Set([...localRead, 'r']);

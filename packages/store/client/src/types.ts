@@ -1,5 +1,5 @@
 import type { Stamp } from '@skerry/crdt';
-import type { ConflictEntry, JsonFields, Outcome, ReceiptState, ValueView, VotersAnswer } from '@skerry/protocol';
+import type { ConflictEntry, JsonFields, Outcome, ReceiptState, ValueType, ValueView, VotersAnswer } from '@skerry/protocol';
 
 /**
  * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters
@@ -64,11 +64,15 @@ export type WriteResponse = Response<never>;
 /** Options that most calls accept. */
 export interface CallOptions {
   /**
-   * If true (the default), the call waits for a definite outcome, however long that takes. If false, it returns after
-   * about `timeoutMs`.
+   * If true, the call waits for a definite outcome, however long that takes. If false, it returns `timeout: true` after
+   * about `timeoutMs`. Without this option, the call rejects with `TIMEOUT` if the client was connected with `timeoutMs`,
+   * and otherwise waits as with true.
    */
   readonly blocking?: boolean;
-  /** The deadline in milliseconds. The default is 1000. It has no effect unless `blocking` is false. */
+  /**
+   * How long the call may take, in milliseconds. It overrides the `timeoutMs` of `connect()`. With `blocking: false`, the
+   * default is 1000. It has no effect on a call that waits indefinitely.
+   */
   readonly timeoutMs?: number;
   /**
    * Aborts the call, which then rejects with `ABORTED`. If a consistent write may already have been applied, the error
@@ -266,6 +270,11 @@ export type View<V = string> = (
       readonly read: () => Promise<unknown>;
     }
 ) & {
+  /**
+   * The type of the value. Unlike `type`, it tells a map from a register, and a bounded counter from a counter. The client
+   * always sets this field. It is optional so that test doubles can omit it.
+   */
+  readonly valueType?: ValueType;
   /**
    * The full view of a type that is not in this union. A bounded counter appears as a `counter`, with the share of each
    * region here, so that existing exhaustive `switch` statements still compile.

@@ -4,7 +4,7 @@
  */
 import { nearest, spellingOf } from '@skerry/base';
 import { getNames, setNames, type OptionNames } from './option-names.ts';
-import { warningListener, warnOfUnknownOption, type Warn } from './warnings.ts';
+import { problemsReportedTo, warningListener, warnOfUnknownOption, type Warn } from './warnings.ts';
 
 /** Checks the names in `given`. `place` is the subject of the warning, such as `set()`. */
 export type CheckOptions = (place: string, given: unknown, known: OptionNames) => void;
@@ -12,9 +12,6 @@ export type CheckOptions = (place: string, given: unknown, known: OptionNames) =
 /** The limits keep an application that passes its data as options from filling the memory and the log. */
 const warningsMax = 100;
 const nameLengthMax = 64;
-
-/** The warnings that each listener has received. Clients share them, because an application may connect for each task. */
-const reported = new WeakMap<Warn, Set<string>>();
 
 /** The names that other stores use for an option, as {@link spellingOf} returns them. The first that the call knows wins. */
 const synonyms: readonly (readonly [RegExp, string])[] = [
@@ -34,8 +31,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
 /** Returns a check that reports each unknown option of each call once, by default as a process warning. */
 export function optionChecker(onWarning: Warn | undefined): CheckOptions {
   const warn = warningListener(onWarning, warnOfUnknownOption);
-  const warned = reported.get(warn) ?? new Set();
-  reported.set(warn, warned);
+  const warned = problemsReportedTo(warn);
   return (place, given, known) => {
     if (typeof given !== 'object') return;
     for (const name in given) {

@@ -108,8 +108,11 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
 
 export function toView<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
   const known = toKnown(earlierView(view), form);
-  if (view.type === 'map') return { ...known, map: parseFields(view.fields) };
-  return view.type === 'boundedCounter' ? { ...known, actual: view } : known;
+  const valueType = view.type;
+  if (valueType === 'map') return { ...known, valueType, map: parseFields(view.fields) };
+  if (valueType === 'boundedCounter') return { ...known, valueType, actual: view };
+  // Where the field only repeats `type`, it is not enumerable, so that the view still compares equal to that of earlier releases.
+  return Object.defineProperty(known, 'valueType', { value: valueType });
 }
 
 function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {
@@ -124,7 +127,7 @@ function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {
     case 'set':
       return { type: 'set', elements: view.elements.map(valueOf) };
     case 'flag':
-      return view;
+      return { type: 'flag', enabled: view.enabled };
     case 'document': {
       const { operations } = view;
       const chunks = view.chunks.map((chunk) => chunk.slice());
@@ -169,8 +172,8 @@ export function toEntry<F extends Form, E extends { readonly value: Uint8Array |
   form: F,
 ): Omit<E, 'value' | 'view'> & { readonly value: ValueOf<F> | null; readonly view?: View<ValueOf<F>> } {
   if (value === null) return { ...entry, value, ...(view === undefined ? {} : { view: toShown(view, form) }) };
-  const shown = toShown({ type: 'register', value }, form);
-  return shown.type === 'register'
-    ? Object.assign(entry, { value: shown.value })
-    : { ...entry, value: null, view: shown };
+  const shown = (form === 'bytes' ? value.slice() : utf8Decode(value)) as ValueOf<F> | null;
+  return shown === null
+    ? { ...entry, value: null, view: toShown({ type: 'register', value }, form) }
+    : Object.assign(entry, { value: shown });
 }

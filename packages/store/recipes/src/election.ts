@@ -1,8 +1,9 @@
+import { interruptible } from '@skerry/base';
 import { acquire } from './global/acquire.ts';
 import { globalLock } from './global/global-lock.ts';
 import { observeLeader, readLeader } from './global/observe.ts';
 import { checkScope, type Hold, type HoldDb, type HoldOptions, type Leader, type Scope } from './hold.ts';
-import { atHome, take } from './regional.ts';
+import { atHome, take, waitingAtHome } from './regional.ts';
 
 /** A leader election, created by {@link election}. */
 export interface Election {
@@ -38,7 +39,10 @@ function globalElection(db: HoldDb, key: string, candidate: string): Election {
     campaign: async (options = {}) =>
       (await acquire(globalLock(db, key), { holder: candidate, wait: true }, options)) as Hold,
     leader: async ({ signal } = {}) => readLeader(globalLock(db, key), signal),
-    observe: ({ signal } = {}) => observeLeader(globalLock(db, key), signal),
+    observe: (options = {}) => {
+ const lock = globalLock(db, key);
+ return interruptible(options, ({ signal }) => observeLeader(lock, signal));
+},
   };
 }
 
@@ -51,10 +55,14 @@ function regionalElection(db: HoldDb, key: string, candidate: string): Election 
         options,
       )) as Hold,
     leader: async ({ signal } = {}) => {
-      const { value, version } = await db.get(key, { ...atHome, ...(signal === undefined ? {} : { signal }) });
+      const { value, version } = await db.get(key, { ...waitingAtHome, ...(signal === undefined ? {} : { signal }) });
       return leaderOf(value, version);
     },
-    observe: async function* ({ signal } = {}) {
+    observe: (options = {}) => interruptible(options, ({ signal }) => observeRegionalLeader(db, key, signal)),
+  };
+}
+
+async function* observeRegionalLeader(db: HoldDb, key: string, signal: AbortSignal | undefined): AsyncGenerator<Leader | null, void, undefined> {
       let last: string | null | undefined;
       let current: Leader | null = null;
       for await (const { events, reset } of db.watch(key, {
@@ -68,8 +76,6 @@ function regionalElection(db: HoldDb, key: string, candidate: string): Election 
         last = current?.token ?? null;
         yield current;
       }
-    },
-  };
 }
 
 function leaderOf(value: string | null, version: string | null): Leader | null {

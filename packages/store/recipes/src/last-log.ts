@@ -1,4 +1,4 @@
-import { SkerryError, type Client, type Response } from '@skerry/client';
+import { SkerryError, type CallOptions, type Client, type Response } from '@skerry/client';
 import { decodePosition, encodePosition, findPosition, HashedLog, positionAfter, positionStart } from './position.ts';
 
 /** Options for {@link getLastLog}. */
@@ -46,7 +46,8 @@ export async function getLastLog(
   { prefix = 'skerry/last-log/', signal }: LastLogOptions = {},
 ): Promise<string | string[]> {
   const records = typeof rawLogs === 'string' ? linesOf(rawLogs) : rawLogs;
-  const options = { failover: false as const, ...(signal === undefined ? {} : { signal }) };
+  // A swap that times out could still advance the position, and so lose its records.
+  const options = { failover: false, blocking: true, ...(signal === undefined ? {} : { signal }) };
   const fresh = await claim(db, `${prefix}${server}`, records, options);
   return typeof rawLogs === 'string' ? fresh.join('') : fresh;
 }
@@ -55,7 +56,7 @@ async function claim(
   db: Pick<Client, 'get' | 'swap'>,
   key: string,
   records: readonly string[],
-  options: { readonly failover: false; readonly signal?: AbortSignal },
+  options: CallOptions,
 ): Promise<string[]> {
   const log = new HashedLog(records);
   let { value: stored } = await db.get(key, { as: 'bytes', ...options });

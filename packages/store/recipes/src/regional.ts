@@ -4,6 +4,8 @@ import { unavailableAfterMs, WaitReporter } from './waiting.ts';
 
 /** A regional lock involves only the home region. Another region may have another holder. */
 export const atHome = { failover: false, regions: 1 } as const;
+/** The options of its reads and swaps, which wait for that region even if the client has a timeout. */
+export const waitingAtHome: typeof atHome & { readonly blocking: true } = { ...atHome, blocking: true };
 
 /** The key of a regional lock or election, and the format of its value. */
 interface Claim {
@@ -35,7 +37,7 @@ export async function take(
         if (lease === null) continue;
       }
       const value = valueOf(lease.id);
-      const swapped = await call(db.swap(key, value, null, { lease: lease.id, ...options }));
+      const swapped = await call(db.swap(key, value, null, { lease: lease.id, ...options, ...waitingAtHome }));
       if (swapped === null || swapped.timeout) {
         void endLease(lease);
         lease = null;
@@ -174,7 +176,7 @@ class KeyHold {
     this.#released.abort();
     try {
       if (isOver) return false;
-      const { value } = await this.#db.get(this.#key, { ...atHome, signal: this.#lease.lost });
+      const { value } = await this.#db.get(this.#key, { ...waitingAtHome, signal: this.#lease.lost });
       return value === this.#value;
     } catch (error) {
       if (!this.#lease.lost.aborted) throw error;
@@ -218,7 +220,7 @@ class KeyHold {
   async #isOwn(): Promise<boolean> {
     const { signal } = this.#released;
     try {
-      const { valid, value } = await this.#db.get(this.#key, { signal, ...atHome });
+      const { valid, value } = await this.#db.get(this.#key, { signal, ...waitingAtHome });
       if (!valid || value === this.#value) return true;
     } catch {
       return true;

@@ -1,3 +1,4 @@
+import { interruptible } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import { CacheFile } from './cache-file.ts';
 import {
@@ -48,6 +49,8 @@ export class Config<T> {
   readonly #cache: CacheFile | null;
   readonly #ended = new AbortController();
   readonly #changeListeners = new Set<(value: T) => void>();
+  /** Wake the open watches. Node.js would warn of a leak if each one listened to `#ended`. */
+  readonly #endListeners = new Set<() => void>();
   readonly #problemListeners = new Set<(problem: ConfigProblem) => void>();
   #good: (Valid<T> & ConfigVersion & { readonly origin: 'store' | 'cache'; readonly savedMs: number }) | null = null;
   /** Why `value` may differ from the values in the cluster, or null. */
@@ -134,15 +137,19 @@ export class Config<T> {
    * Yields the current value and then each new value. A slow reader skips to the latest value. The iteration stops when
    * `signal` aborts or `close()` is called.
    */
-  async *watch({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<T, void, undefined> {
-    const ends = AbortSignal.any([this.#ended.signal, ...(signal === undefined ? [] : [signal])]);
+  watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<T, void, undefined> {
+    return interruptible(options, ({ signal }) => this.#values(signal));
+  }
+
+  async *#values(signal: AbortSignal | undefined): AsyncGenerator<T, void, undefined> {
     let given: unknown = Symbol('nothing yet');
     let wake: () => void = () => {};
     const stop = this.onChange(() => wake());
     const onEnd = (): void => wake();
-    ends.addEventListener('abort', onEnd);
+    signal?.addEventListener('abort', onEnd);
+    this.#endListeners.add(onEnd);
     try {
-      while (!ends.aborted) {
+      while (!this.#ended.signal.aborted && signal?.aborted !== true) {
         if (this.#good !== null && this.#good.value !== given) {
           given = this.#good.value;
           yield this.#good.value;
@@ -154,13 +161,14 @@ export class Config<T> {
       }
     } finally {
       stop();
-      ends.removeEventListener('abort', onEnd);
+      this.#endListeners.delete(onEnd);
     }
   }
 
   /** Stops updating, and keeps the last value, unless that is a rollout's candidate. If the source was a function, this also closes its client. */
   async close(): Promise<void> {
     this.#ended.abort();
+    for (const listener of this.#endListeners) listener();
     // The instance must learn of the stop before its watches end, which would look like a failure.
     await Promise.all([this.#instance?.close(), this.#following]);
     await this.#cache?.close();

@@ -26,7 +26,7 @@ export async function storeNotice(notice: StopNotice, write: NoticeWrite): Promi
     await after;
     const lease = notice.rollout === null ? await client.lease(noticeLeaseMs, { key, signal }) : null;
     lease?.stop();
-    const options = { failover: false, signal, ...(lease !== null && { lease: lease.id }) };
+    const options = { blocking: true, failover: false, signal, ...(lease !== null && { lease: lease.id }) };
     for (let retries = 0; !signal.aborted; retries++) {
       if ((await client.set(key, JSON.stringify(notice), options)).valid) return;
       await passed(runtime, backoffMs(retries), signal);

@@ -1,3 +1,4 @@
+import { interruptible } from '@skerry/base';
 import { summariesMax } from '../rollout/ending/cleanup.ts';
 import { listText } from '../rollout/records/reasons.ts';
 import { sleep, type RolloutCallOptions } from '../rollout/records/store.ts';
@@ -58,10 +59,18 @@ export async function readChanges(
  * Like {@link readChanges}, but continues until the signal aborts, and then rejects with `ABORTED`. Resumed from a line's cursor, it
  * omits and repeats no change, or yields a gap. It rejects with the `DeliveryError` `BAD_CURSOR` in any other region.
  */
-export async function* followChanges(
+export function followChanges(
   db: ChangesClient,
   prefix: string,
   options: FollowChangesOptions = {},
+): AsyncGenerator<ChangeLine & { readonly cursor: string }, void, undefined> {
+  return interruptible(options, (own) => changeLines(db, prefix, own));
+}
+
+async function* changeLines(
+  db: ChangesClient,
+  prefix: string,
+  options: FollowChangesOptions,
 ): AsyncGenerator<ChangeLine & { readonly cursor: string }, void, undefined> {
   const { since = Infinity, cursor: given, intervalMs = 1_000, signal } = options;
   const reader = new ChangeReader(sourceOf(db, prefix, options), { ...options, needsCursors: true });

@@ -14,11 +14,11 @@ import { addsNothing, documentEngine } from './document-engine.ts';
 import type { LoadedDocuments } from './loaded-documents.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
+import { timeoutError } from '../operations/timeouts.ts';
 import { viewOf, Handle, type TypedCalls, type ViewOf } from './typed.ts';
 import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, WriteResponse } from '../types.ts';
 import { responseOf, type KeyResult } from '../values.ts';
 
-const timeoutMsDefault = 1_000;
 const compactTimeoutMs = 5_000;
 
 /** Options for `db.document()`. */
@@ -138,10 +138,9 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    * already has are not written again. Rejects with `BAD_REQUEST` if the bytes are not Automerge changes, or if they
    * depend on changes that the document lacks.
    */
-  apply(changes: Uint8Array, options: UpdateOptions = {}): Promise<WriteResponse> {
+  apply(changes: Uint8Array, given: UpdateOptions = {}): Promise<WriteResponse> {
     if (!isBytes(changes)) return Promise.reject(wrongValue('changes', changes, 'a Uint8Array'));
-    return this.#editor.inTurn(async () => {
-      const deadline = this.#deadlineOf(options);
+    return this.#inTurn(given, async (options) => {
       const { view, answer } = await this.#read(options);
       if (!answer.valid) return responseOf<never>({ ...answer, outcome: 'notApplied' }, null);
       const chunks = view?.chunks ?? [];
@@ -150,31 +149,35 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       const engine = await documentEngine();
       const counted = this.#loaded.use(engine, { key: this.key, chunks }, (document) => add(document, bytes));
       if (addsNothing(counted.changes, { bytes, chunks }))
-        return responseOf<never>(await this.#unchanged(answer, deadline()), null);
-      return responseOf<never>(await this.#send({ bytes, operations: counted.operations }, chunks, deadline), null);
+        return responseOf<never>(await this.#unchanged(answer, options), null);
+      return responseOf<never>(await this.#send({ bytes, operations: counted.operations }, chunks, options), null);
     });
   }
 
   /** Compacts the document's chunks into one, which frees bytes but no operations. Changes do this automatically from time to time. */
-  async compact(options: UpdateOptions = {}): Promise<WriteResponse> {
-    const deadline = this.#deadlineOf(options);
-    const { view, answer } = await this.#read(options);
-    if (view !== null && !isCompactable(view.chunks) && expiryOf(options) !== undefined)
-      return responseOf<never>(await this.#unchanged(answer, deadline()), null);
-    if (view === null || !isCompactable(view.chunks))
-      return responseOf<never>({ ...answer, outcome: answer.valid ? 'applied' : 'notApplied' }, null);
-    const made = await this.#use(view.chunks, (document) => document.compact());
-    const written = await this.update(
-      { type: 'document', action: 'compact', ...made, context: view.context },
-      deadline(),
-    );
-    this.#editor.compacted(written.valid);
-    return responseOf<never>(written, null);
+  compact(options: UpdateOptions = {}): Promise<WriteResponse> {
+    const { timeouts } = this.#calls;
+    return timeouts.write(options, (limited) => this.#compact(timeouts.share(limited)));
   }
 
   /** Yields the current document, and the new document after each change. */
   watch(options: FollowOptions = {}): AsyncGenerator<Followed<T>, void, undefined> {
     return this.follow(options, (view) => this.#contentOf(view));
+  }
+
+  async #compact(options: UpdateOptions): Promise<WriteResponse> {
+    const { view, answer } = await this.#read(options);
+    if (view !== null && !isCompactable(view.chunks) && expiryOf(options) !== undefined)
+      return responseOf<never>(await this.#unchanged(answer, options), null);
+    if (view === null || !isCompactable(view.chunks))
+      return responseOf<never>({ ...answer, outcome: answer.valid ? 'applied' : 'notApplied' }, null);
+    const made = await this.#use(view.chunks, (document) => document.compact());
+    const written = await this.update(
+      { type: 'document', action: 'compact', ...made, context: view.context },
+      options,
+    );
+    this.#editor.compacted(written.valid);
+    return responseOf<never>(written, null);
   }
 
   async #use<R>(chunks: readonly Uint8Array[], use: (document: LoadedDocument) => R): Promise<R> {
@@ -186,11 +189,30 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   #change(write: Write, options: UpdateOptions): Promise<Response<T>> {
-    return this.#editor.inTurn(() => this.#changeNow(write, options));
+    return this.#inTurn(options, (limited) => this.#changeNow(write, limited));
+  }
+
+  /** Runs a write after the client's earlier writes of this document. A timeout that is thrown also covers that wait. */
+  #inTurn<R extends Response<unknown>>(options: UpdateOptions, run: (options: UpdateOptions) => Promise<R>): Promise<R> {
+    const { timeouts, host } = this.#calls;
+    return timeouts.write(options, (limited) => {
+      const waitMs = timeouts.throws(options) ? timeouts.remainingMs(limited) : null;
+      return new Promise<R>((resolve, reject) => {
+        let isLate = false;
+        const giveUp = (): void => {
+          isLate = true;
+          reject(timeoutError({ outcome: 'notApplied' }));
+        };
+        const cancel = waitMs === null ? null : host.setTimer(waitMs, giveUp);
+        void this.#editor.inTurn(async () => {
+          cancel?.();
+          if (!isLate) await run(timeouts.share(limited)).then(resolve, reject);
+        });
+      });
+    });
   }
 
   async #changeNow(write: Write, options: UpdateOptions): Promise<Response<T>> {
-    const deadline = this.#deadlineOf(options);
     const { view, answer } = await this.#read(options);
     if (!answer.valid) return responseOf<T>({ ...answer, outcome: 'notApplied' }, null);
     const chunks = view?.chunks ?? [];
@@ -199,10 +221,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       value: document.read(),
     }));
     if (change === null) {
-      const unchanged = await this.#unchanged(answer, deadline());
+      const unchanged = await this.#unchanged(answer, options);
       return responseOf(unchanged, unchanged.outcome === 'applied' ? (value as T) : null);
     }
-    const written = await this.#send(change, chunks, deadline);
+    const written = await this.#send(change, chunks, options);
     if (written.valid) this.#compactSoon(chunks.length + 1);
     if (!written.valid) return responseOf<T>(written, null);
     // If the document that was read may be stale, so may the edited document.
@@ -216,15 +238,15 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     return { ...read, outcome: 'applied', ...(await this.#calls.confirm(options)) };
   }
 
-  #send(change: DocumentBytes, chunks: readonly Uint8Array[], deadline: () => UpdateOptions): Promise<KeyResult> {
-    const update = (): Promise<KeyResult> => this.update({ type: 'document', action: 'change', ...change }, deadline());
+  #send(change: DocumentBytes, chunks: readonly Uint8Array[], options: UpdateOptions): Promise<KeyResult> {
+    const update = (): Promise<KeyResult> => this.update({ type: 'document', action: 'change', ...change }, options);
     return this.#loaded.writing(this.key, async () => {
       try {
         return await update();
       } catch (error) {
         // If the document has too many chunks or bytes, the change may fit after a compaction.
         if (!exceedsLimit(error) || !isCompactable(chunks)) throw error;
-        await this.compact({ ...deadline(), expiresInMs: undefined, expiresAtMs: undefined }).catch(
+        await this.compact({ ...options, expiresInMs: undefined, expiresAtMs: undefined }).catch(
           (cause: unknown) => {
             throw exceedsLimit(cause) ? error : cause;
           },
@@ -251,19 +273,6 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     if (!this.#editor.wantsCompaction(chunkCount, this.#calls.host.nowMs())) return;
     const finish = (): void => this.#editor.compacted(false);
     this.compact({ blocking: false, timeoutMs: compactTimeoutMs }).then(finish, finish);
-  }
-
-  /**
-   * Returns a function that gives the options for the next request, with the time that remains until the call's
-   * deadline.
-   */
-  #deadlineOf({ blocking = true, timeoutMs = timeoutMsDefault, ...options }: UpdateOptions): () => UpdateOptions {
-    const endMs = this.#calls.host.nowMs() + timeoutMs;
-    return () => ({
-      ...options,
-      blocking,
-      ...(blocking ? {} : { timeoutMs: Math.max(0, endMs - this.#calls.host.nowMs()) }),
-    });
   }
 }
 

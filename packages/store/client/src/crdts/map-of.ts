@@ -49,7 +49,8 @@ export class MapOf<T extends object = MapFields> {
 
   /**
    * Sets these fields in one write, and creates the map if it does not exist. Each value is replaced as a whole. Other fields
-   * stay, and so does a field whose given value is undefined. Rejects with a TypeError if JSON cannot hold a value.
+   * stay, and so does a field whose given value is undefined. Rejects with a TypeError if JSON cannot hold a value as it is,
+   * such as a `Buffer` or a `Date`.
    */
   async update(fields: Partial<T>, options: UpdateOptions = {}): Promise<WriteResponse> {
     return this.#calls.change(mapUpdate(fields), options);
@@ -92,16 +93,30 @@ export function mapRemoval(given: string | readonly string[]): MapChange {
 
 const jsonKinds: ReadonlySet<string> = new Set(['Object', 'Array', 'string', 'boolean']);
 
-/** Like `JSON.stringify`, but refuses the values that it would drop, or turn into null or `{}`. */
+/** The advice in the error message for each type that has a usual JSON form. */
+const cures: Readonly<Record<string, string>> = {
+  Uint8Array: "encode it, for example with toString('base64')",
+  Date: 'use toISOString() or getTime()',
+};
+
+/** Like `JSON.stringify`, but refuses the values that it would drop or alter, so that a read returns what was written. */
 function jsonOfField(name: string, field: unknown): string {
   const what = `the field ${JSON.stringify(name)}`;
   const depths = new Map<unknown, number>();
-  return JSON.stringify(field, function (this: unknown, _property, value: unknown) {
+  return JSON.stringify(field, function (this: Record<string, unknown>, property: string) {
+    // The replacer's second argument has already passed through the value's `toJSON`.
+    const value = this[property];
     const depth = (depths.get(this) ?? 1) + 1;
     const isOmitted = value === undefined && depth > 2 && !Array.isArray(this);
-    if (value !== null && !isOmitted && !Number.isFinite(value) && !jsonKinds.has(kindOf(value)))
-      throw wrongKind(what, 'JSON values', value);
-    if (typeof value !== 'object' || value === null) return value;
+    if (value === null || isOmitted || Number.isFinite(value)) return value;
+    const kind = kindOf(value);
+    const hasConversion = typeof (value as { toJSON?: unknown } | undefined)?.toJSON === 'function';
+    if (!jsonKinds.has(kind) || hasConversion) {
+      const { message } = wrongKind(what, 'JSON values', value);
+      const cure = cures[kind] ?? (hasConversion ? 'use the result of its toJSON()' : null);
+      throw new TypeError(cure === null ? message : `${message}: ${cure}`);
+    }
+    if (typeof value !== 'object') return value;
     if (depth > mapDepthMax) throw new TypeError(`${what}: a map can be at most ${mapDepthMax} levels deep`);
     depths.set(value, depth);
     return value;

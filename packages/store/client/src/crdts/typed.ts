@@ -1,8 +1,10 @@
+import { interruptible } from '@skerry/base';
 import type { Expiry, ValueChange, ValueType, ValueView, WatchEvent } from '@skerry/protocol';
 import { wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import type { Confirmation } from '../operations/call-runner.ts';
+import type { Timeouts } from '../operations/timeouts.ts';
 import type {
   Followed,
   FollowOptions,
@@ -20,6 +22,7 @@ import { fromBytes, type KeyResult } from '../values.ts';
 /** The calls of the client on which the handles of all value types are built. */
 export interface TypedCalls {
   readonly host: Host;
+  readonly timeouts: Timeouts;
   readonly checkOptions: CheckOptions;
   readonly read: (key: string, type: ValueType, options: ReadOptions) => Promise<KeyResult>;
   readonly update: (key: string, change: ValueChange, options: UpdateOptions) => Promise<KeyResult>;
@@ -89,7 +92,14 @@ export abstract class Handle<T extends ValueType> {
   }
 
   /** Yields the current value, and then each new one. Rejects with `WRONG_TYPE` when the key gets another type. */
-  protected async *follow<V>(
+  protected follow<V>(
+    options: FollowOptions,
+    valueOf: (view: ViewOf<T>, region: string) => V | Promise<V>,
+  ): AsyncGenerator<Followed<V>, void, undefined> {
+    return interruptible(options, (own) => this.#follow(own, valueOf));
+  }
+
+  async *#follow<V>(
     { cursor = '', ...options }: FollowOptions,
     valueOf: (view: ViewOf<T>, region: string) => V | Promise<V>,
   ): AsyncGenerator<Followed<V>, void, undefined> {

@@ -171,6 +171,11 @@ export class Regions {
     }));
   }
 
+  /** The number of open calls and streams. */
+  get openCount(): number {
+    return this.#callCount + this.#streams.size;
+  }
+
   get token(): SessionToken {
     return this.#token;
   }

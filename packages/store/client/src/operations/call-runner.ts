@@ -17,7 +17,7 @@ import { isOfHome } from '../failover/of-home.ts';
 import type { CallRequest, CallResult } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
 import { SeenVersions, type Versioned } from '../session/seen.ts';
-import { isQuorumless, traitsOf } from '../dispatch/traits.ts';
+import { isAdminChange, isQuorumless, traitsOf } from '../dispatch/traits.ts';
 import type {
   BypassOptions,
   CallOptions,
@@ -30,10 +30,9 @@ import type {
 } from '../types.ts';
 import { requireFresh } from './staleness.ts';
 import { regionCountOf } from './region-count.ts';
+import { timeoutError, timeoutMsDefault, type Timeouts } from './timeouts.ts';
 import type { CheckOptions } from '../unknown-options.ts';
 import type { KeyResult } from '../values.ts';
-
-const timeoutMsDefault = 1_000;
 
 export type ReadOfKey = Extract<Operation, { readonly kind: 'get' | 'read' }>;
 type OperationOnKey = Extract<Operation, { readonly key: string }>;
@@ -41,7 +40,9 @@ type OperationOnKey = Extract<Operation, { readonly key: string }>;
 export interface CallDefaults {
   readonly seenKeysMax: number;
   readonly regions: RegionCount;
+  readonly timeouts: Timeouts;
   readonly checkOptions: CheckOptions;
+  readonly warnOfIgnoredTimeout: () => void;
 }
 
 export interface RenewalOptions {
@@ -67,6 +68,22 @@ function withBypass(operation: Operation | ControlOperation, reason: string): Op
   return bypassing(operation, reason);
 }
 
+/** True if a client without a timeout has no use for the call's `timeoutMs`. A local read of a key uses it to catch up. */
+function isTimeoutIgnored(operation: Operation | ControlOperation, { blocking, timeoutMs }: CallOptions): boolean {
+  if (blocking !== undefined || !Number.isFinite(timeoutMs)) return false;
+  return (operation.kind !== 'get' && operation.kind !== 'read') || operation.consistent;
+}
+
+function throwIfTimedOut(request: CallRequest, { settlement, ticket, region }: CallResult): void {
+  const { operation } = request;
+  const response = settlement.kind === 'expired' ? { timeout: true, outcome: settlement.outcome } : settlement.answer;
+  if (!('timeout' in response) || !response.timeout) return;
+  if (operation.kind === 'resolve') throw timeoutError({ outcome: 'undecided', ticket: operation.ticket, region });
+  if (isAdminChange(request))
+    throw new SkerryError({ code: 'TIMEOUT', detail: 'the change may still take effect', region });
+  throw timeoutError({ ticket, ...response, region });
+}
+
 /** The identity function, for callers that want a result unchanged. */
 export function itself<T>(value: T): T {
   return value;
@@ -80,11 +97,15 @@ export function itself<T>(value: T): T {
  * than the rest of the call.
  */
 export class CallRunner {
+  readonly timeouts: Timeouts;
   readonly #regions: Regions;
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount;
+  readonly #warnOfIgnoredTimeout: () => void;
 
-  constructor(regions: Regions, { seenKeysMax, regions: regionCount }: CallDefaults) {
+  constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts, warnOfIgnoredTimeout }: CallDefaults) {
+    this.timeouts = timeouts;
+    this.#warnOfIgnoredTimeout = warnOfIgnoredTimeout;
     this.#regionCount = regionCount;
     this.#regions = regions;
     this.#seen = new SeenVersions(seenKeysMax);
@@ -105,10 +126,11 @@ export class CallRunner {
   }
 
   /** Reads a key. The result is never older than a version that this client has seen, unless it is marked `behind`. */
-  read<T>(operation: ReadOfKey, options: ReadOptions, shape: (answer: KeyResult) => T): Promise<T> {
+  read<T>(operation: ReadOfKey, given: ReadOptions, shape: (answer: KeyResult) => T): Promise<T> {
     const { key, consistent } = operation;
+    const options = consistent ? given : this.timeouts.start(given);
     return this.#regions.call(this.#requestOf(operation, options, null), (result) => {
-      const answer = this.#keyResult(operation, result);
+      const answer = this.#inTime(this.#keyResult(operation, result), options);
       if (!consistent && answer.valid) requireFresh(answer.stalenessMs, options);
       if (!consistent && answer.valid && this.#seen.isBehind(key, answer.version))
         return this.#catchUp(operation, answer, options).then(shape);
@@ -121,13 +143,10 @@ export class CallRunner {
    * Repeats a local read as a consistent read, because it returned an older version than the client has already seen.
    * If no quorum responds in time, it returns the local result marked `behind`.
    */
-  async #catchUp(
-    { r: _, ...operation }: ReadOfKey,
-    local: KeyResult,
-    { timeoutMs = timeoutMsDefault, signal }: ReadOptions,
-  ): Promise<KeyResult> {
+  async #catchUp({ r: _, ...operation }: ReadOfKey, local: KeyResult, given: ReadOptions): Promise<KeyResult> {
     const { key } = operation;
-    const options = {
+    const { timeoutMs = timeoutMsDefault, signal } = given;
+    const own = {
       blocking: false,
       // The local result is available as a fallback, so this read must not wait indefinitely.
       timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
@@ -136,6 +155,7 @@ export class CallRunner {
       regions: 1,
       ...(signal === undefined ? {} : { signal }),
     };
+    const options = this.timeouts.inherit(own, given);
     if (local.version === null && this.#seen.hasDeadline(key)) {
       // The value has either expired or not reached the node. The node's clock decides that without a quorum.
       const { settlement } = await this.ask({ kind: 'status' }, options);
@@ -172,8 +192,13 @@ export class CallRunner {
     shape: (answer: KeyResult) => T | PromiseLike<T>,
   ): Promise<T> {
     return this.#regions.call(this.#requestOf(operation, options, null), (result) =>
-      shape(this.#keyResult(operation, result)),
+      shape(this.#inTime(this.#keyResult(operation, result), options)),
     );
+  }
+
+  #inTime(answer: KeyResult, options: CallOptions): KeyResult {
+    if (answer.timeout && this.timeouts.throws(options)) throw timeoutError(answer);
+    return answer;
   }
 
   #keyResult(operation: OperationOnKey, { settlement, ticket, region, behind }: CallResult): KeyResult {
@@ -214,15 +239,17 @@ export class CallRunner {
       if (error instanceof ProtocolError) throw new SkerryError({ code: error.code, detail: error.detail });
       throw error;
     }
-    if (operation.kind === 'voters')
-      return this.#regions.call(request, (result) => this.#regions.loneVoters.corrected(result));
-    return this.#regions.call(request, itself);
+    return this.#regions.call(request, (result) => {
+      if (this.timeouts.throws(options)) throwIfTimedOut(request, result);
+      return operation.kind === 'voters' ? this.#regions.loneVoters.corrected(result) : result;
+    });
   }
 
   /** Runs a renewal in the region of its leases; see {@link CallRequest.unhurriedMs}. */
   renew(operation: Operation | ControlOperation, { signal, region, unhurriedMs }: RenewalOptions): Promise<CallResult> {
+    const request = this.#requestOf(operation, { blocking: true, signal }, region);
     // V8 would give each spread copy a new hidden class, which slows the dispatch of all other calls too.
-    return this.#regions.call(Object.assign(this.#requestOf(operation, { signal }, region), { unhurriedMs }), itself);
+    return this.#regions.call(Object.assign(request, { unhurriedMs }), itself);
   }
 
   /** The number of regions that a write with these options waits for. */
@@ -255,7 +282,8 @@ export class CallRunner {
     region: RegionId | null,
   ): CallRequest {
     checkKinds(options);
-    const { blocking = true, timeoutMs = timeoutMsDefault, catchUpMs, signal, failover, message, bypass } = options;
+    const { catchUpMs, signal, failover, message, bypass } = options;
+    if (this.timeouts.clientMs === null && isTimeoutIgnored(given, options)) this.#warnOfIgnoredTimeout();
     const noted = message == null ? given : withMessage(given, message);
     const exempt = bypass == null ? noted : withBypass(noted, bypass);
     const operation = options.skipSchema === true ? skippingSchemas(exempt) : exempt;
@@ -264,7 +292,7 @@ export class CallRunner {
     return {
       operation,
       regions: regionCountOf(operation, options.regions, this.#regionCount),
-      timeoutMs: blocking || timeoutMs === Number.POSITIVE_INFINITY ? null : timeoutMs,
+      timeoutMs: this.timeouts.remainingMs(options),
       queue: queueOf(operation, partition),
       catchUpMs: catchUpMs ?? null,
       signal: signal ?? undefined,

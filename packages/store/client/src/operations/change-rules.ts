@@ -20,7 +20,8 @@ import { listKeys } from './pages.ts';
 export type ChangeRuleResponse = WriteResponse;
 
 /** Implements `Client.changeRules`. */
-export async function listChangeRules(calls: CallRunner, options: ConsistencyOptions): Promise<ChangeRule[]> {
+export async function listChangeRules(calls: CallRunner, given: ConsistencyOptions): Promise<ChangeRule[]> {
+  const options = calls.timeouts.start(given);
   const rules: ChangeRule[] = [];
   for (let after: string | null = ''; after !== null;) {
     const query = { ...options, after, as: 'bytes' } as const;

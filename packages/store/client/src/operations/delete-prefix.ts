@@ -8,12 +8,6 @@ import { checkPrefix } from '../values.ts';
 
 /** The number of keys that are listed in one page and then deleted concurrently. */
 const stepKeys = 500;
-const timeoutMsDefault = 1_000;
-
-interface Parts {
-  readonly calls: CallRunner;
-  readonly nowMs: () => number;
-}
 
 /**
  * Implements `Client.deletePrefix`. With `regions`, it works like the removal of one key (I19). The first pass deletes
@@ -22,30 +16,26 @@ interface Parts {
  * are not counted.
  */
 export async function deletePrefix(
-  { calls, nowMs }: Parts,
+  calls: CallRunner,
   prefix: string,
-  { all = false, onProgress, ...options }: DeletePrefixOptions,
+  { all = false, onProgress, ...given }: DeletePrefixOptions,
 ): Promise<DeletePrefixResponse> {
   checkPrefix(prefix);
-  checkKinds({ ...options, all });
+  checkKinds({ ...given, all });
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw wrongKind('onProgress', 'a function', onProgress);
   if (prefix === '' && !all)
     throw new TypeError('prefix: an empty prefix deletes every key; pass { all: true } to confirm');
-  const untilMs = nowMs() + (options.timeoutMs ?? timeoutMsDefault);
-  /** Returns the options for the next request. All requests share one deadline, so each gets the time that remains. */
-  const call = (): DeleteOptions =>
-    options.blocking === false ? { ...options, timeoutMs: Math.max(0, untilMs - nowMs()) } : options;
+  const options = calls.timeouts.share(given);
   const hasSecondPass = calls.regionsOf(options) !== 1;
-  const local = (): DeleteOptions => (hasSecondPass ? { ...call(), regions: 1 } : call());
+  const local: DeleteOptions = hasSecondPass ? { ...options, regions: 1 } : options;
   let deleted = 0;
   /** False once a delete may have taken effect without being counted. */
   let isExact = true;
   let region: string | null = null;
   /** Returns false if the deadline has passed. */
-  const pass = async (listing: () => DeleteOptions, remove: (entry: Entry) => Promise<End>): Promise<boolean> => {
+  const pass = async ({ w: _, ...reading }: DeleteOptions, remove: (entry: Entry) => Promise<End>): Promise<boolean> => {
     const list = (after: string): Promise<Page> => {
-      const { w: _, ...reading } = listing();
       const page = listKeys<'text'>(calls, prefix, {
         ...reading,
         after,
@@ -79,14 +69,15 @@ export async function deletePrefix(
       isExact = false;
       throw error;
     });
+  let isDone = false;
   try {
-    const isDone =
-      (await pass(local, (entry) => deleteOne(calls, entry, local()))) &&
-      (!hasSecondPass || (await pass(call, removeRemote)));
-    const timeout = !isDone || (await calls.confirm(call()))?.timeout === true;
+    isDone =
+      (await pass(local, (entry) => deleteOne(calls, entry, local))) &&
+      (!hasSecondPass || (await pass(options, removeRemote)));
+    const timeout = !isDone || (await calls.confirm(options))?.timeout === true;
     return { deleted, timeout, region };
   } catch (error) {
-    throw error instanceof SkerryError ? afterSome(error, deleted, isExact) : error;
+    throw error instanceof SkerryError ? afterSome(error, { deleted, isExact, isDone }) : error;
   }
 }
 
@@ -122,27 +113,39 @@ async function deleteOne(
 async function deleteRemoteWrites(
   calls: CallRunner,
   { key, expired }: Entry,
-  options: () => DeleteOptions,
+  options: DeleteOptions,
 ): Promise<End> {
   const operation = { kind: 'delete', key, consistent: true, remoteOnly: true } as const;
-  if (!(await calls.call(operation, options(), itself)).valid) return 'timeout';
+  if (!(await calls.call(operation, options, itself)).valid) return 'timeout';
   if (expired) return 'gone';
-  const { valid, succeeded } = await runTxn(calls, { if: [{ key, version: null }] }, options());
+  const { valid, succeeded } = await runTxn(calls, { if: [{ key, version: null }] }, options);
   if (!valid) return 'timeout';
   return succeeded ? 'deleted' : 'kept';
 }
 
+/** How far a call has come. `isDone` means that only the wait for other regions was left. */
+interface Progress {
+  readonly deleted: number;
+  readonly isExact: boolean;
+  readonly isDone: boolean;
+}
+
 /** Adds the number of deleted keys to the error. The caller can repeat the call to delete the remaining keys. */
-function afterSome(error: SkerryError, deleted: number, isExact: boolean): SkerryError {
-  const { code, detail, details, ticket, region } = error;
+function afterSome(error: SkerryError, { deleted, isExact, isDone }: Progress): SkerryError {
+  const { code, details, ticket, region, replicatedTo } = error;
   const counted = `${deleted} keys were deleted before the error`;
   const done = isExact ? counted : `at least ${counted}, and deletes in flight may have taken effect too`;
+  const definite = error.definite && deleted === 0 && isExact;
+  // The detail and the outcome of a timeout describe one request, and not the whole call.
+  const detail = code === 'TIMEOUT' ? '' : error.detail;
+  const outcome = isDone ? 'applied' : definite ? 'notApplied' : 'undecided';
   return new SkerryError({
     code,
     detail: detail === '' ? done : `${detail}; ${done}`,
     details,
     ...(ticket === null ? {} : { ticket }),
-    definite: error.definite && deleted === 0 && isExact,
+    definite,
     region,
+    ...(code === 'TIMEOUT' && { outcome, replicatedTo }),
   });
 }

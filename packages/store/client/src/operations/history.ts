@@ -26,6 +26,7 @@ import type {
   RollbackOptions,
   RollbackResponse,
 } from './history-types.ts';
+import { timeoutError } from './timeouts.ts';
 
 const pageLimitDefault = 256;
 const callNames = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions'];
@@ -50,11 +51,12 @@ export async function readHistory<F extends Form>(
     ...(afterRevisions !== undefined && { afterRevisions }),
   };
   const wanted = Math.min(limit, calls.limits?.listLimitMax ?? limit);
+  const call = calls.timeouts.start(options);
   // Access rules can empty a page, so the call continues until it has something to return.
   for (let before = options.before ?? null; ;) {
     const result = await calls.ask(
       { kind: 'history', ...query, limit: wanted, ...(before !== null && { before }) },
-      options,
+      call,
     );
     const { entries, next, conflicts, timeout } = answerOf(result, 'history');
     if (timeout) throw new SkerryError({ code: 'TIMEOUT' });
@@ -78,7 +80,7 @@ export async function readDiff<F extends Form>(
   const past = pastOf(key, options);
   const form = options.as ?? ('text' as F);
   const entries = await readDifferences(
-    requester(calls, options),
+    requester(calls, calls.timeouts.start(options)),
     past,
     calls.limits?.listLimitMax ?? pageLimitDefault,
   );
@@ -102,6 +104,32 @@ export async function restorePastValues<F extends Form>(
   options: RollbackOptions<F>,
 ): Promise<RollbackResponse<ValueOf<F>>> {
   checkKnownOptions(options, rollbackNames);
+  const run = (limited: RollbackOptions<F>): Promise<RollbackResponse<ValueOf<F>>> =>
+    rollBack(calls, key, limited).catch((error: unknown) => {
+      // The timeout of a write is a response, so this is the timeout of a read before the first write.
+      const isEarly = error instanceof SkerryError && error.code === 'TIMEOUT' && error.ticket === null;
+      throw isEarly && calls.timeouts.throws(options) ? timeoutError({ outcome: 'notApplied' }) : error;
+    });
+  return calls.timeouts.write(options, run, rollbackTimeout);
+}
+
+function rollbackTimeout({ outcome, ticket, region, applied, changes }: RollbackResponse<unknown>): SkerryError {
+  const error = timeoutError({ outcome: outcome === 'planned' ? null : outcome, ticket: ticket ?? null, region });
+  if (applied === 0 || applied === changes.length) return error;
+  return new SkerryError({
+    code: 'TIMEOUT',
+    detail: `${applied} of ${changes.length} keys were rolled back; repeat the call for the others`,
+    outcome: error.outcome,
+    region,
+    ...(ticket !== undefined && { ticket }),
+  });
+}
+
+async function rollBack<F extends Form>(
+  calls: CallRunner,
+  key: string,
+  options: RollbackOptions<F>,
+): Promise<RollbackResponse<ValueOf<F>>> {
   const past = pastOf(key, options);
   const { dryRun, atomic, all, ifVersion, message } = options;
   if (past.prefix && key === '' && all !== true && dryRun !== true)
@@ -127,14 +155,15 @@ export async function restorePastValues<F extends Form>(
 }
 
 /** Implements `Client.purge`. */
-export async function purgeHistory(calls: CallRunner, key: string, options: CallOptions): Promise<PurgeResponse> {
-  checkKnownOptions(options, callNames);
+export async function purgeHistory(calls: CallRunner, key: string, given: CallOptions): Promise<PurgeResponse> {
+  checkKnownOptions(given, callNames);
+  const options = calls.timeouts.start(given);
   const { settlement, ticket, region } = await calls.ask({ kind: 'purge', key: checkKey(key) }, options);
   if (settlement.kind !== 'expired') {
     const response = responseOf<never>({ ...expect(settlement.answer, 'key'), region }, null);
     // The purge has happened, so a read that fails, for example without read access, must not fail the call.
     const query = { limit: 1, consistent: false, blocking: false, ...(options.signal && { signal: options.signal }) };
-    const page = await readHistory(calls, key, query).catch(() => null);
+    const page = await readHistory(calls, key, calls.timeouts.inherit(query, options)).catch(() => null);
     return page?.conflicts === true ? { ...response, conflicts: true } : response;
   }
   const outcome = settlement.outcome ?? 'undecided';

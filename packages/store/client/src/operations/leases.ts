@@ -29,7 +29,8 @@ export class Leases {
     checkKinds(options, 'options (such as { key })');
     const id = options.id ?? randomHex(this.#host.random, 16);
     const key = checkKey(options.key);
-    const granted = await this.#calls.ask({ kind: 'leaseGrant', lease: id, ttlMs, key }, signalOf(options));
+    const call = { blocking: true, ...signalOf(options) };
+    const granted = await this.#calls.ask({ kind: 'leaseGrant', lease: id, ttlMs, key }, call);
     mustBeApplied(granted, 'granting the lease');
     // A lease exists only in the region that granted it, so its renewals and its revocation must go there.
     const { region, sentMs } = granted;
@@ -42,7 +43,7 @@ export class Leases {
           keepAlive: (signal, remainingMs) => this.#renewals.renew({ lease: id, key, region, remainingMs }, signal),
           revoke: async (signal) => {
             mustBeApplied(
-              await this.#calls.ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),
+              await this.#calls.ask({ kind: 'leaseRevoke', lease: id, key }, { blocking: true, signal }, region),
               'revoking the lease',
             );
           },

@@ -1,7 +1,8 @@
 /* The calls that read one page of a prefix: its keys, or its entries in the conflict ledger. */
 import { stampFromText } from '@skerry/crdt';
 import { answerOf, expect } from '../answers.ts';
-import type { Conflict, ConflictPage, ConflictsOptions, Form, ListOptions, Page, ValueOf } from '../types.ts';
+import { SkerryError } from '../errors.ts';
+import type { Conflict, ConflictPage, ConflictsOptions, Entry, Form, ListOptions, Page, ValueOf } from '../types.ts';
 import { checkPrefix, toEntry, toShown } from '../values.ts';
 import type { CallRunner } from './call-runner.ts';
 import { requireFresh } from './staleness.ts';
@@ -44,6 +45,22 @@ export async function listKeys<F extends Form>(
     ...(result.behind && !timeout ? { behind: true } : {}),
     ...(stalenessMs !== undefined && { stalenessMs }),
   };
+}
+
+/** Implements `Client.entries`. */
+export async function* entriesOf<F extends Form>(
+  calls: CallRunner,
+  prefix: string,
+  options: ListOptions<F>,
+): AsyncGenerator<Entry<ValueOf<F>>, void, undefined> {
+  let after: string | null = options.after ?? '';
+  while (after !== null) {
+    const page: Page<ValueOf<F>> = await listKeys(calls, prefix, { ...options, after });
+    if (page.timeout)
+      throw new SkerryError({ code: 'TIMEOUT', detail: `while listing the keys after ${JSON.stringify(after)}` });
+    yield* page.behind === true ? page.entries.map((entry) => ({ ...entry, behind: true as const })) : page.entries;
+    after = page.next;
+  }
 }
 
 /** Implements `Client.conflicts`. */

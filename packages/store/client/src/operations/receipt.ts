@@ -1,6 +1,7 @@
+import { interruptible } from '@skerry/base';
 import { signalOf } from '../answers.ts';
 import type { ReceiptStatus, ReceiptWaitOptions } from '../types.ts';
-import { callNames, signalNames } from '../option-names.ts';
+import { callNames, waitNames } from '../option-names.ts';
 import type { CheckOptions } from '../unknown-options.ts';
 
 /** A handle for tracking a quorum-less write, created by `db.receipt()`. */
@@ -21,9 +22,9 @@ export class Receipt {
   }
 
   /** Returns the current state of the write. */
-  state(options: { readonly signal?: AbortSignal } = {}): Promise<ReceiptStatus> {
-    this.#check?.('receipt.state()', options, signalNames);
-    return this.#ask(false, signalOf(options));
+  state(options: Omit<ReceiptWaitOptions, 'regions'> = {}): Promise<ReceiptStatus> {
+    this.#check?.('receipt.state()', options, waitNames);
+    return this.#ask(false, { ...options, regions: 1 });
   }
 
   /**
@@ -35,11 +36,15 @@ export class Receipt {
     return this.#ask(true, options);
   }
 
-  /** Yields the current state and, if that is `accepted`, the final state once it is known. */
-  async *changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ReceiptStatus, void, undefined> {
+  /** Yields the current state and, if that is `accepted`, the final state once it is known. Like a watch, it ignores the client's timeout. */
+  changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ReceiptStatus, void, undefined> {
+    return interruptible(options, (own) => this.#changes(own));
+  }
+
+  async *#changes(options: ReceiptWaitOptions): AsyncGenerator<ReceiptStatus, void, undefined> {
     this.#check?.('receipt.changes()', options, callNames);
-    const first = await this.state(signalOf(options));
+    const first = await this.#ask(false, { blocking: true, ...signalOf(options) });
     yield first;
-    if (first.state === 'accepted') yield await this.#ask(true, options);
+    if (first.state === 'accepted') yield await this.#ask(true, { blocking: true, ...options });
   }
 }

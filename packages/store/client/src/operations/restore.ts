@@ -46,7 +46,11 @@ export class Restores {
     this.#calls = calls;
   }
 
-  async restore(key: string, changes: readonly ValueChange[], options: RestoreOptions): Promise<KeyResult> {
+  restore(key: string, changes: readonly ValueChange[], options: RestoreOptions): Promise<KeyResult> {
+    return this.#calls.timeouts.write(options, (limited) => this.#restore(key, changes, limited));
+  }
+
+  async #restore(key: string, changes: readonly ValueChange[], options: RestoreOptions): Promise<KeyResult> {
     const { mode = 'create' } = options;
     const expiry = expiryOf(options);
     const parts = this.#partsOf(key, changes);

@@ -3,7 +3,8 @@ import type { ExpiryOptions, View } from '../types.ts';
 
 /**
  * A condition on a key's value or version. Null means that the key does not exist. `relation` compares the key's
- * current version with `version`, and defaults to `'='`.
+ * current version with `version`, and defaults to `'='`. A missing key sorts below every version, so
+ * `{ key, version: null, relation: '>' }` holds if the key exists.
  */
 export type TxnCompare =
   | { readonly key: string; readonly value: string | Uint8Array | null }

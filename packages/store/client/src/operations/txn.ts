@@ -1,4 +1,4 @@
-import { hasTypedSteps, type Compare, type Operation, type TxnOperation } from '@skerry/protocol';
+import { hasTypedSteps, type Operation, type TxnOperation } from '@skerry/protocol';
 import { expect } from '../answers.ts';
 import { wrongKind } from '../arguments.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
@@ -6,10 +6,11 @@ import { registerExpiryOf } from '../expiry.ts';
 import type { TxnOptions } from '../types.ts';
 import type { CheckOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
+import { conditionNames, toCompares } from './txn-conditions.ts';
 import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
 import type { Txn, TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 import { toTypedOperation, typedStepNames, typedValueOf } from './txn-steps.ts';
-import { checkKey, toBytes, toBytesOrNull, toEntry } from '../values.ts';
+import { checkKey, toBytes, toEntry } from '../values.ts';
 
 /**
  * Builds a transaction: `db.txn().if(…).then(…).else(…).commit()`. You can call `if`, `then` and `else` more than once.
@@ -53,11 +54,7 @@ export class TxnBuilder<Result = TxnResponse> {
   }
 }
 
-const fieldNames = {
-  txn: new Set(['if', 'then', 'else']),
-  value: new Set(['key', 'value']),
-  version: new Set(['key', 'version', 'relation']),
-};
+const txnNames = new Set(['if', 'then', 'else']);
 
 /** The known fields of each kind of step, by the field that holds its key. The first of these fields in a step decides. */
 const stepNames: Readonly<Record<string, ReadonlySet<string>>> = {
@@ -70,9 +67,9 @@ const verbs = Object.keys(stepNames);
 
 /** Warns about the fields of a transaction that {@link runTxn} ignores. Throws a `TypeError` for an unknown kind of step. */
 export function checkTxnNames(txn: TypedTxn, check: CheckOptions): void {
-  check('A transaction', txn, fieldNames.txn);
-  for (const compare of txn.if ?? [])
-    check('A condition of a transaction', compare, 'value' in compare ? fieldNames.value : fieldNames.version);
+  check('A transaction', txn, txnNames);
+  if (txn.if !== undefined && !Array.isArray(txn.if)) throw wrongKind('if', 'an array of conditions', txn.if);
+  for (const condition of txn.if ?? []) check('A condition of a transaction', condition, conditionNames);
   for (const branch of [txn.then, txn.else])
     for (const step of branch ?? [])
       check('A step of a transaction', step, stepNames[verbOf(step)] as ReadonlySet<string>);
@@ -113,7 +110,7 @@ function txnOperation({
 }: TypedTxn): Extract<Operation, { readonly kind: 'txn' }> {
   return {
     kind: 'txn',
-    compares: conditions.map(toCompare),
+    compares: conditions.flatMap(toCompares),
     then: then.map(toTxnOperation),
     otherwise: otherwise.map(toTxnOperation),
   };
@@ -150,12 +147,6 @@ function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnR
     ...(answer.replicatedTo === undefined ? {} : { replicatedTo: answer.replicatedTo }),
     ...(behind ? { behind: true } : {}),
   };
-}
-
-function toCompare(compare: TxnCompare): Compare {
-  const key = checkKey(compare.key);
-  if ('value' in compare) return { kind: 'value', key, equals: toBytesOrNull(compare.value, 'value') };
-  return { kind: 'version', key, relation: compare.relation ?? '=', version: compare.version };
 }
 
 function toTxnOperation(step: TxnStep): TxnOperation {

@@ -19,10 +19,11 @@ const requestBytesMax = 512 * 1_024;
 export async function validateValues(
   calls: CallRunner,
   values: readonly ValueToValidate[],
-  options: CallOptions,
+  given: CallOptions,
 ): Promise<Validation[]> {
   if (!Array.isArray(values)) throw wrongKind('values', 'an array of { key, value }', values);
   const all = values.map(({ key, value }) => ({ key: checkKey(key), value: toBytesOrNull(value, 'value') }));
+  const options = calls.timeouts.start(given);
   const results: Validation[] = [];
   for (const entries of batchesOf(all))
     results.push(...answerOf(await calls.ask({ kind: 'validate', entries }, options), 'validation').results);

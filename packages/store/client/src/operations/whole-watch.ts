@@ -1,4 +1,4 @@
-import { assert } from '@skerry/base';
+import { assert, interruptible } from '@skerry/base';
 import { wholePrefixesMax, type WatchEvent } from '@skerry/protocol';
 import { checkKinds } from '../arguments.ts';
 import type { StreamRequest } from '../dispatch/call-entry.ts';
@@ -94,8 +94,11 @@ export class WholeWatcher implements WholeWatch {
     this.#open('');
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<WholeBatch, void, undefined> {
-    const { signal } = this.#options;
+  [Symbol.asyncIterator](): AsyncGenerator<WholeBatch, void, undefined> {
+    return interruptible(this.#options, (options) => this.#batches(options));
+  }
+
+  async *#batches({ signal }: WholeWatchOptions): AsyncGenerator<WholeBatch, void, undefined> {
     const aborted = (): SkerryError => new SkerryError({ code: 'ABORTED', definite: true });
     const onAbort = (): void => this.#source?.fail(aborted());
     signal?.addEventListener('abort', onAbort, { once: true });

@@ -17,11 +17,16 @@ export function globalLock(db: HoldDb, key: string): GlobalLock {
   return { db: db as Client, keys: new LockKeys(key), changes: new Condition(db.runtime) };
 }
 
+/** The options of a call that waits until `signal` aborts, even if the client has a timeout. */
+export function until(signal: AbortSignal): { readonly blocking: true; readonly signal: AbortSignal } {
+  return { blocking: true, signal };
+}
+
 /** Reads the voters from the quorum of one region. Its errors say why a global lock needs that region. */
 export async function readVoters(db: RegionClient, signal: AbortSignal): Promise<Voters> {
   const region = db.home;
   try {
-    return await db.voters({ region, signal });
+    return await db.voters({ region, ...until(signal) });
   } catch (error) {
     if (!(error instanceof SkerryError) || error.code !== 'REGION_UNKNOWN') throw error;
     const detail = `a global lock needs a majority of the voting regions, but no node of ${region} is known; add one to the endpoints, or check skerry region ls`;

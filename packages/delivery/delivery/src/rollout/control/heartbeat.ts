@@ -47,7 +47,7 @@ export class Heartbeat {
     const attempt = new AbortController();
     const cancel = db.runtime.setTimer(waits.heartbeatWriteMs, () => attempt.abort());
     this.#stop.signal.addEventListener('abort', () => attempt.abort(), { signal: attempt.signal });
-    const call = { signal: attempt.signal, regions: 1 };
+    const call = { blocking: true, signal: attempt.signal, regions: 1 };
     try {
       const key = keys.heartbeat(this.#id, randomHex(db.runtime.random, 4));
       this.#lease = await client.lease(reportLeaseMs, { key, signal: attempt.signal });

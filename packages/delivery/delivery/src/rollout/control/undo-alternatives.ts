@@ -58,7 +58,8 @@ async function tryRollback(
 ): Promise<{ readonly isAtomic: boolean; readonly keys: readonly string[] } | string> {
   const unknown = 'The history cannot restore the earlier values';
   try {
-    const call = { blocking: false, timeoutMs: store.waits.regionMs, ...callOptionsOf(store.options) };
+    const { blocking = false, timeoutMs = store.waits.regionMs } = store.options;
+    const call = { ...callOptionsOf(store.options), blocking, timeoutMs };
     const dryRun = await store.db.rollback?.(store.prefix, {
       ...call,
       prefix: true,

@@ -1,4 +1,4 @@
-import { compareText } from '@skerry/base';
+import { compareText, interruptible } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { hasTrouble, timeOfVersion, type InstanceFailure, type Trouble } from '@skerry/delivery-records';
 import type { LastApply } from '../../record.ts';
@@ -101,9 +101,16 @@ const perTick = { pages: 8, prefixes: 16 };
  *
  * It rejects when it cannot read current records, after which the last result is unknown, and with `ABORTED` when the signal aborts.
  */
-export async function* followOverview(
+export function followOverview(
   db: RolloutClient,
   options: OverviewOptions = {},
+): AsyncGenerator<Overview, void, undefined> {
+  return interruptible(options, (own) => overviews(db, own));
+}
+
+async function* overviews(
+  db: RolloutClient,
+  options: OverviewOptions,
 ): AsyncGenerator<Overview, void, undefined> {
   const { tickMs = 500, signal } = options;
   const follower = new Follower(db, options);

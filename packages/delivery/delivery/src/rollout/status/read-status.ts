@@ -1,3 +1,4 @@
+import { interruptible } from '@skerry/base';
 import { SkerryError, type Page } from '@skerry/client';
 import { hasTrouble, parseRecordKey, recordKey, recordsUnder } from '@skerry/delivery-records';
 import { applyRecordKey, decodeRecord } from '../../record.ts';
@@ -91,10 +92,18 @@ export async function rolloutChanges(
 }
 
 /** Yields the status when it changes, at most ten times a second, and every two seconds. It rejects with `ABORTED` when the signal aborts. */
-export async function* followRolloutStatus(
+export function followRolloutStatus(
   db: RolloutClient,
   prefix: string,
   options: StatusOptions = {},
+): AsyncGenerator<RolloutStatus, void, undefined> {
+  return interruptible(options, (own) => statuses(db, prefix, own));
+}
+
+async function* statuses(
+  db: RolloutClient,
+  prefix: string,
+  options: StatusOptions,
 ): AsyncGenerator<RolloutStatus, void, undefined> {
   const store = new RolloutStore(db, prefix, options);
   // A watch of a prefix omits forbidden keys, whereas calls on one key report a missing right.
