@@ -13,6 +13,8 @@ catalog:
   '@openfeature/flagd-provider': 0.16.1
   '@openfeature/server-sdk': 1.23.0
   '@peculiar/x509': ^3.1.0
+  '@types/express': ^5.0.0
+  '@types/express-session': ^1.18.0
   '@types/node': ^20.9.5
   '@types/oidc-provider': ^9.5.0
   '@types/ws': ^8.18.2
@@ -26,6 +28,9 @@ catalog:
   consul: 2.0.1
   diff: ^9.0.0
   etcd3: 1.1.2
+  express: ^5.3.0
+  express-rate-limit: ^8.7.6
+  express-session: ^1.19.0
   fast-check: ^4.10.2
   fastify: ^5.12.8
   # 1.6.0 crashes Node.js 20 when it is loaded. package.json has the same exact version.

@@ -84,7 +84,9 @@ async function readJson(request) {
 
 function explain(error) {
   if (error instanceof ShopError) return error;
-  if (error instanceof SkerryError && (error.code === 'ABORTED' || error.retry !== 'no'))
+  if (error instanceof SkerryError && !error.definite)
+    return { status: 503, message: 'Your change may not have been saved. Try again.' };
+  if (error instanceof SkerryError && error.retry !== 'no')
     return { status: 503, message: 'This region cannot complete the request right now. Try again.' };
   console.error(error);
   return { status: 500, message: 'The shop failed. Its log has the reason.' };

@@ -17,7 +17,7 @@ try {
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
   const endpoints = positionals.length > 0 ? positionals : devEndpoints;
   const open = async (region) => {
-    const db = await connect({ endpoints, region, accessToken: process.env.SKERRY_ACCESS_TOKEN });
+    const db = await connect({ endpoints, region, timeoutMs: 5_000, accessToken: process.env.SKERRY_ACCESS_TOKEN });
     clients.push(db);
     return db;
   };

@@ -9,14 +9,10 @@ export const rateLimit = { requestsMax: 20, windowMs: 10_000 };
 const cartMs = 86_400_000;
 const orderMs = 30 * 86_400_000;
 
-// A call waits indefinitely by default, so each one here has a deadline. It then throws ABORTED.
-const deadline = () => AbortSignal.timeout(5_000);
-/** Needs only one node. */
-const local = () => ({ consistent: false, signal: deadline() });
-/** Needs a quorum of this region's nodes. */
-const regional = () => ({ signal: deadline() });
+/** Needs only one node. Other calls need a quorum of this region's nodes. */
+const local = { consistent: false };
 /** Needs two of the three regions, and survives the loss of any one. */
-const majority = () => ({ regions: 'majority', signal: deadline() });
+const majority = { regions: 'majority' };
 
 /** An error whose message is meant for the user. */
 export class ShopError extends Error {
@@ -31,7 +27,10 @@ export class Shop {
   #names;
   #now;
 
-  /** `namesRegion` decides who gets a user name, so it must be the same for every Shop. */
+  /**
+   * Connect `db` with `timeoutMs`, so that a call which times out throws.
+   * `namesRegion` decides who gets a user name, so it must be the same for every Shop.
+   */
   constructor(db, { namesRegion, now = Date.now }) {
     this.#db = db;
     this.#names = db.inRegion(namesRegion);
@@ -43,7 +42,7 @@ export class Shop {
     for (const [product, amount] of Object.entries(initialStock)) {
       const key = `shop/stock/${product}`;
       const fill = { if: [{ key, value: null }], then: [{ boundedCounter: key, add: amount }] };
-      decided(await this.#db.txn(fill, majority()));
+      await this.#db.txn(fill, majority);
     }
   }
 
@@ -53,7 +52,7 @@ export class Shop {
     checkCredentials(name, password);
     const hash = await hashPassword(password);
     // Two regions can both win a swap, even with a majority or under a global lock, so one region decides all names.
-    const { outcome } = decided(await this.#names.swap(`shop/user/${name}`, hash, null, majority()));
+    const { outcome } = await this.#names.swap(`shop/user/${name}`, hash, null, majority);
     if (outcome === 'refused') throw new ShopError(409, `The name ${name} is taken.`);
     return this.#startSession(name);
   }
@@ -62,19 +61,19 @@ export class Shop {
   async signIn({ name, password, address }) {
     await this.#limitRate(`address/${address}`);
     checkCredentials(name, password);
-    const { value: hash } = await this.#db.get(`shop/user/${name}`, majority());
+    const { value: hash } = await this.#db.get(`shop/user/${name}`, majority);
     if (hash === null || !(await isPassword(password, hash))) throw new ShopError(401, 'Wrong name or password.');
     return this.#startSession(name);
   }
 
   async signOut(token) {
-    if (token) decided(await this.#db.delete(sessionKey(token), majority()));
+    if (token) await this.#db.delete(sessionKey(token), majority);
   }
 
   /** Returns each product's stock in all regions, and the share that this region can sell by itself. */
   async stock() {
     const read = async (product) => {
-      const { value } = await this.#db.boundedCounter(`shop/stock/${product}`).get(local());
+      const { value } = await this.#db.boundedCounter(`shop/stock/${product}`).get(local);
       return { product, total: Number(value?.total ?? 0), here: Number(value?.here ?? 0) };
     };
     return Promise.all(Object.keys(initialStock).map(read));
@@ -90,7 +89,7 @@ export class Shop {
   async account(token) {
     const name = await this.#authenticate(token);
     const orders = [];
-    for await (const { value } of this.#db.entries(`shop/order/${name}/`, local())) orders.push(JSON.parse(value));
+    for await (const { value } of this.#db.entries(`shop/order/${name}/`, local)) orders.push(JSON.parse(value));
     return { name, cart: await this.#cart(name), orders: orders.sort((a, b) => b.placedAtMs - a.placedAtMs) };
   }
 
@@ -101,8 +100,8 @@ export class Shop {
     if (!Number.isInteger(quantity) || quantity < 0 || quantity > 9)
       throw new ShopError(400, 'The quantity must be an integer from 0 to 9.');
     const cart = this.#db.map(`shop/cart/${name}`);
-    const options = { ...local(), expiresInMs: cartMs };
-    decided(await (quantity === 0 ? cart.remove(product, options) : cart.update({ [product]: quantity }, options)));
+    const options = { ...local, expiresInMs: cartMs };
+    await (quantity === 0 ? cart.remove(product, options) : cart.update({ [product]: quantity }, options));
   }
 
   /**
@@ -112,7 +111,7 @@ export class Shop {
   async checkOut(token, { id }) {
     const name = await this.#beginAction(token);
     check(id, /^[\w-]{1,64}$/, 'An order ID has 1 to 64 letters, digits or hyphens.');
-    const existing = await this.#db.get(`shop/order/${name}/${id}`, regional());
+    const existing = await this.#db.get(`shop/order/${name}/${id}`);
     const { region } = existing.value === null ? await this.#placeOrder(name, id) : existing;
     // Only the region that committed the order can confirm it, even if this client has failed over since.
     const { valid } = await this.#db.inRegion(region).replicated({ blocking: false, timeoutMs: 2_000 });
@@ -135,7 +134,7 @@ export class Shop {
     };
     for (const pauseMs of [0, 200, 400, 800]) {
       await sleep(pauseMs);
-      const response = decided(await this.#db.txn(sale, regional()));
+      const response = await this.#db.txn(sale);
       if (!response.short?.length) return response;
       // This region's share is too small, and it has requested more from the others.
       const soldOut = (await this.stock()).find(({ product, total }) => total < items[product]);
@@ -145,12 +144,12 @@ export class Shop {
   }
 
   async #cart(name) {
-    return (await this.#db.map(`shop/cart/${name}`).get(local())).value ?? {};
+    return (await this.#db.map(`shop/cart/${name}`).get(local)).value ?? {};
   }
 
   async #startSession(name) {
     const token = randomBytes(32).toString('base64url');
-    decided(await this.#db.set(sessionKey(token), name, { ...majority(), expiresInMs: sessionMs }));
+    await this.#db.set(sessionKey(token), name, { ...majority, expiresInMs: sessionMs });
     return token;
   }
 
@@ -158,7 +157,7 @@ export class Shop {
     if (!token) throw new ShopError(401, 'Sign in first.');
     // A new session may not have reached this region yet, so only a majority can report that it does not exist.
     const key = sessionKey(token);
-    const name = (await this.#db.get(key, local())).value ?? (await this.#db.get(key, majority())).value;
+    const name = (await this.#db.get(key, local)).value ?? (await this.#db.get(key, majority)).value;
     if (name === null) throw new ShopError(401, 'Your session has ended. Sign in again.');
     return name;
   }
@@ -168,14 +167,14 @@ export class Shop {
     const name = await this.#authenticate(token);
     await this.#limitRate(`user/${name}`);
     // Unlike a second `set`, `expire` cannot undo a sign-out in another region.
-    await this.#db.expire(sessionKey(token), sessionMs, local());
+    await this.#db.expire(sessionKey(token), sessionMs, local);
     return name;
   }
 
   async #limitRate(caller) {
     const { requestsMax, windowMs } = rateLimit;
     const counter = this.#db.counter(`shop/rate/${caller}/${Math.floor(this.#now() / windowMs)}`);
-    const { value } = decided(await counter.add(1, { ...local(), expiresInMs: 2 * windowMs }));
+    const { value } = await counter.add(1, { ...local, expiresInMs: 2 * windowMs });
     if (value > requestsMax) throw new ShopError(429, 'Too many requests. Wait a few seconds.');
   }
 }
@@ -183,12 +182,6 @@ export class Shop {
 /** Keys stay readable in Skerry's history, so they hold only a hash of the token. */
 function sessionKey(token) {
   return `shop/session/${createHash('sha256').update(token).digest('hex')}`;
-}
-
-/** A write does not throw if it times out, or if its region fails before it responds. It may still have been applied. */
-function decided(response) {
-  if (response.valid || response.outcome === 'refused') return response;
-  throw new ShopError(503, 'Your change may not have been saved. Try again.');
 }
 
 function checkCredentials(name, password) {

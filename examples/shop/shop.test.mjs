@@ -1,18 +1,22 @@
 // Run with: node --test shop.test.mjs. The regions run inside this process, so the tests need no server.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startCluster } from '@skerry/testing';
+import { simulate, startCluster } from '@skerry/testing';
 import { initialStock, rateLimit, sessionMs, Shop } from './shop.mjs';
 
 const ana = { name: 'ana', password: 'correct horse', address: '192.0.2.1' };
+const regions = { eu: 1, us: 1, asia: 1 };
+
+async function openShop(cluster, region, now) {
+  return new Shop(await cluster.connect(region, { timeoutMs: 5_000 }), { namesRegion: 'us', now });
+}
 
 /** Opens the shop in three regions, with one user who is signed in. */
 async function openShops(t) {
-  const cluster = await startCluster({ regions: { eu: 1, us: 1, asia: 1 } });
+  const cluster = await startCluster({ regions });
   t.after(() => cluster.close());
   const clock = { nowMs: 0 };
-  const open = async (region) => new Shop(await cluster.connect(region), { namesRegion: 'us', now: () => clock.nowMs });
-  const [eu, us, asia] = await Promise.all(['eu', 'us', 'asia'].map(open));
+  const [eu, us, asia] = await Promise.all(Object.keys(regions).map((name) => openShop(cluster, name, () => clock.nowMs)));
   await eu.fillShelves();
   const token = await eu.signUp(ana);
   await cluster.converged();
@@ -24,14 +28,14 @@ async function buy(shop, token, { id, product, quantity }) {
   return shop.checkOut(token, { id });
 }
 
-await test('a name belongs to one user, even if two regions request it concurrently', async (t) => {
-  const { us, asia } = await openShops(t);
-  const results = await Promise.allSettled([us, asia].map((shop) => shop.signUp({ ...ana, name: 'bob' })));
-  assert.deepEqual(
-    results.flatMap(({ reason }) => reason?.message ?? []),
-    ['The name bob is taken.'],
-  );
-});
+await test('a name belongs to one user, even if two regions request it concurrently and fail', () =>
+  simulate({ regions, runs: 5 }, async (cluster) => {
+    const shops = [await openShop(cluster, 'eu', cluster.now), await openShop(cluster, 'asia', cluster.now)];
+    const results = await cluster.withFaults(() => Promise.allSettled(shops.map((shop) => shop.signUp(ana))));
+    const failures = results.flatMap(({ reason }) => reason ?? []);
+    assert.notEqual(failures.length, 0, 'both users got the name');
+    for (const failure of failures) if (failure.status !== 409 && failure.code !== 'TIMEOUT') throw failure;
+  }));
 
 await test('a session needs the password, and ends with a sign-out or after an idle hour', async (t) => {
   const { cluster, eu, us, token } = await openShops(t);

@@ -9,7 +9,7 @@ export async function packTarballs() {
   const folder = join(dist, 'packages');
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  const libraries = ['client', 'recipes', 'config', 'delivery', 'testing'];
+  const libraries = ['client', 'recipes', 'express', 'config', 'delivery', 'testing'];
   const packages = [layOutProgram(), ...libraries.map((name) => join(dist, name))];
   return run('npm', ['pack', '--silent', '--pack-destination', folder, ...packages]);
 }

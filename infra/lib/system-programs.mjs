@@ -63,7 +63,7 @@ export const systemPrograms = [
     isService: true,
     isReleaseOnly: true,
   },
-  { name: 'nginx', tests: 'rollouts through agents', source: 'Debian', package: 'nginx', isService: true },
+  { name: 'nginx', tests: 'agents and HTTP failover', source: 'Debian', package: 'nginx', isService: true },
   { name: 'helm', tests: 'the Helm chart', source: 'conda-forge', package: 'kubernetes-helm' },
   { name: 'docker-compose', tests: 'the Compose files', source: 'conda-forge', package: 'docker-compose' },
   { name: 'actionlint', tests: "the example's workflow", source: 'conda-forge', package: 'actionlint' },

@@ -33,14 +33,18 @@ export async function bundleCode(repository: string, folder: string, code: Code)
 }
 
 /**
- * Adds the test cluster to the libraries in `folder`. It imports their client, but is bundled separately, because shared files
- * would make every application load parts of the node.
+ * Adds a library that runs only in Node.js to those in `folder`. It imports their client, but is bundled separately, because
+ * shared files would make every application load parts of it, such as the test cluster's node.
  */
-export async function addTestCluster(repository: string, folder: string, bundled: BundledPackages): Promise<void> {
-  const names = ['testing'];
+export async function addNodeLibrary(
+  repository: string,
+  folder: string,
+  { name, bundled }: { readonly name: string; readonly bundled: BundledPackages },
+): Promise<void> {
+  const names = [name];
   const paths = { '@skerry/client': '../client.js' };
   copyDeclarations(repository, folder, { names, apart: [] });
-  await bundleModules(repository, join(folder, 'testing'), {
+  await bundleModules(repository, join(folder, name), {
     names,
     apart: Object.keys(paths),
     paths,

@@ -2,7 +2,7 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BundledPackages } from './bundled-packages.ts';
-import { addTestCluster, bundleCode, bundleLibrary } from './library.ts';
+import { addNodeLibrary, bundleCode, bundleLibrary } from './library.ts';
 import { bundleProgram } from './program.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
@@ -16,7 +16,7 @@ await bundleCode(repository, join(dist, 'library'), {
   forBrowsers: true,
   bundled,
 });
-await addTestCluster(repository, join(dist, 'library'), bundled);
+for (const name of ['express', 'testing']) await addNodeLibrary(repository, join(dist, 'library'), { name, bundled });
 // A cluster may be running from `dist/skerry`, so its files are missing only during a rename.
 await bundleProgram(repository, join(dist, 'skerry.new'), bundled);
 bundled.write(repository, join(dist, 'skerry.new'));
@@ -26,6 +26,7 @@ renameSync(join(dist, 'skerry.new'), join(dist, 'skerry'));
 const client = '@skerry/client';
 await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional: ['@automerge/automerge'] });
 await bundleLibrary(repository, { name: 'recipes', forBrowsers: false, peers: [client], optional: [] });
+await bundleLibrary(repository, { name: 'express', forBrowsers: false, peers: [client], optional: [] });
 await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client], optional: [] });
 await bundleLibrary(repository, {
   name: 'delivery',

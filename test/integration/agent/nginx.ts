@@ -9,6 +9,22 @@ import { pause } from '../../support/harness/until.ts';
 
 export const hasNginx: boolean = spawnSync('nginx', ['-v']).status === 0;
 
+/** A main configuration with this content in its `http` block, which keeps all files in nginx's own directory. */
+export function nginxConfig(http: string): string {
+  const paths = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi'].map((name) => `${name}_temp_path ${name};`);
+  return `
+    daemon off;
+    ${userInfo().uid === 0 ? 'user root;' : ''}
+    pid nginx.pid;
+    error_log stderr notice;
+    events {}
+    http {
+      access_log off;
+      ${paths.join(' ')}
+      ${http}
+    }`;
+}
+
 /** The file that is rolled out. Every response names the release, so a client can tell which one it was served. */
 export function siteConfig(release: string, healthStatus = 200): string {
   return `location / { return 200 "${release}"; }\nlocation /healthz { return ${healthStatus}; }\n`;
@@ -112,17 +128,6 @@ export class WebServer {
   }
 
   #mainConfig(included: string): string {
-    const paths = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi'].map((name) => `${name}_temp_path ${name};`);
-    return `
-      daemon off;
-      ${userInfo().uid === 0 ? 'user root;' : ''}
-      pid nginx.pid;
-      error_log stderr notice;
-      events {}
-      http {
-        access_log off;
-        ${paths.join(' ')}
-        server { listen 127.0.0.1:${this.#options.port}; include ${included}; }
-      }`;
+    return nginxConfig(`server { listen 127.0.0.1:${this.#options.port}; include ${included}; }`);
   }
 }

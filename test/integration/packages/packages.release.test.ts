@@ -7,6 +7,7 @@ import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 import { Program } from '../../support/harness/program.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { openPage } from '../console/browser.ts';
+import { expectNoRaces, expectRacesFound, type Search } from '../races/search.ts';
 import { expectUnitTestsPass, shopThroughOutage } from '../shop/journey.ts';
 import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { printed, program } from './first-program.ts';
@@ -84,6 +85,17 @@ function show(...words) { document.querySelector('p').textContent = words.join('
       await other.remove();
     }
   });
+});
+
+test('simulate from the tarballs finds each known race from nine of ten seeds, and none in 1,000 runs of each right recipe', async () => {
+  const project = new Project();
+  onTestFinished(() => project.remove(), 30_000);
+  await project.installPacked();
+  await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', 'express-session@1');
+  for (const file of ['scenarios.mjs', 'search.mjs'])
+    cpSync(join(repository, 'test', 'integration', 'races', file), join(project.folder, file));
+  const search: Search = (...args) => project.run(process.execPath, 'search.mjs', ...args);
+  await Promise.all([expectRacesFound(search, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]), expectNoRaces(search, 1_000)]);
 });
 
 // The journey needs a browser and a NATS server. It shares this file, because packing replaces the tarballs.

@@ -5,8 +5,11 @@ import { repository, type Project } from './project.ts';
 
 export const readme: string = readFileSync(join(repository, 'README.md'), 'utf8');
 
-const blocksOf = (language: string): string[] =>
-  Array.from(readme.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms')), ([, text]) => text!);
+/** The code blocks of one language in a page, which is the README by default. */
+export function blocksOf(language: string, page = 'README.md'): string[] {
+  const blocks = readFileSync(join(repository, page), 'utf8').matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'));
+  return Array.from(blocks, ([, text]) => text!);
+}
 
 export const [tourProgram = ''] = blocksOf('js');
 export const [tourOutput = '', rolloutTranscript = ''] = blocksOf('text');

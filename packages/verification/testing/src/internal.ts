@@ -5,6 +5,8 @@ export { fingerprintOf } from './cluster/conditions.ts';
 export type { VirtualClusterOptions } from './cluster/options.ts';
 export { proxyOf } from './cluster/proxy.ts';
 export { VirtualCluster, startVirtualCluster } from './cluster/virtual-cluster.ts';
+export { Outages, restartIfDown } from './faults/outages.ts';
+export { scheduleFaults, streamOf } from './faults/schedule.ts';
 export type { CpuCosts } from './machines/cpu.ts';
 export type { DiskFailure } from './machines/disk.ts';
 export { Machine, type MachineEvents } from './machines/machine.ts';

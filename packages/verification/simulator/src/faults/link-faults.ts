@@ -1,8 +1,8 @@
 import { randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
-import type { Links } from '@skerry/testing/internal';
+import { Outages, scheduleFaults, type Links } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
 import type { LinkFaultKind } from '../plan-regions.ts';
-import { scheduleFaults } from './schedule.ts';
+import { calmLeftMs } from '../plan.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
@@ -13,7 +13,7 @@ export class LinkFaults {
   readonly #crash: (world: World) => void;
   /** True while some node may still consider a region evicted. */
   #evicting = false;
-  #stopped = false;
+  readonly #outages: Outages;
 
   constructor(
     system: System,
@@ -24,18 +24,20 @@ export class LinkFaults {
     this.#links = links;
     this.#crash = crash;
     const kinds = [...system.plan.link.faults].filter((kind) => system.plan.link.hasLog || !kind.startsWith('log'));
-    scheduleFaults(system, {
+    this.#outages = new Outages(system.queue);
+    scheduleFaults(system.queue, {
+      calmLeftMs: (nowMs) => calmLeftMs(system.plan, nowMs),
       kinds,
       everyMs: system.plan.link.faultEveryMs,
       random,
-      isStopped: () => this.#stopped,
+      isStopped: () => this.#outages.isStopped,
       inject: (kind, own) => this.#make(kind, own),
     });
   }
 
   /** Ends the safety phase. An eviction that is in progress continues. */
   heal(): void {
-    this.#stopped = true;
+    this.#outages.stop();
     this.#links.healAll();
   }
 
@@ -52,25 +54,24 @@ export class LinkFaults {
     switch (kind) {
       case 'linkLoss':
         faults.loss = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           faults.loss = false;
         });
       case 'linkDuplicates':
         faults.duplicates = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           faults.duplicates = false;
         });
       case 'linkReordering':
         faults.reordering = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           faults.reordering = false;
         });
       case 'linkReplay':
         return this.#links.replay(from, to);
       case 'linkStall':
         this.#saw('link stalled');
-        this.#links.stall(from, to);
-        return this.#later(forMs, () => this.#links.goOn(from, to));
+        return this.#outages.stall(this.#links, [[from, to]], forMs);
       case 'linkCut':
         return this.#cut(
           [
@@ -94,7 +95,7 @@ export class LinkFaults {
         return void this.#evict(from, to, random);
       case 'logStall':
         logs.stalls = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           logs.stalls = false;
         });
       case 'logReplay':
@@ -105,7 +106,7 @@ export class LinkFaults {
         return logs.purge();
       case 'logLies':
         logs.lies = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           logs.lies = false;
         });
     }
@@ -113,10 +114,7 @@ export class LinkFaults {
 
   #cut(pairs: readonly (readonly [RegionId, RegionId])[], forMs: number): void {
     this.#saw('link cut');
-    for (const [from, to] of pairs) this.#links.cut(from, to);
-    this.#later(forMs, () => {
-      for (const [from, to] of pairs) this.#links.heal(from, to);
-    });
+    this.#outages.cut(this.#links, pairs, forMs);
   }
 
   /** Makes an operator in region `by` evict `region`. */
@@ -167,11 +165,5 @@ export class LinkFaults {
 
   #saw(name: Parameters<System['sometimes']['saw']>[0]): void {
     this.#system.sometimes.saw(name);
-  }
-
-  #later(afterMs: number, run: () => void): void {
-    this.#system.queue.after(afterMs, () => {
-      if (!this.#stopped) run();
-    });
   }
 }

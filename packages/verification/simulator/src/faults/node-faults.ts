@@ -1,8 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { Machine } from '@skerry/testing/internal';
+import { Outages, restartIfDown, scheduleFaults, type Machine } from '@skerry/testing/internal';
 import { MemberFaults } from './member-faults.ts';
-import { scheduleFaults } from './schedule.ts';
-import type { FaultKind } from '../plan.ts';
+import { calmLeftMs, type FaultKind } from '../plan.ts';
 import { holdersIn } from '../placement.ts';
 import type { World } from '../world.ts';
 import { partitionCountIn } from '../splits.ts';
@@ -19,7 +18,7 @@ export class Faults {
   readonly #world: World;
   readonly #random: SeededRandom;
   readonly #members: MemberFaults;
-  #stopped = false;
+  readonly #outages: Outages;
 
   constructor(world: World, random: SeededRandom, members: MemberFaults = new MemberFaults(world, random.fork())) {
     this.#world = world;
@@ -34,18 +33,20 @@ export class Faults {
       // A torn write is a power failure. After any other failure the process exits, and its connections are reset.
       this.#crash(machine, failure !== 'torn');
     };
-    scheduleFaults(world, {
+    this.#outages = new Outages(world.queue);
+    scheduleFaults(world.queue, {
+      calmLeftMs: (nowMs) => calmLeftMs(world.plan, nowMs),
       kinds: [...world.plan.faults],
       everyMs: world.plan.faultEveryMs,
       random,
-      isStopped: () => this.#stopped,
+      isStopped: () => this.#outages.isStopped,
       inject: (kind, own) => this.#make(kind, own),
     });
   }
 
   /** Ends the safety phase: heals all faults and injects no more. */
   heal(): void {
-    this.#stopped = true;
+    this.#outages.stop();
     const { machines, network } = this.#world;
     network.faults.lossy = false;
     network.faults.duplicates = false;
@@ -59,7 +60,7 @@ export class Faults {
       machine.disk.setFull(false);
       machine.clock.correct();
       machine.resume();
-      this.#restart(machine);
+      restartIfDown(this.#world, machine);
     }
   }
 
@@ -72,7 +73,7 @@ export class Faults {
     if (!machine.isUp) return;
     this.#world.sometimes.saw('process paused');
     machine.pause();
-    this.#later(forMs, () => machine.resume());
+    this.#outages.later(forMs, () => machine.resume());
   }
 
   #make(kind: FaultKind, random: SeededRandom): void {
@@ -105,39 +106,39 @@ export class Faults {
         if (randomChance(random, 0.3)) return network.breakConnection(machine.name, other.name);
         sometimes.saw('one-way cut');
         network.cut(machine.name, other.name);
-        return this.#later(forMs, () => network.heal(machine.name, other.name));
+        return this.#outages.later(forMs, () => network.heal(machine.name, other.name));
       case 'lossyLinks':
         network.faults.lossy = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           network.faults.lossy = false;
         });
       case 'duplicates':
         network.faults.duplicates = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           network.faults.duplicates = false;
         });
       case 'reordering':
         network.faults.reordering = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           network.faults.reordering = false;
         });
       case 'lostAnswers':
         this.#world.losesAnswers = true;
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           this.#world.losesAnswers = false;
         });
       case 'slowDisk':
         machine.disk.slowness = randomPick(random, [5, 30, 200]);
-        return this.#later(forMs, () => {
+        return this.#outages.later(forMs, () => {
           machine.disk.slowness = 1;
         });
       case 'diskHang':
         sometimes.saw('disk hung');
         machine.disk.hangs = true;
-        return this.#later(forMs, () => machine.disk.heal());
+        return this.#outages.later(forMs, () => machine.disk.heal());
       case 'diskFull':
         machine.disk.setFull(true);
-        return this.#later(forMs, () => machine.disk.setFull(false));
+        return this.#outages.later(forMs, () => machine.disk.setFull(false));
       case 'clockJump':
         sometimes.saw('clock jumped');
         machine.clock.jump(randomPick(random, [-3_600_000, -400, -20, 20, 400, 3_600_000]));
@@ -149,7 +150,7 @@ export class Faults {
       case 'clockFreeze':
         sometimes.saw('clock frozen');
         machine.clock.setRate(0);
-        return this.#later(forMs, () => machine.clock.setRate(1));
+        return this.#outages.later(forMs, () => machine.clock.setRate(1));
       case 'tornWrite':
         machine.disk.failsNext = 'torn';
         return;
@@ -164,7 +165,7 @@ export class Faults {
       case 'wipe':
         return this.#members.replace(machine);
       case 'olderDisk':
-        return this.#members.setBack(machine, 200 + forMs / 2, (afterMs, run) => this.#later(afterMs, run));
+        return this.#members.setBack(machine, 200 + forMs / 2, (afterMs, run) => this.#outages.later(afterMs, run));
       case 'disksLost':
         return this.#members.loseOthers(machine);
       case 'members':
@@ -192,25 +193,18 @@ export class Faults {
       return [{ machine, life: machine.life }];
     });
     sometimes.saw('all replicas of a partition down');
-    this.#later(forMs, () => {
+    this.#outages.later(forMs, () => {
       const keepers = [...machines.values()].filter(({ name }) => !holders.includes(name));
       if (keepers.some(({ core }) => (core?.replicasForTests[partition]?.pending.count ?? 0) > 0))
         sometimes.saw('writes kept for hinted handoff');
-      for (const { machine, life } of lives) if (machine.life === life) this.#restart(machine);
+      for (const { machine, life } of lives) if (machine.life === life) restartIfDown(this.#world, machine);
     });
   }
 
   #crash(machine: Machine, reset: boolean, random: SeededRandom = this.#random): void {
     if (!machine.isUp) return;
-    this.#world.crash(machine, reset);
-    const { life } = machine;
-    this.#later(randomInt(random, 1, randomPick(random, [5, 200, 3_000])), () => {
-      if (machine.life === life) this.#restart(machine);
-    });
-  }
-
-  #restart(machine: Machine): void {
-    if (!machine.isUp && !this.#world.isGone) this.#world.start(machine);
+    const forMs = randomInt(random, 1, randomPick(random, [5, 200, 3_000]));
+    this.#outages.crash(this.#world, machine, { reset, forMs });
   }
 
   /** Partitions the nodes into two groups. Sometimes one node, the bridge, stays connected to both. */
@@ -227,7 +221,7 @@ export class Faults {
     if (cuts.length > 0)
       this.#world.sometimes.saw(bridge === null ? 'nodes partitioned' : 'nodes partitioned, with a bridge');
     for (const [a, b] of cuts) network.cut(a, b);
-    this.#later(forMs, () => {
+    this.#outages.later(forMs, () => {
       for (const [a, b] of cuts) network.heal(a, b);
     });
   }
@@ -245,11 +239,5 @@ export class Faults {
         onLost: () => {},
       },
     );
-  }
-
-  #later(afterMs: number, run: () => void): void {
-    this.#world.queue.after(afterMs, () => {
-      if (!this.#stopped) run();
-    });
   }
 }

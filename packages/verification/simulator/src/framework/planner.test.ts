@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EventQueue } from '@skerry/testing/internal';
-import { scheduleFaults } from '../faults/schedule.ts';
+import { EventQueue, scheduleFaults } from '@skerry/testing/internal';
 import { drawPlan, options } from '../options.ts';
 import { faultKinds } from '../plan.ts';
 import { basePlan } from './base-plan.ts';
@@ -52,7 +51,7 @@ describe('a new kind of fault', () => {
       const queue = new EventQueue();
       const crashes: number[][] = [];
       scheduleFaults(
-        { queue, plan: basePlan(1) },
+        queue,
         {
           kinds,
           everyMs: 100 / kinds.length,

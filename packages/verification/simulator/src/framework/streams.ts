@@ -1,10 +1,7 @@
-import { hashText, randomChance, SeededRandom } from '@skerry/base';
+import { randomChance, type SeededRandom } from '@skerry/base';
+import { streamOf } from '@skerry/testing/internal';
 
-/** Returns the random stream that `name` owns in the run of `seed`. Draws from one stream never change another. */
-export function streamOf(seed: number, name: string): SeededRandom {
-  // A seed has 53 bits, and a hash only 32.
-  return new SeededRandom((hashText(`${name} ${seed}`) >>> 11) * 2 ** 32 + (hashText(`${seed} ${name}`) >>> 0));
-}
+export { streamOf };
 
 /** Keeps each of `kinds` with the given chance. Each has its own stream, so a new kind changes no other draw. */
 export function someOf<Kind extends string>(random: SeededRandom, kinds: readonly Kind[], chance: number): Kind[] {

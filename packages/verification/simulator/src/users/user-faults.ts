@@ -1,6 +1,6 @@
 import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { Roads, UserProcess } from '@skerry/testing/internal';
-import { scheduleFaults } from '../faults/schedule.ts';
+import { scheduleFaults, type Roads, type UserProcess } from '@skerry/testing/internal';
+import { calmLeftMs } from '../plan.ts';
 import type { UserFaultKind, UsersPlan } from './plan.ts';
 import type { System } from '../system.ts';
 
@@ -17,7 +17,8 @@ export class UserFaults {
 
   constructor(system: System, plan: UsersPlan, random: SeededRandom) {
     this.#system = system;
-    scheduleFaults(system, {
+    scheduleFaults(system.queue, {
+      calmLeftMs: (nowMs) => calmLeftMs(system.plan, nowMs),
       kinds: [...plan.faults],
       everyMs: plan.faultEveryMs,
       random,

@@ -12,6 +12,11 @@ export interface ClusterOptions {
   readonly partitions?: number;
   /** Whether the regions record the history of keys. The default is true, as on a server. */
   readonly history?: boolean;
+  /**
+   * The one-way delay of all traffic between regions, including that of clients, in milliseconds. The default is 20. With 0,
+   * a write reaches every region before the next call begins, which hides races.
+   */
+  readonly latencyMs?: number;
   /** The cluster's name, which a client's option `cluster` must match. The default is `test`. */
   readonly name?: string;
 }

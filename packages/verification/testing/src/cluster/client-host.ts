@@ -5,6 +5,7 @@ import { Road } from '../clients/road.ts';
 import { UserProcess } from '../clients/user-process.ts';
 import type { Driver } from '../time/driver.ts';
 import type { EventQueue } from '../time/event-queue.ts';
+import type { Range } from '../time/range.ts';
 
 export interface ClientHostOptions {
   readonly queue: EventQueue;
@@ -14,9 +15,11 @@ export interface ClientHostOptions {
   readonly accessToken: string | undefined;
   /** True if the client's region is cut off from this one. */
   readonly isCutFrom: (region: RegionId) => boolean;
+  /** The one-way delay between the client and the nodes of this region. */
+  readonly delayMsTo: (region: RegionId) => Range;
+  /** If absent, the libraries on the client use `Date.now()`. */
+  readonly wallMs?: (() => number) | undefined;
 }
-
-const instant = { delayMs: { min: 0, max: 0 }, bytesPerMs: Infinity };
 
 /**
  * Gives one client the time and the network of a cluster. The application calls its client at any moment, so all that
@@ -24,6 +27,7 @@ const instant = { delayMs: { min: 0, max: 0 }, bytesPerMs: Infinity };
  */
 export class ClientHost implements Host {
   readonly random: SeededRandom;
+  readonly wallMs?: () => number;
   readonly #options: ClientHostOptions;
   readonly #process: UserProcess;
   readonly #roads = new Map<RegionId, Roads>();
@@ -32,6 +36,7 @@ export class ClientHost implements Host {
   constructor(options: ClientHostOptions) {
     const { queue, random, listeners, accessToken } = (this.#options = options);
     this.random = random;
+    if (options.wallMs !== undefined) this.wallMs = options.wallMs;
     this.#process = new UserProcess({
       queue,
       random,
@@ -80,7 +85,8 @@ export class ClientHost implements Host {
   }
 
   #roadsTo(region: RegionId): Roads {
-    const road = (): Road => new Road(this.#options.queue, this.random, instant);
+    const shape = { delayMs: this.#options.delayMsTo(region), bytesPerMs: Infinity };
+    const road = (): Road => new Road(this.#options.queue, this.random, shape);
     const roads = this.#roads.get(region) ?? { to: road(), from: road() };
     this.#roads.set(region, roads);
     this.updateCuts();

@@ -4,7 +4,7 @@ import type { Release } from '@skerry/replica';
 import type { MachineSettings } from '../machines/settings.ts';
 import type { ClusterOptions } from './api.ts';
 
-/** The further options that Skerry's own tests have. */
+/** The further options that Skerry's own tests have. Their default for `latencyMs` is 0. */
 export interface VirtualClusterOptions
   extends
     ClusterOptions,
@@ -14,24 +14,32 @@ export interface VirtualClusterOptions
   /** What the wall clocks read once the cluster has started. The default is the real time. */
   readonly wallMs?: number;
   readonly seed?: number;
+  /** If true, delays vary, and a client's own region is a little away too, so that every call takes time. */
+  readonly hasJitter?: boolean;
 }
 
 export const defaultRegions: Readonly<Record<string, number>> = { local: 1 };
 
+export const latencyMsDefault = 20;
+
 const countsMax = { regions: 8, nodes: 9, partitions: 64, replicas: 128 };
-const optionNames: readonly string[] = ['regions', 'partitions', 'history', 'name'] satisfies (keyof ClusterOptions)[];
+const latencyMsMax = 1_000;
+const clusterNames = ['regions', 'partitions', 'history', 'latencyMs', 'name'] satisfies (keyof ClusterOptions)[];
 
 export function nodeNamesOf(region: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${region}-${at + 1}`);
 }
 
-/** Throws if the options of an application, which may have no type checker, describe no cluster. */
-export function checkOptions(options: ClusterOptions): void {
-  if (!isRecord(options)) throw new TypeError('startCluster takes an object, such as { regions: { eu: 3, us: 1 } }');
+/** Throws if the options of an application, which may have no type checker, describe no cluster. `caller` also accepts `otherNames`. */
+export function checkOptions(options: ClusterOptions, caller: string, otherNames: readonly string[] = []): void {
+  if (!isRecord(options)) throw new TypeError(`${caller} takes an object, such as { regions: { eu: 3, us: 1 } }`);
+  const optionNames = [...clusterNames, ...otherNames];
   const unknown = Object.keys(options).find((key) => !optionNames.includes(key));
   if (unknown !== undefined)
-    throw new TypeError(`startCluster has no option "${unknown}"; its options are ${optionNames.join(', ')}`);
-  const { regions = defaultRegions, partitions = 1, history = true, name } = options;
+    throw new TypeError(`${caller} has no option "${unknown}"; its options are ${optionNames.join(', ')}`);
+  const { regions = defaultRegions, partitions = 1, history = true, latencyMs = 0, name } = options;
+  if (typeof latencyMs !== 'number' || !(latencyMs >= 0 && latencyMs <= latencyMsMax))
+    throw new RangeError(`latencyMs must be a number from 0 to ${latencyMsMax}, not ${inspect(latencyMs)}`);
   if (name !== undefined && (typeof name !== 'string' || !isName(name)))
     throw new TypeError(`${inspect(name)} cannot name a cluster; use letters, digits and hyphens`);
   if (!isRecord(regions))
@@ -59,7 +67,7 @@ function isRecord(value: unknown): boolean {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function checkCount(what: string, count: number, max: number): void {
+export function checkCount(what: string, count: number, max: number): void {
   if (!Number.isInteger(count) || count < 1 || count > max)
     throw new RangeError(`${what} must be an integer from 1 to ${max}, not ${inspect(count)}`);
 }

@@ -22,6 +22,19 @@ test('a timeout takes its real time, also right after the test has blocked the p
   expect(performance.now() - startMs).toBeGreaterThan(150);
 });
 
+test('by default, two regions both win a race of swaps, and a call to another region takes a round trip', async () => {
+  const { cluster, db } = await start({ regions: { eu: 1, us: 1 } });
+  const us = await cluster.connect('us');
+  const swaps = await Promise.all([db.swap('k', 'eu', null), us.swap('k', 'us', null)]);
+  expect(swaps.map(({ outcome }) => outcome)).toEqual(['applied', 'applied']);
+  await db.inRegion('us').get('k');
+  for (const call of [() => db.inRegion('us').get('k'), () => db.set('k', 'v', { regions: 'all' })]) {
+    const startMs = performance.now();
+    await call();
+    expect(performance.now() - startMs).toBeGreaterThan(39);
+  }
+});
+
 test('a test that blocks the process for longer than an election timeout causes no election', async () => {
   const { db } = await start({ regions: { eu: 3 } });
   const term = async () => (await db.status()).partitions[0]!.term;
@@ -50,6 +63,7 @@ test.each<[unknown, string]>([
   [{ regions: { eu: 1, 'eu-1': 1 } }, 'both a region and a node'],
   [{ partitions: 1.5 }, 'partitions must be an integer'],
   [{ regions: { eu: 3 }, partitions: 64 }, 'from 1 to 128, not 192'],
+  [{ latencyMs: -1 }, 'latencyMs must be a number from 0 to 1000'],
   [{ name: '' }, 'cannot name a cluster'],
   [{ history: 'no' }, 'true or false'],
 ])('the options %j are refused', async (options, message) => {

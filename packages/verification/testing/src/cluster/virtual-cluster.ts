@@ -10,6 +10,7 @@ import { Links } from '../network/links.ts';
 import { Region } from '../network/region.ts';
 import { Driver } from '../time/driver.ts';
 import { EventQueue } from '../time/event-queue.ts';
+import type { Range } from '../time/range.ts';
 import type { Cluster, ClusterConnectOptions } from './api.ts';
 import { ClientHost } from './client-host.ts';
 import { hasQuorum, obstacleToConvergence, obstacleToFounding, obstacleToServing } from './conditions.ts';
@@ -25,17 +26,20 @@ const wallMsMax = Date.UTC(3_000);
 const convergeMsDefault = 10_000;
 
 /**
- * Real nodes on disks and networks that take no time, so a call completes without any time passing. Timers fire only
- * while a method of this class waits, unless the cluster follows real time.
+ * Real nodes on disks and networks that take no time, unless an option delays them, so a call completes without any time
+ * passing. Timers fire only while a method of this class waits, unless the cluster follows real time.
  */
 export class VirtualCluster implements Cluster {
   readonly regions: readonly Region[];
   readonly links: Links;
+  protected readonly queue: EventQueue = new EventQueue();
+  protected readonly driver: Driver = new Driver(this.queue);
+  protected readonly listeners: ClientListeners;
+  /** The wall clock that the cluster's clients have, if it is not `Date.now()`. */
+  protected clientWallMs: (() => number) | undefined;
   readonly #options: VirtualClusterOptions;
-  readonly #shared: Environment = { queue: new EventQueue(), trace: { bytes: () => {} }, sometimes: { saw: () => {} } };
-  readonly #driver = new Driver(this.#shared.queue);
+  readonly #shared: Environment = { queue: this.queue, trace: { bytes: () => {} }, sometimes: { saw: () => {} } };
   readonly #random: SeededRandom;
-  readonly #listeners: ClientListeners;
   readonly #hosts: ClientHost[] = [];
   readonly #clients = new Map<Client, ClientHost>();
   #closed: Promise<void> | null = null;
@@ -45,14 +49,21 @@ export class VirtualCluster implements Cluster {
     this.#random = new SeededRandom(options.seed ?? 1);
     const counts = Object.entries(options.regions ?? defaultRegions);
     this.regions = counts.map(([name, count], index) => this.#newRegion(regionId(name), count, index));
-    const shape = { delayMs: noTime, frameFaultChance: 0, isNoticedImmediately: true };
-    this.links = new Links({ shared: this.#shared, shape, random: this.#random.fork(), regions: this.regions });
-    this.#listeners = new ClientListeners(this.#shared, this.#machines);
+    this.links = new Links({
+      shared: this.#shared,
+      shape: { delayMs: this.#farDelayMs, frameFaultChance: 0, isNoticedImmediately: true },
+      random: this.#random.fork(),
+      regions: this.regions,
+      onCutChanged: () => {
+        for (const host of this.#hosts) host.updateCuts();
+      },
+    });
+    this.listeners = new ClientListeners(this.#shared, this.#machines);
   }
 
   /** The monotonic clock of the clients. */
   get nowMs(): number {
-    return this.#driver.nowMs;
+    return this.driver.nowMs;
   }
 
   /** The wall clock of the first node. */
@@ -72,7 +83,7 @@ export class VirtualCluster implements Cluster {
     // Whole milliseconds keep the arithmetic of tests exact.
     await this.advance(Math.ceil(this.nowMs) - this.nowMs);
     this.moveClock(readWallMs() - this.wallMs);
-    if (isRealTime) this.#driver.followRealTime();
+    if (isRealTime) this.driver.followRealTime();
     return this;
   }
 
@@ -96,12 +107,14 @@ export class VirtualCluster implements Cluster {
   host(region: string, { accessToken }: Credentials = {}): ClientHost {
     const home = this.#region(region).region;
     const host = new ClientHost({
-      queue: this.#shared.queue,
-      driver: this.#driver,
+      queue: this.queue,
+      driver: this.driver,
       random: this.#random.fork(),
-      listeners: this.#listeners,
+      listeners: this.listeners,
       accessToken,
       isCutFrom: (other) => other !== home && !this.links.works(home, other),
+      delayMsTo: (other) => (other === home ? this.#nearDelayMs : this.#farDelayMs),
+      wallMs: this.clientWallMs,
     });
     this.#hosts.push(host);
     return host;
@@ -152,7 +165,7 @@ export class VirtualCluster implements Cluster {
   }
 
   moveClock(byMs: number, region?: string): void {
-    this.#driver.throwIfStopped();
+    this.driver.throwIfStopped();
     if (!Number.isFinite(byMs))
       throw new TypeError(`moveClock takes a number of milliseconds first, not ${inspect(byMs)}`);
     const machines = region === undefined ? this.#machines : [...this.#region(region).machines.values()];
@@ -171,14 +184,14 @@ export class VirtualCluster implements Cluster {
 
   /** Lets this much time pass. */
   async advance(ms: number): Promise<void> {
-    await this.#driver.until(() => false, ms);
+    await this.driver.until(() => false, ms);
   }
 
   /** Lets time pass until the promise settles. */
   async finish<T>(promise: PromiseLike<T>, msMax = 120_000): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([promise]).then(() => (isSettled = true));
-    if (!(await this.#driver.until(() => isSettled, msMax)))
+    if (!(await this.driver.until(() => isSettled, msMax)))
       throw new Error(`the call is still open after ${msMax} ms`);
     return promise;
   }
@@ -195,7 +208,21 @@ export class VirtualCluster implements Cluster {
     await Promise.all([...this.#clients.keys()].map((client) => client.close()));
     await this.advance(0);
     for (const machine of this.#machines) machine.crash();
-    this.#driver.stop(new Error('the cluster is closed'));
+    this.driver.stop(new Error('the cluster is closed'));
+  }
+
+  protected get clients(): Iterable<Client> {
+    return this.#clients.keys();
+  }
+
+  get #nearDelayMs(): Range {
+    return this.#options.hasJitter === true ? { min: 0.5, max: 1.5 } : noTime;
+  }
+
+  get #farDelayMs(): Range {
+    const { latencyMs = 0, hasJitter = false } = this.#options;
+    const { min, max } = this.#nearDelayMs;
+    return hasJitter ? { min: min * Math.max(1, latencyMs), max: max * Math.max(1, latencyMs) } : { min: latencyMs, max: latencyMs };
   }
 
   get #machines(): Machine[] {
@@ -225,24 +252,23 @@ export class VirtualCluster implements Cluster {
       }),
       onLink: (machine, effects) => this.links.carry(region, machine, effects),
       onStarted: (machine) => {
-        this.#listeners.started(machine);
+        this.listeners.started(machine);
         this.links.started(region, machine);
       },
-      onCrashed: (machine, reset) => this.#listeners.crashed(machine, reset),
+      onCrashed: (machine, reset) => this.listeners.crashed(machine, reset),
     });
   }
 
   #setLinks(action: 'cut' | 'heal', region?: string, other?: string): void {
-    this.#driver.throwIfStopped();
+    this.driver.throwIfStopped();
     const ends = [region, other].flatMap((name) => (name === undefined ? [] : this.#region(name).region));
     if (ends.length === 2 && region === other)
       throw new Error(`${action} takes two different regions, not "${region}" twice`);
     for (const pair of this.links.pairs) if (ends.every((end) => pair.includes(end))) this.links[action](...pair);
-    for (const host of this.#hosts) host.updateCuts();
   }
 
   #region(name: string): Region {
-    this.#driver.throwIfStopped();
+    this.driver.throwIfStopped();
     const found = this.regions.find(({ region }) => region === name);
     if (found !== undefined) return found;
     const names = this.regions.map(({ region }) => region).join(', ');
@@ -257,7 +283,7 @@ export class VirtualCluster implements Cluster {
   }
 
   async #require(failure: string, obstacle: () => string | null, msMax: number): Promise<void> {
-    if (await this.#driver.until(() => obstacle() === null, msMax)) return;
+    if (await this.driver.until(() => obstacle() === null, msMax)) return;
     const cuts = this.links.pairs.filter(([one, other]) => one < other && !this.links.works(one, other));
     const causes = [
       ...cuts.map(([one, other]) => `${one} is cut off from ${other} until you call heal()`),

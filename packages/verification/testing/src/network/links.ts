@@ -50,6 +50,8 @@ export interface LinksOptions {
   readonly shape: LinkShape;
   readonly random: SeededRandom;
   readonly regions: readonly Region[];
+  /** Called after a cut has begun or ended. */
+  readonly onCutChanged?: () => void;
 }
 
 const keptMax = 60;
@@ -136,6 +138,7 @@ export class Links {
     direction.cut = true;
     direction.cutAtMs = this.#options.shared.queue.nowMs;
     this.#tellBoth(direction, false);
+    this.#options.onCutChanged?.();
   }
 
   /** True if the direction has been cut without interruption since `sinceMs`. */
@@ -149,6 +152,7 @@ export class Links {
     if (!direction.cut) return;
     direction.cut = false;
     if (!this.#direction(to, from).cut) this.#tellBoth(direction, true);
+    this.#options.onCutChanged?.();
   }
 
   /** Sets a lasting break in one direction, or repairs it if `broken` is null. */

@@ -1,0 +1,177 @@
+import { promisify } from 'node:util';
+import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
+import session, { type SessionData } from 'express-session';
+import { expect, onTestFinished, test } from 'vitest';
+import { sessionStore, type SessionStoreOptions } from './session-store.ts';
+
+const [hourMs, dayMs] = [3_600_000, 86_400_000];
+const id = 'the-secret-session-id';
+
+type Data = SessionData & { user?: string; theme?: string };
+const ana = (originalMaxAge: number | null = hourMs): Data => ({ user: 'ana', cookie: { originalMaxAge } });
+
+/** A store whose calls let virtual time pass. `load` builds the session as express-session does for a request. */
+async function openStore(cluster: VirtualCluster, region: string, options?: SessionStoreOptions) {
+  const db = await cluster.connect(region);
+  const store: session.Store = sessionStore(session, db, options);
+  return {
+    db,
+    store,
+    load: async () => (await cluster.finish(promisify(store.load.bind(store))(id))) as Data | undefined,
+    set: (data: Data) => cluster.finish(promisify(store.set.bind(store))(id, data)),
+    touch: (data: Data) => cluster.finish(promisify(store.touch!.bind(store))(id, data)),
+    destroy: () => cluster.finish(promisify(store.destroy.bind(store))(id)),
+  };
+}
+
+async function start(regions: Record<string, number> = { eu: 1, us: 1, ap: 1 }) {
+  const cluster = await startVirtualCluster({ regions, latencyMs: 20 });
+  onTestFinished(() => cluster.close());
+  const open = (region: string) => openStore(cluster, region in regions ? region : 'eu');
+  return { cluster, eu: await open('eu'), us: await open('us') };
+}
+
+async function startSignedIn(maxAge = hourMs) {
+  const parts = await start();
+  await parts.eu.set(ana(maxAge));
+  await parts.cluster.converged();
+  return parts;
+}
+
+test('a logout stands although a region that was cut off saved and renewed the session for days', async () => {
+  const { cluster, eu, us } = await startSignedIn(2 * dayMs);
+  cluster.cut('us');
+  await eu.destroy();
+  for (let day = 0; day < 3; day++) {
+    cluster.moveClock(dayMs);
+    const data = (await us.load())!;
+    await us.set(Object.assign(data, { theme: `theme ${day}` }));
+    await us.touch(data);
+  }
+  cluster.heal();
+  await cluster.converged();
+  expect([await eu.load(), await us.load()]).toEqual([undefined, undefined]);
+});
+
+test.for([0, 2 * dayMs])('a request that loaded the session before the logout cannot save it %i ms later', async (ms) => {
+  const { cluster, eu } = await startSignedIn();
+  const data = (await eu.load())!;
+  await eu.destroy();
+  cluster.moveClock(ms);
+  await eu.set(data);
+  await eu.touch(data);
+  expect(await eu.load()).toBeUndefined();
+});
+
+test('a logout also ends a session whose login has not arrived', async () => {
+  const { cluster, eu, us } = await start();
+  cluster.cut('eu');
+  await eu.set(ana(30 * dayMs));
+  await us.destroy();
+  cluster.moveClock(2 * dayMs);
+  cluster.heal();
+  await cluster.converged();
+  expect([await eu.load(), await us.load()]).toEqual([undefined, undefined]);
+});
+
+test('a login and a logout survive the loss of their region', async () => {
+  const { cluster, eu } = await start({ eu: 1, us: 1, ap: 1, sa: 1, af: 1 });
+  await eu.set(ana());
+  cluster.destroy('eu');
+  expect((await eu.load())?.user).toBe('ana');
+  const serving = eu.db.connection!.region;
+  await eu.destroy();
+  cluster.destroy(serving);
+  expect(await eu.load()).toBeUndefined();
+});
+
+test('a hit takes no time, and a miss finds a login that its region lacks', async () => {
+  const { cluster, eu, us } = await start();
+  const stalled = cluster.links.pairs.filter(([, to]) => to === 'us');
+  for (const pair of stalled) cluster.links.stall(...pair);
+  await eu.set(ana());
+  const lagging = us.load();
+  await cluster.advance(100);
+  for (const pair of stalled) cluster.links.goOn(...pair);
+  expect((await lagging)?.user).toBe('ana');
+  const startMs = cluster.nowMs;
+  await us.load();
+  expect(cluster.nowMs).toBe(startMs);
+});
+
+test('without a quorum, every operation proceeds after a brief wait, and the session outlives the outage', async () => {
+  const { cluster, eu } = await start({ eu: 3 });
+  await eu.set(ana());
+  const stopped = cluster.nodes('eu').filter((node) => node !== eu.db.connection!.node);
+  for (const node of stopped) cluster.stop(node);
+  for (let round = 0; round < 3; round++) {
+    cluster.moveClock(hourMs / 2);
+    const startMs = cluster.nowMs;
+    const data = (await eu.load())!;
+    await (round === 0 ? eu.touch(data) : eu.set(Object.assign(data, { theme: 'dark' })));
+    expect(cluster.nowMs - startMs).toBeLessThan(1_000);
+  }
+  for (const node of stopped) await cluster.restart(node);
+  await cluster.converged();
+  expect(await eu.load()).toMatchObject({ user: 'ana', theme: 'dark' });
+});
+
+test('a save that is in flight while its region is lost is repeated in the next', async () => {
+  const { cluster, eu, us } = await startSignedIn();
+  const data = (await eu.load())!;
+  const saved = eu.set(Object.assign(data, { theme: 'dark' }));
+  cluster.destroy('eu');
+  await saved;
+  expect((await us.load())?.theme).toBe('dark');
+});
+
+test('if no node responds, every operation fails, and none reports a missing session or a disconnect', async () => {
+  const { cluster, eu } = await startSignedIn();
+  const events: unknown[] = [];
+  eu.store.on('disconnect', () => events.push('disconnect'));
+  for (const region of ['eu', 'us', 'ap']) cluster.stop(region);
+  for (const call of [eu.load, eu.destroy, () => eu.set(ana()), () => eu.touch(ana())])
+    await expect(call()).rejects.toMatchObject({ code: 'TIMEOUT' });
+  expect(events).toEqual([]);
+});
+
+test('a miss is an error if the nodes stop responding while it waits for a majority', async () => {
+  const { cluster, eu } = await start();
+  const loading = eu.load();
+  await cluster.advance(1);
+  for (const region of ['eu', 'us', 'ap']) cluster.stop(region);
+  await expect(loading).rejects.toMatchObject({ code: 'TIMEOUT' });
+});
+
+test.for<[string, object, number]>([
+  ['originalMaxAge', { originalMaxAge: hourMs, expires: new Date(0) }, hourMs],
+  ['maxAge', { maxAge: 60_000 }, 60_000],
+  ['no maxAge', { originalMaxAge: null, expires: null }, dayMs],
+  ['a century', { originalMaxAge: 36_500 * dayMs }, 3_650 * dayMs],
+])('a cookie with %s gives the key its deadline', async ([, cookie, lifetimeMs]) => {
+  const { cluster, eu } = await start({ eu: 1 });
+  const startMs = cluster.wallMs;
+  await eu.set({ cookie } as Data);
+  expect((await eu.db.list('')).entries).toMatchObject([{ expiresAtMs: startMs + lifetimeMs }]);
+});
+
+test('every key has a deadline, and none reveals the session ID', async () => {
+  const { cluster, eu } = await start({ eu: 1 });
+  await eu.touch(ana());
+  expect((await eu.db.list('')).entries).toEqual([]);
+  for (const write of [() => eu.set(ana(null)), eu.destroy]) {
+    await write();
+    const { entries } = await eu.db.list('');
+    expect(entries).toMatchObject([{ key: expect.stringMatching(/^session\/[\da-f]{64}$/) }]);
+    expect(entries[0]!.expiresAtMs).toBeCloseTo(cluster.wallMs + dayMs, -3);
+    expect(JSON.stringify(entries)).not.toContain(id);
+  }
+});
+
+test('wrong arguments name their remedy', async () => {
+  const { eu } = await start({ eu: 1 });
+  expect(() => sessionStore(eu.db as never, eu.db)).toThrow('sessionStore(session, db)');
+  expect(() => sessionStore(session, Promise.resolve(eu.db) as never)).toThrow('await connect()');
+  expect(() => sessionStore(session, eu.db, { ttl: 60 } as never)).toThrow('ttl: unknown option');
+  expect(() => sessionStore(session, eu.db, { ttlMs: 0 })).toThrow('ttlMs: expected a number');
+});

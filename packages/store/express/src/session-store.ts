@@ -1,0 +1,84 @@
+import { checkDuration, checkNames, Keyspace, type StoreClient, type StoreOptions } from './keyspace.ts';
+import { Sessions, type SessionData } from './sessions.ts';
+
+/** Options for {@link sessionStore}. */
+export interface SessionStoreOptions extends StoreOptions {
+  /** The lifetime of a session whose cookie has no `maxAge`, and of the mark of a logout, in milliseconds. The default is one day. */
+  readonly ttlMs?: number;
+  /** How long a save, a logout or a miss waits for a majority of the regions, in milliseconds. The default is 500. */
+  readonly majorityMs?: number;
+}
+
+type Callback<T = void> = (error: unknown, result?: T) => void;
+
+/** The part of express-session's `Store` that this store overrides. */
+interface BaseStore {
+  createSession(request: unknown, data: object): object;
+}
+
+const optionNames = ['prefix', 'timeoutMs', 'ttlMs', 'majorityMs'];
+const ttlMsDefault = 86_400_000;
+const majorityMsDefault = 500;
+
+/**
+ * Returns a store for express-session, whose module is the first argument. Once a region has a logout, no concurrent save
+ * or renewal undoes it. The store needs no quorum, and reports an error if no node responds.
+ */
+export function sessionStore<Store extends object>(
+  session: { readonly Store: abstract new () => Store },
+  db: StoreClient,
+  options: SessionStoreOptions = {},
+): Store {
+  if (typeof session?.Store !== 'function')
+    throw new TypeError('sessionStore takes the module express-session first, as in sessionStore(session, db)');
+  checkNames(options, optionNames);
+  const { prefix = 'session/', ttlMs = ttlMsDefault, majorityMs = majorityMsDefault } = options;
+  const sessions = new Sessions(new Keyspace(db, { ...options, prefix }), {
+    ttlMs: checkDuration('ttlMs', ttlMs),
+    majorityMs: checkDuration('majorityMs', majorityMs),
+  });
+  /** The session objects that came from the store, or have been saved. Saving any other one is a login. */
+  const stored = new WeakSet<object>();
+
+  // The store never emits `disconnect`, because express-session would then serve requests without their sessions.
+  class SkerryStore extends (session.Store as unknown as new () => BaseStore) {
+    get(id: string, callback?: Callback<object | null>): void {
+      respond(callback, async () => {
+        const data = await sessions.load(id);
+        if (data !== null) stored.add(data);
+        return data;
+      });
+    }
+
+    set(id: string, data: SessionData, callback?: Callback): void {
+      respond(callback, async () => {
+        await sessions.save(id, data, { isNew: !stored.has(data) });
+        stored.add(data);
+      });
+    }
+
+    touch(id: string, data: SessionData, callback?: Callback): void {
+      respond(callback, () => sessions.renew(id, data));
+    }
+
+    destroy(id: string, callback?: Callback): void {
+      respond(callback, () => sessions.end(id));
+    }
+
+    /** express-session calls this to turn the result of `get` into `req.session`. */
+    override createSession(request: unknown, data: object): object {
+      const created = super.createSession(request, data);
+      stored.add(created);
+      return created;
+    }
+  }
+  return new SkerryStore() as unknown as Store;
+}
+
+/** `req.session.destroy()` may pass no callback. Its failure then becomes a warning, because a rejection would end the process. */
+function respond<T>(callback: Callback<T> | undefined, run: () => Promise<T>): void {
+  void run().then(
+    (result) => callback?.(null, result),
+    (error: unknown) => (callback === undefined ? process.emitWarning(error as Error) : callback(error)),
+  );
+}

@@ -1,0 +1,68 @@
+import type { TxnCompare } from '@skerry/client';
+import { expect, test } from 'vitest';
+import { startVirtualCluster } from './virtual-cluster.ts';
+
+const cluster = await startVirtualCluster();
+const db = await cluster.connect('local', { onWarning: () => {} });
+
+const guarded = (condition: unknown) => db.txn({ if: [condition as TxnCompare], then: [{ set: 'fenced', value: 'v' }] });
+
+test.for<[unknown, string]>([
+  [{ key: 'lock' }, 'the condition on "lock" has no value or version'],
+  [{ key: 'lock', version: undefined }, 'has no value or version'],
+  [{ key: 'lock', exists: true }, "add relation: '>' for an existing one"],
+  [{ key: 'lock', relation: '>' }, 'has no value or version'],
+  [{ key: 'lock', value: undefined }, 'value: expected a string, a Uint8Array or null'],
+  [{ key: 'lock', value: null, relation: '>' }, 'has a relation but no version'],
+  [{ key: 'lock', version: 0 }, 'version: expected a string, or null for a missing key, got a number (0)'],
+  [{ key: 'lock', version: false }, 'version: expected a string'],
+  [{ key: 'lock', version: null, relation: '!=' }, "relation: expected '<', '=' or '>'"],
+  [undefined, 'a condition of a transaction: expected an object'],
+  [false, 'a condition of a transaction: expected an object'],
+])('the condition %j throws, and writes nothing', async ([condition, message]) => {
+  const builder = db.txn().if(condition as TxnCompare);
+  for (const call of [() => guarded(condition), () => builder.then({ set: 'fenced', value: 'v' }).commit()]) {
+    await expect(call()).rejects.toThrow(TypeError);
+    await expect(call()).rejects.toThrow(message);
+  }
+  expect((await db.get('fenced')).value).toBeNull();
+});
+
+test('a condition with a value and a version needs both to hold', async () => {
+  const old = await db.set('both', 'v');
+  const { version } = await db.set('both', 'v');
+  const holds = async (condition: object) => (await db.txn({ if: [condition as TxnCompare] })).succeeded;
+  expect(await holds({ key: 'both', value: 'v', version })).toBe(true);
+  expect(await holds({ key: 'both', value: 'v', version: old.version })).toBe(false);
+  expect(await holds({ key: 'both', value: 'w', version })).toBe(false);
+  expect(await holds({ key: 'both', version: null, relation: '>' })).toBe(true);
+});
+
+test.for<[string, unknown, string]>([
+  ['a Buffer', Buffer.from('ab'), 'base64'],
+  ['a nested Buffer', { files: [Buffer.from('ab')] }, 'base64'],
+  ['a Date', new Date(0), 'toISOString()'],
+  ['an invalid Date', [new Date(Number.NaN)], 'toISOString()'],
+  ['a URL', new URL('https://example.com/'), 'its toJSON()'],
+  ['an object with toJSON', { cents: 5, toJSON: () => '0.05' }, 'its toJSON()'],
+])('a map refuses %s, which JSON would alter', async ([, field, advice]) => {
+  await expect(db.map<object>('map').update({ field })).rejects.toThrow(advice);
+  await expect(db.txn({ then: [{ map: 'map', update: { field } }] })).rejects.toThrow(TypeError);
+  expect((await db.map('map').get()).value).toBeNull();
+});
+
+test('a listing and a watch name the true type of each value', async () => {
+  await db.boundedCounter('type/boundedCounter').add(1);
+  await db.counter('type/counter').add(1);
+  await db.flag('type/flag').enable();
+  await db.map('type/map').update({ a: 1 });
+  const { entries } = await db.list('type/');
+  const watch = db.watch('type/', { prefix: true, cursor: '' });
+  const { events } = (await watch.next()).value!;
+  await watch.return();
+  for (const items of [entries, events]) {
+    expect(items.map(({ view }) => view!.valueType)).toEqual(['boundedCounter', 'counter', 'flag', 'map']);
+    expect(items.map(({ view }) => view!.type)).toEqual(['counter', 'counter', 'flag', 'register']);
+  }
+  expect(entries[1]!.view).toEqual({ type: 'counter', total: 1n });
+});

@@ -1,0 +1,199 @@
+/*
+ * Chooses the faults of one call of `withFaults`.
+ *
+ * An application's bugs need a fault within the few milliseconds between a local commit and its replication, which faults at
+ * random times would rarely hit. So most faults begin when a region sends a new write of the application.
+ */
+import { randomChance, randomFloat, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
+import { decodeLinkFrame, decodeRegionEntry } from '@skerry/replica';
+import { Outages, restartIfDown, type LinkEnds } from '../faults/outages.ts';
+import { scheduleFaults } from '../faults/schedule.ts';
+import type { Machine } from '../machines/machine.ts';
+import type { Links } from '../network/links.ts';
+import type { Region } from '../network/region.ts';
+import type { EventQueue } from '../time/event-queue.ts';
+import type { FaultKind } from './api.ts';
+
+export interface AimedFaultsOptions {
+  readonly queue: EventQueue;
+  readonly regions: readonly Region[];
+  readonly links: Links;
+  readonly latencyMs: number;
+  readonly kinds: readonly FaultKind[];
+  readonly random: SeededRandom;
+  /** Receives a sentence for each fault, when it begins. */
+  readonly report: (fault: string) => void;
+}
+
+type OutageKind = Exclude<FaultKind, 'skew'>;
+
+interface Outage {
+  readonly kind: OutageKind;
+  readonly region: Region;
+  /** The key that the region has just written, if the outage is aimed at that. */
+  readonly key: string | null;
+}
+
+/** How often each kind is chosen after a commit. A cut is what separates the regions' views of a write. */
+const aimedKinds: readonly OutageKind[] = ['cut', 'cut', 'cut', 'cut', 'restart', 'delay'];
+
+/** An outage ends before any timeout, or around a failover, or after the longest TTL of a global lock and its takeover. */
+const durationsMs = {
+  short: { min: 10, max: 300 },
+  medium: { min: 300, max: 6_000 },
+  long: { min: 17_000, max: 25_000 },
+};
+
+/** The clocks of two regions can differ by twice this much. */
+const skewMsMax = 30_000;
+
+/** The keys of locks and of Skerry itself. A lock writes many, which would draw the faults away from the write that it guards. */
+const ownKey = /^\0?skerry\//;
+
+export class AimedFaults {
+  readonly #options: AimedFaultsOptions;
+  readonly #outages: Outages;
+  readonly #skewsMs = new Map<Region, number>();
+  readonly #crashed = new Map<Machine, Region>();
+  /** The last sequence number that was seen in each log, because a region sends an entry to each of the others. */
+  readonly #heads = new Map<string, number>();
+  /** The numbers of faults are limited, so that an application which retries will finish, and a failure is easy to read. */
+  readonly #left: { aimed: number; random: number };
+  #writesToSkip: number;
+  readonly #observe: Links['observers'][number] = (frame, { from }) => this.#onFrame(frame, from);
+
+  constructor(options: AimedFaultsOptions) {
+    const { queue, links, kinds, random } = (this.#options = options);
+    this.#outages = new Outages(queue);
+    this.#left = { aimed: randomPick(random, [0, 1, 1, 1, 2, 3]), random: randomPick(random, [0, 0, 1, 2, 4]) };
+    this.#writesToSkip = this.#drawWritesToSkip();
+    if (kinds.includes('skew') && randomChance(random, 0.8)) this.#skewClocks();
+    const outageKinds = kinds.filter((kind) => kind !== 'skew');
+    const injectAnywhere = (kind: OutageKind): void => {
+      this.#left.random--;
+      this.#inject({ kind, region: randomPick(random, options.regions), key: null });
+    };
+    // Local calls take so little time that they would otherwise never meet a fault.
+    if (outageKinds.length > 0 && this.#left.random > 0 && randomChance(random, 0.3))
+      injectAnywhere(randomPick(random, outageKinds));
+    scheduleFaults(queue, {
+      kinds: outageKinds,
+      everyMs: randomPick(random, [20, 200, 2_000, 20_000]),
+      random,
+      isStopped: () => this.#outages.isStopped || this.#left.random === 0,
+      inject: injectAnywhere,
+    });
+    links.observers.push(this.#observe);
+  }
+
+  /** Heals all links, restarts the crashed nodes, and corrects the clocks. */
+  end(): void {
+    const { links } = this.#options;
+    this.#outages.stop();
+    links.observers.splice(links.observers.indexOf(this.#observe), 1);
+    links.healAll();
+    for (const [region, skewMs] of this.#skewsMs) moveClocks(region, -skewMs);
+    for (const [machine, region] of this.#crashed) restartIfDown(region, machine);
+  }
+
+  #skewClocks(): void {
+    const { regions, random, report } = this.#options;
+    // Mostly the clocks are as far apart as they can be, so that a write can win over one that follows a whole outage later.
+    const isSpread = regions.length > 1 && randomChance(random, 0.8);
+    for (const [at, region] of randomShuffle(random, regions).entries()) {
+      const share = isSpread ? at / (regions.length - 1) : randomFloat(random);
+      const skewMs = Math.round((2 * share - 1) * skewMsMax);
+      if (skewMs === 0) continue;
+      this.#skewsMs.set(region, skewMs);
+      moveClocks(region, skewMs);
+      report(`The clock of ${region.region} ran ${timeText(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}.`);
+    }
+  }
+
+  /** Mostly one of the next few writes is hit, but a long test needs later ones too. */
+  #drawWritesToSkip(): number {
+    const { random } = this.#options;
+    return randomInt(random, 0, randomPick(random, [0, 0, 1, 1, 3, 7, 30]));
+  }
+
+  #onFrame(frame: Uint8Array, from: RegionId): void {
+    if (this.#left.aimed === 0) return;
+    const { regions, kinds, latencyMs, random } = this.#options;
+    const key = this.#newKeyIn(frame, from);
+    const possible = aimedKinds.filter((kind) => kinds.includes(kind));
+    if (key === null || possible.length === 0 || this.#writesToSkip-- > 0) return;
+    this.#left.aimed--;
+    this.#writesToSkip = this.#drawWritesToSkip();
+    const outage = { kind: randomPick(random, possible), region: regions.find(({ region }) => region === from) as Region, key };
+    // A slightly later outage lets the write reach some regions, and loses their confirmations.
+    if (randomChance(random, 0.2)) this.#outages.later(randomInt(random, 0, 2 * latencyMs), () => this.#inject(outage));
+    else this.#inject(outage);
+  }
+
+  /** Returns a key of the application, if this frame is the first to carry a write of it by its sender. */
+  #newKeyIn(frame: Uint8Array, from: RegionId): string | null {
+    const message = decodeLinkFrame(frame);
+    if (message.kind !== 'entries' || message.region !== from) return null;
+    const log = `${frame[1]} ${frame[2]} ${message.origin}`;
+    const head = this.#heads.get(log) ?? 0;
+    const news = message.entries.slice(Math.max(0, head + 1 - message.first));
+    this.#heads.set(log, Math.max(head, message.first + message.entries.length - 1));
+    const effects = news.flatMap((entry) => decodeRegionEntry(entry).effects);
+    return effects.find(({ key }) => !ownKey.test(key))?.key ?? null;
+  }
+
+  #inject(outage: Outage): void {
+    const { random, report } = this.#options;
+    const { kind, region, key } = outage;
+    if (region.isGone) return;
+    const { short, medium, long } = durationsMs;
+    const { min, max } = randomPick(random, key === null ? [short, short, medium, medium, long] : [short, medium, long, long, long]);
+    const forMs = randomInt(random, min, max);
+    const what = kind === 'restart' ? this.#crash(region, forMs) : this.#disturbLinks(outage, forMs);
+    const when = key === null ? '' : `, just after ${region.region} had committed ${JSON.stringify(key)}`;
+    if (what !== null) report(`${what} for up to ${timeText(forMs)}${when}.`);
+  }
+
+  /** Returns what has happened, or null if the links were already disturbed. */
+  #disturbLinks({ kind, region: { region }, key }: Outage, forMs: number): string | null {
+    const { links, regions, random } = this.#options;
+    const isOpen = (other: Region): boolean =>
+      other.region !== region &&
+      !other.isGone &&
+      (kind === 'cut' ? links.works(region, other.region) : links.isPrompt(region, other.region));
+    const open = regions.filter(isOpen).map((other) => other.region);
+    if (open.length === 0) return null;
+    // A third region relays around one broken link, so most outages affect all links of their region.
+    const others = randomChance(random, key === null ? 0.3 : 0.1) ? [randomPick(random, open)] : open;
+    const outgoing = others.map((other): LinkEnds => [region, other]);
+    if (kind === 'delay') {
+      this.#outages.stall(links, outgoing, forMs);
+      return `The replication from ${region} to ${others.join(' and ')} was delayed`;
+    }
+    this.#outages.cut(links, [...outgoing, ...others.map((other): LinkEnds => [other, region])], forMs);
+    return `The region ${region} was cut off from ${others.join(' and ')}`;
+  }
+
+  /** Returns what has happened, or null if the nodes were already down. */
+  #crash(region: Region, forMs: number): string | null {
+    const { random } = this.#options;
+    const running = [...region.machines.values()].filter(({ isUp }) => isUp);
+    if (running.length === 0) return null;
+    const machines = randomChance(random, 0.5) ? running : [randomPick(random, running)];
+    const reset = randomChance(random, 0.5);
+    for (const machine of machines) {
+      this.#crashed.set(machine, region);
+      this.#outages.crash(region, machine, { reset, forMs });
+    }
+    const names = machines.map(({ name }) => name).join(' and ');
+    return `The node${machines.length > 1 ? 's' : ''} ${names} ${reset ? 'crashed' : 'lost power'}, and stayed down`;
+  }
+}
+
+function moveClocks({ machines }: Region, byMs: number): void {
+  for (const { clock } of machines.values()) clock.jump(byMs);
+}
+
+export function timeText(ms: number): string {
+  return ms < 1_000 ? `${Math.round(ms)} ms` : `${Number((ms / 1_000).toFixed(1))} s`;
+}

@@ -1,0 +1,105 @@
+import { inspect } from 'node:util';
+import { randomInt, type SeededRandom } from '@skerry/base';
+import { obstacleToServing } from '../cluster/conditions.ts';
+import type { ClusterOptions } from '../cluster/api.ts';
+import { VirtualCluster } from '../cluster/virtual-cluster.ts';
+import { streamOf } from '../faults/schedule.ts';
+import { startWallMs } from '../time/wall-clock.ts';
+import { AimedFaults, timeText } from './aimed-faults.ts';
+import type { FaultKind, Scenario, SimulatedCluster } from './api.ts';
+
+export interface RunOptions extends ClusterOptions {
+  readonly seed: number;
+  readonly latencyMs: number;
+  readonly faults: readonly FaultKind[];
+  readonly timeLimitMs: number;
+}
+
+const yearMs = 365 * 86_400_000;
+/** A client returns to its home region once that has been healthy for 10 seconds. One that the test has closed never does. */
+const returnMsMax = 15_000;
+const convergeMsMax = 60_000;
+
+/** The cluster of one run of `simulate`. */
+export class SimulationRun extends VirtualCluster implements SimulatedCluster {
+  /** The faults so far, each with its time. */
+  readonly faults: string[] = [];
+  readonly #options: RunOptions;
+  readonly #random: SeededRandom;
+  /** The wall clock when the scenario begins. It lies in the past, so that a deadline from `Date.now()` has not expired. */
+  readonly #beginWallMs: number;
+  #beginMs = 0;
+  #hasFaults = false;
+
+  constructor(options: RunOptions) {
+    const random = streamOf(options.seed, 'faults');
+    const wallMs = startWallMs + randomInt(random, 0, yearMs);
+    super({ ...options, wallMs, hasJitter: true });
+    this.#options = options;
+    this.#random = random;
+    this.#beginWallMs = wallMs;
+    this.clientWallMs = this.now;
+  }
+
+  readonly now = (): number => this.#beginWallMs + Math.floor(this.nowMs - this.#beginMs);
+
+  readonly sleep = async (ms: number): Promise<void> => {
+    if (!Number.isFinite(ms) || ms < 0) throw new TypeError(`sleep takes a number of milliseconds, not ${inspect(ms)}`);
+    // When the run ends, a background loop must stop without an unhandled rejection.
+    await this.advance(Math.max(1, ms)).catch(() => new Promise(() => {}));
+  };
+
+  /** Starts the cluster, and lets virtual time pass until the scenario has settled. */
+  async run(scenario: Scenario): Promise<void> {
+    const { timeLimitMs } = this.#options;
+    await this.start({ isRealTime: false });
+    this.#beginMs = this.nowMs;
+    const result = (async () => scenario(this))();
+    let isSettled = false;
+    void Promise.allSettled([result]).then(() => (isSettled = true));
+    if (await this.driver.until(() => isSettled, timeLimitMs, () => this.#openCount > 0)) return void (await result);
+    const cause =
+      this.#openCount > 0
+        ? `calls or watches that are still open: ${this.#openCount}`
+        : 'no call or watch is open, so the test waits for sleep(), for real I/O or a real timer, or for nothing';
+    throw new Error(`the run did not finish within ${timeText(timeLimitMs)} of virtual time (timeLimitMs); ${cause}`);
+  }
+
+  async withFaults<T>(action: () => T | PromiseLike<T>): Promise<T> {
+    if (typeof action !== 'function') throw new TypeError('withFaults takes a function, such as () => signUp(db)');
+    if (this.#hasFaults) throw new Error('withFaults is already running; start concurrent work inside one call');
+    this.driver.throwIfStopped();
+    const report = (fault: string): void => void this.faults.push(`${timeText(this.nowMs - this.#beginMs)}: ${fault}`);
+    const { queue, regions, links } = this;
+    const { latencyMs, faults: kinds } = this.#options;
+    const faultCount = this.faults.length;
+    const faults = new AimedFaults({ queue, regions, links, latencyMs, kinds, random: this.#random.fork(), report });
+    this.#hasFaults = true;
+    try {
+      return await action();
+    } finally {
+      faults.end();
+      if (this.faults.length > faultCount) report('The faults ended.');
+      this.#hasFaults = false;
+      await this.#recover();
+    }
+  }
+
+  /** A call after `withFaults` must not time out, or meet a write that was still on its way. */
+  async #recover(): Promise<void> {
+    const serving = this.regions.filter(({ machines }) => [...machines.values()].some(({ isUp }) => isUp));
+    const returning = [...this.clients].filter(({ home }) => serving.some(({ region }) => region === home));
+    const isCalm = (): boolean =>
+      returning.every(({ home, connection }) => connection?.region === home) &&
+      this.listeners.isIdle &&
+      serving.every((region) => obstacleToServing(region) === null);
+    await this.driver.until(isCalm, returnMsMax);
+    await this.converged({ timeoutMs: convergeMsMax });
+  }
+
+  get #openCount(): number {
+    let count = 0;
+    for (const client of this.clients) count += client.openCount;
+    return count;
+  }
+}
