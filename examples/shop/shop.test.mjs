@@ -16,7 +16,9 @@ async function openShops(t) {
   const cluster = await startCluster({ regions });
   t.after(() => cluster.close());
   const clock = { nowMs: 0 };
-  const [eu, us, asia] = await Promise.all(Object.keys(regions).map((name) => openShop(cluster, name, () => clock.nowMs)));
+  const [eu, us, asia] = await Promise.all(
+    Object.keys(regions).map((name) => openShop(cluster, name, () => clock.nowMs)),
+  );
   await eu.fillShelves();
   const token = await eu.signUp(ana);
   await cluster.converged();

@@ -5,7 +5,9 @@ import { findLines, type Finding } from './source.ts';
 /** Whether the page is written for users of Skerry, as opposed to contributors. */
 export function isUserPage(path: string): boolean {
   if (path.startsWith('docs/')) return !path.startsWith('docs/internals/');
-  return /^(?:README|CHANGELOG|examples\/README|packages\/\w+\/(?:client|config|express|recipes)\/README)\.md$/.test(path);
+  return /^(?:README|CHANGELOG|examples\/README|packages\/\w+\/(?:client|config|express|recipes)\/README)\.md$/.test(
+    path,
+  );
 }
 
 /** An abbreviated or full hash. It needs both a digit and a letter, so that numbers and words do not match. */

@@ -24,10 +24,9 @@ const iterators: Record<string, Open> = {
   watch: (db, options) => db.watch('k', options),
   watchWhole: (db, options) => db.watchWhole(['k'], options),
   ...Object.fromEntries(
-    (['counter', 'boundedCounter', 'setOf', 'map', 'flag', 'multi', 'document'] as const).map((type): [string, Open] => [
-      `${type}.watch`,
-      (db, options) => (db[type] as Client['flag'])('k').watch(options),
-    ]),
+    (['counter', 'boundedCounter', 'setOf', 'map', 'flag', 'multi', 'document'] as const).map(
+      (type): [string, Open] => [`${type}.watch`, (db, options) => (db[type] as Client['flag'])('k').watch(options)],
+    ),
   ),
   entries: (db, options, cluster) => (loseQuorum(cluster, db), db.entries('k', options)),
   'receipt.changes': async (db, options, cluster) => {

@@ -177,7 +177,7 @@ describe('a client with timeoutMs', () => {
     }
   });
 
-  test("counts the wait behind another change of a document, and then drops the change", async () => {
+  test('counts the wait behind another change of a document, and then drops the change', async () => {
     const { cluster, db } = await start({ regions: { eu: 1 } });
     const document = db.document<{ by: string }>('d');
     await document.save({ by: 'nobody' });
@@ -212,10 +212,19 @@ describe('a client with timeoutMs', () => {
       expect(await findApplied(db, 'app/mode')).not.toBeNull();
 
       const problems: unknown[] = [];
-      const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
+      const schema = {
+        '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
+      } as const;
       const rollout = { prefix: 'app/', instance: 'web-1', health: () => true };
       const onProblem = (problem: unknown) => problems.push(problem);
-      const config = await bindConfig(db, { prefix: 'app/', schema, format: 'text', startTimeoutMs: 30_000, rollout, onProblem });
+      const config = await bindConfig(db, {
+        prefix: 'app/',
+        schema,
+        format: 'text',
+        startTimeoutMs: 30_000,
+        rollout,
+        onProblem,
+      });
       await cluster.advance(10_000);
       expect(await rolloutPrefixes(db)).toEqual(['app/']);
       await config.close();

@@ -64,7 +64,9 @@ async function startService(regions: readonly Region[]) {
   writeFileSync(join(directory, 'nginx.conf'), nginxConfig(config));
   const nginx = killedAtEnd(new Program(['nginx', '-e', 'stderr', '-p', directory, '-c', 'nginx.conf']));
   await nginx.prints('start worker process');
-  const rows = [...readFileSync(join(repository, page), 'utf8').matchAll(/^\| (.+) \| `(GET|POST) (\S+)` \| (?:`(.+)` )?\|$/gm)];
+  const rows = [
+    ...readFileSync(join(repository, page), 'utf8').matchAll(/^\| (.+) \| `(GET|POST) (\S+)` \| (?:`(.+)` )?\|$/gm),
+  ];
   return async (step: string, names: Readonly<Record<string, string>>) => {
     const [, , method, path, body = null] = rows.find(([, name]) => name!.startsWith(step))!;
     const url = `http://127.0.0.1:${port}${path!.replaceAll(/HASH|WINDOW|LOCATION/g, (name) => names[name]!)}`;
@@ -90,7 +92,12 @@ test.skipIf(!hasNatsServer || !hasNginx)(
     const [eu, us, service] = await Promise.all([startApp(one), startApp(two), startService(cluster.regions)]);
     const db = await three.client();
     // The voters of a new cluster, and its version, follow its first contacts.
-    await until('deadlines to work', () => db.set('ready', '', { expiresInMs: 1, regions: 'all' }).then(() => true, () => false));
+    await until('deadlines to work', () =>
+      db.set('ready', '', { expiresInMs: 1, regions: 'all' }).then(
+        () => true,
+        () => false,
+      ),
+    );
     await db.close();
 
     const leaving = await eu.logIn();

@@ -7,7 +7,9 @@ export const readme: string = readFileSync(join(repository, 'README.md'), 'utf8'
 
 /** The code blocks of one language in a page, which is the README by default. */
 export function blocksOf(language: string, page = 'README.md'): string[] {
-  const blocks = readFileSync(join(repository, page), 'utf8').matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'));
+  const blocks = readFileSync(join(repository, page), 'utf8').matchAll(
+    new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'),
+  );
   return Array.from(blocks, ([, text]) => text!);
 }
 

@@ -5,7 +5,12 @@ export type Search = (...args: string[]) => Promise<string>;
 
 interface Result {
   readonly name: string;
-  readonly failure: { readonly seed: number; readonly faults: string[]; readonly code?: string; message: string } | null;
+  readonly failure: {
+    readonly seed: number;
+    readonly faults: string[];
+    readonly code?: string;
+    message: string;
+  } | null;
 }
 
 async function resultsOf(search: Search, ...args: (string | number)[]): Promise<Result[]> {

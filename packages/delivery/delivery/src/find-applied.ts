@@ -21,7 +21,12 @@ export async function findApplied(
 ): Promise<Applied | null> {
   const read = async (prefix: string): Promise<Applied | null> => {
     try {
-      const { value } = await db.get(recordKey('apply', prefix), { consistent: false, blocking: true, ...options, as: 'bytes' });
+      const { value } = await db.get(recordKey('apply', prefix), {
+        consistent: false,
+        blocking: true,
+        ...options,
+        as: 'bytes',
+      });
       const record = value && decodeRecord(value);
       if (record?.hashes.has(key.slice(prefix.length)) !== true) return null;
       return { prefix, ...lastApplyOf(record) };

@@ -408,7 +408,10 @@ export class Client extends TypedValues {
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
-  resolve(ticket: string, options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {}): Promise<ResolvedResponse> {
+  resolve(
+    ticket: string,
+    options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {},
+  ): Promise<ResolvedResponse> {
     this.#check('resolve()', options, names.callNames);
     return resolveTicket(this.#calls, ticket, options);
   }

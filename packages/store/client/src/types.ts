@@ -1,5 +1,13 @@
 import type { Stamp } from '@skerry/crdt';
-import type { ConflictEntry, JsonFields, Outcome, ReceiptState, ValueType, ValueView, VotersAnswer } from '@skerry/protocol';
+import type {
+  ConflictEntry,
+  JsonFields,
+  Outcome,
+  ReceiptState,
+  ValueType,
+  ValueView,
+  VotersAnswer,
+} from '@skerry/protocol';
 
 /**
  * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters

@@ -1,5 +1,13 @@
 import type { Counter } from '@skerry/client';
-import { checkDuration, checkNames, hashOf, Keyspace, lifetimeOf, type StoreClient, type StoreOptions } from './keyspace.ts';
+import {
+  checkDuration,
+  checkNames,
+  hashOf,
+  Keyspace,
+  lifetimeOf,
+  type StoreClient,
+  type StoreOptions,
+} from './keyspace.ts';
 
 /** The hits of one caller in the current window. */
 export interface RateLimitHits {
@@ -70,7 +78,8 @@ class SkerryRateLimitStore implements RateLimitStore {
   async decrement(caller: string): Promise<void> {
     const { counter, expiresInMs } = this.#windowOf(caller);
     // The request may have been counted in the previous window, and must not raise the limit of this one.
-    if ((await this.#hitsOf(counter)) > 0) await this.#keys.once((options) => counter.add(-1, { ...options, expiresInMs }));
+    if ((await this.#hitsOf(counter)) > 0)
+      await this.#keys.once((options) => counter.add(-1, { ...options, expiresInMs }));
   }
 
   async resetKey(caller: string): Promise<void> {

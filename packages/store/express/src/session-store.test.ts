@@ -53,15 +53,18 @@ test('a logout stands although a region that was cut off saved and renewed the s
   expect([await eu.load(), await us.load()]).toEqual([undefined, undefined]);
 });
 
-test.for([0, 2 * dayMs])('a request that loaded the session before the logout cannot save it %i ms later', async (ms) => {
-  const { cluster, eu } = await startSignedIn();
-  const data = (await eu.load())!;
-  await eu.destroy();
-  cluster.moveClock(ms);
-  await eu.set(data);
-  await eu.touch(data);
-  expect(await eu.load()).toBeUndefined();
-});
+test.for([0, 2 * dayMs])(
+  'a request that loaded the session before the logout cannot save it %i ms later',
+  async (ms) => {
+    const { cluster, eu } = await startSignedIn();
+    const data = (await eu.load())!;
+    await eu.destroy();
+    cluster.moveClock(ms);
+    await eu.set(data);
+    await eu.touch(data);
+    expect(await eu.load()).toBeUndefined();
+  },
+);
 
 test('a logout also ends a session whose login has not arrived', async () => {
   const { cluster, eu, us } = await start();

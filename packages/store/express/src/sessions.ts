@@ -71,7 +71,9 @@ export class Sessions {
 
   async #write(id: string, fields: Partial<Fields>, expiresInMs: number): Promise<void> {
     const map = this.#map(id);
-    await this.#awaitMajority(await this.#keys.repeatable((options) => map.update(fields, { ...options, expiresInMs })));
+    await this.#awaitMajority(
+      await this.#keys.repeatable((options) => map.update(fields, { ...options, expiresInMs })),
+    );
   }
 
   /** The write is already durable on one node, and replicates in any case, so only its rejection is an error. */
@@ -98,7 +100,8 @@ export class Sessions {
   /** A renewal does not rewrite the stored cookie, so its `expires` can lie in the past while the session is alive. */
   #lifetimeOf({ cookie = {} }: SessionData): number {
     const { originalMaxAge, maxAge, expires } = cookie;
-    const untilExpiresMs = expires == null || typeof expires === 'boolean' ? null : Number(new Date(expires)) - Date.now();
+    const untilExpiresMs =
+      expires == null || typeof expires === 'boolean' ? null : Number(new Date(expires)) - Date.now();
     return lifetimeOf([originalMaxAge, maxAge, untilExpiresMs].find(Number.isFinite) ?? this.#durations.ttlMs);
   }
 }

@@ -40,9 +40,9 @@ function globalElection(db: HoldDb, key: string, candidate: string): Election {
       (await acquire(globalLock(db, key), { holder: candidate, wait: true }, options)) as Hold,
     leader: async ({ signal } = {}) => readLeader(globalLock(db, key), signal),
     observe: (options = {}) => {
- const lock = globalLock(db, key);
- return interruptible(options, ({ signal }) => observeLeader(lock, signal));
-},
+      const lock = globalLock(db, key);
+      return interruptible(options, ({ signal }) => observeLeader(lock, signal));
+    },
   };
 }
 
@@ -62,20 +62,24 @@ function regionalElection(db: HoldDb, key: string, candidate: string): Election 
   };
 }
 
-async function* observeRegionalLeader(db: HoldDb, key: string, signal: AbortSignal | undefined): AsyncGenerator<Leader | null, void, undefined> {
-      let last: string | null | undefined;
-      let current: Leader | null = null;
-      for await (const { events, reset } of db.watch(key, {
-        cursor: '',
-        ...atHome,
-        ...(signal === undefined ? {} : { signal }),
-      })) {
-        if (reset !== undefined) current = null;
-        for (const event of events) current = leaderOf(event.value, event.version);
-        if (reset === 'more' || last === (current?.token ?? null)) continue;
-        last = current?.token ?? null;
-        yield current;
-      }
+async function* observeRegionalLeader(
+  db: HoldDb,
+  key: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Leader | null, void, undefined> {
+  let last: string | null | undefined;
+  let current: Leader | null = null;
+  for await (const { events, reset } of db.watch(key, {
+    cursor: '',
+    ...atHome,
+    ...(signal === undefined ? {} : { signal }),
+  })) {
+    if (reset !== undefined) current = null;
+    for (const event of events) current = leaderOf(event.value, event.version);
+    if (reset === 'more' || last === (current?.token ?? null)) continue;
+    last = current?.token ?? null;
+    yield current;
+  }
 }
 
 function leaderOf(value: string | null, version: string | null): Leader | null {

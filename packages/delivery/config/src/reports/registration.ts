@@ -205,7 +205,12 @@ export class Registration {
         // `sinceMs` is left out of the comparison above, because the first report's version already gives that time.
         const { sinceMs } = this.#lineage;
         const value = sinceMs === null ? text : JSON.stringify({ ...report, sinceMs } satisfies InstanceReport);
-        const response = await this.#served.set(lease.key, value, { lease: lease.id, blocking: true, failover: false, signal });
+        const response = await this.#served.set(lease.key, value, {
+          lease: lease.id,
+          blocking: true,
+          failover: false,
+          signal,
+        });
         if (response.valid) this.#written = text;
         if (response.valid) void this.#markSeen();
         if (response.valid && response.version) this.#onStored(timeOfVersion(response.version));
@@ -240,7 +245,13 @@ export class Registration {
     const [client, { signal }] = [this.#served, this.#ended];
     const confirm = async (): Promise<void> => {
       // The watch can be served by a node that lags, or by another region.
-      const { valid, value } = await client.get(key, { as: 'bytes', blocking: true, failover: false, regions: 1, signal });
+      const { valid, value } = await client.get(key, {
+        as: 'bytes',
+        blocking: true,
+        failover: false,
+        regions: 1,
+        signal,
+      });
       if (valid && value === null) throw new Error('its report was deleted, for example by the eviction of its region');
     };
     this.#spawn(watchRecord(key, { client, signal }, (value) => value === null && this.#spawn(confirm())));

@@ -78,7 +78,11 @@ export class Reporter {
       for (let retries = 0; this.#failures.has(key) && !signal.aborted; retries++) {
         try {
           // Any node can take a quorum-less write, in any region.
-          const { valid } = await client.set(key, JSON.stringify(failure), { consistent: false, blocking: true, signal });
+          const { valid } = await client.set(key, JSON.stringify(failure), {
+            consistent: false,
+            blocking: true,
+            signal,
+          });
           if (valid) this.#failures.delete(key);
         } catch (error) {
           if (!signal.aborted) this.#owner.onError(error);

@@ -172,10 +172,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     if (view === null || !isCompactable(view.chunks))
       return responseOf<never>({ ...answer, outcome: answer.valid ? 'applied' : 'notApplied' }, null);
     const made = await this.#use(view.chunks, (document) => document.compact());
-    const written = await this.update(
-      { type: 'document', action: 'compact', ...made, context: view.context },
-      options,
-    );
+    const written = await this.update({ type: 'document', action: 'compact', ...made, context: view.context }, options);
     this.#editor.compacted(written.valid);
     return responseOf<never>(written, null);
   }
@@ -193,7 +190,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   /** Runs a write after the client's earlier writes of this document. A timeout that is thrown also covers that wait. */
-  #inTurn<R extends Response<unknown>>(options: UpdateOptions, run: (options: UpdateOptions) => Promise<R>): Promise<R> {
+  #inTurn<R extends Response<unknown>>(
+    options: UpdateOptions,
+    run: (options: UpdateOptions) => Promise<R>,
+  ): Promise<R> {
     const { timeouts, host } = this.#calls;
     return timeouts.write(options, (limited) => {
       const waitMs = timeouts.throws(options) ? timeouts.remainingMs(limited) : null;
@@ -246,11 +246,9 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       } catch (error) {
         // If the document has too many chunks or bytes, the change may fit after a compaction.
         if (!exceedsLimit(error) || !isCompactable(chunks)) throw error;
-        await this.compact({ ...options, expiresInMs: undefined, expiresAtMs: undefined }).catch(
-          (cause: unknown) => {
-            throw exceedsLimit(cause) ? error : cause;
-          },
-        );
+        await this.compact({ ...options, expiresInMs: undefined, expiresAtMs: undefined }).catch((cause: unknown) => {
+          throw exceedsLimit(cause) ? error : cause;
+        });
         return update();
       }
     });

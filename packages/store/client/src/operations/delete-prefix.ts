@@ -34,7 +34,10 @@ export async function deletePrefix(
   let isExact = true;
   let region: string | null = null;
   /** Returns false if the deadline has passed. */
-  const pass = async ({ w: _, ...reading }: DeleteOptions, remove: (entry: Entry) => Promise<End>): Promise<boolean> => {
+  const pass = async (
+    { w: _, ...reading }: DeleteOptions,
+    remove: (entry: Entry) => Promise<End>,
+  ): Promise<boolean> => {
     const list = (after: string): Promise<Page> => {
       const page = listKeys<'text'>(calls, prefix, {
         ...reading,
@@ -110,11 +113,7 @@ async function deleteOne(
 }
 
 /** Deletes the writes of other regions to a key. The key counts as deleted unless a write of this region keeps it. */
-async function deleteRemoteWrites(
-  calls: CallRunner,
-  { key, expired }: Entry,
-  options: DeleteOptions,
-): Promise<End> {
+async function deleteRemoteWrites(calls: CallRunner, { key, expired }: Entry, options: DeleteOptions): Promise<End> {
   const operation = { kind: 'delete', key, consistent: true, remoteOnly: true } as const;
   if (!(await calls.call(operation, options, itself)).valid) return 'timeout';
   if (expired) return 'gone';

@@ -80,7 +80,8 @@ export class Timeouts {
 
   #limitMs({ blocking, timeoutMs }: CallOptions): number | null {
     if (blocking === true || (blocking === undefined && this.clientMs === null)) return null;
-    const limitMs = blocking === undefined ? (timeoutMs ?? this.clientMs) : timeoutMs === undefined ? timeoutMsDefault : timeoutMs;
+    const limitMs =
+      blocking === undefined ? (timeoutMs ?? this.clientMs) : timeoutMs === undefined ? timeoutMsDefault : timeoutMs;
     return limitMs === Number.POSITIVE_INFINITY ? null : limitMs;
   }
 }

@@ -33,7 +33,11 @@ export function toCompares(condition: TxnCompare): Compare[] {
   return compares;
 }
 
-function versionCompare(key: string, { version, relation }: Pick<Fields, 'version' | 'relation'>, place: string): Compare {
+function versionCompare(
+  key: string,
+  { version, relation }: Pick<Fields, 'version' | 'relation'>,
+  place: string,
+): Compare {
   if (version !== null && typeof version !== 'string')
     throw wrongKind(`${place}: version`, 'a string, or null for a missing key', version);
   if (relation !== '<' && relation !== '=' && relation !== '>')

@@ -50,16 +50,13 @@ describe('a new kind of fault', () => {
     const crashesAmong = (kinds: readonly string[]): number[][] => {
       const queue = new EventQueue();
       const crashes: number[][] = [];
-      scheduleFaults(
-        queue,
-        {
-          kinds,
-          everyMs: 100 / kinds.length,
-          random: streamOf(1, 'faults'),
-          isStopped: () => false,
-          inject: (kind, random) => kind === 'crash' && crashes.push([queue.nowMs, random.uint32()]),
-        },
-      );
+      scheduleFaults(queue, {
+        kinds,
+        everyMs: 100 / kinds.length,
+        random: streamOf(1, 'faults'),
+        isStopped: () => false,
+        inject: (kind, random) => kind === 'crash' && crashes.push([queue.nowMs, random.uint32()]),
+      });
       while (queue.step(5_000));
       return crashes;
     };

@@ -10,5 +10,7 @@ import { requireRealTimers } from '../time/real-time.ts';
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   checkOptions(options, 'startCluster');
   requireRealTimers();
-  return new VirtualCluster({ ...options, latencyMs: options.latencyMs ?? latencyMsDefault }).start({ isRealTime: true });
+  return new VirtualCluster({ ...options, latencyMs: options.latencyMs ?? latencyMsDefault }).start({
+    isRealTime: true,
+  });
 }

@@ -5,7 +5,8 @@ import { startVirtualCluster } from './virtual-cluster.ts';
 const cluster = await startVirtualCluster();
 const db = await cluster.connect('local', { onWarning: () => {} });
 
-const guarded = (condition: unknown) => db.txn({ if: [condition as TxnCompare], then: [{ set: 'fenced', value: 'v' }] });
+const guarded = (condition: unknown) =>
+  db.txn({ if: [condition as TxnCompare], then: [{ set: 'fenced', value: 'v' }] });
 
 test.for<[unknown, string]>([
   [{ key: 'lock' }, 'the condition on "lock" has no value or version'],

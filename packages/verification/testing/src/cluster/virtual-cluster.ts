@@ -191,8 +191,7 @@ export class VirtualCluster implements Cluster {
   async finish<T>(promise: PromiseLike<T>, msMax = 120_000): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([promise]).then(() => (isSettled = true));
-    if (!(await this.driver.until(() => isSettled, msMax)))
-      throw new Error(`the call is still open after ${msMax} ms`);
+    if (!(await this.driver.until(() => isSettled, msMax))) throw new Error(`the call is still open after ${msMax} ms`);
     return promise;
   }
 
@@ -222,7 +221,9 @@ export class VirtualCluster implements Cluster {
   get #farDelayMs(): Range {
     const { latencyMs = 0, hasJitter = false } = this.#options;
     const { min, max } = this.#nearDelayMs;
-    return hasJitter ? { min: min * Math.max(1, latencyMs), max: max * Math.max(1, latencyMs) } : { min: latencyMs, max: latencyMs };
+    return hasJitter
+      ? { min: min * Math.max(1, latencyMs), max: max * Math.max(1, latencyMs) }
+      : { min: latencyMs, max: latencyMs };
   }
 
   get #machines(): Machine[] {

@@ -13,10 +13,7 @@ interface Schedule<Kind> {
 }
 
 /** Injects each kind of fault as a Poisson process. A kind draws its times and its targets from its own stream. */
-export function scheduleFaults<Kind extends string>(
-  queue: EventQueue,
-  schedule: Schedule<Kind>,
-): void {
+export function scheduleFaults<Kind extends string>(queue: EventQueue, schedule: Schedule<Kind>): void {
   const { kinds, everyMs, calmLeftMs, isStopped, inject } = schedule;
   const seed = schedule.random.uint32();
   const next = (kind: Kind, random: SeededRandom): void => {

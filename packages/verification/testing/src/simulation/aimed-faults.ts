@@ -4,7 +4,15 @@
  * An application's bugs need a fault within the few milliseconds between a local commit and its replication, which faults at
  * random times would rarely hit. So most faults begin when a region sends a new write of the application.
  */
-import { randomChance, randomFloat, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
+import {
+  randomChance,
+  randomFloat,
+  randomInt,
+  randomPick,
+  randomShuffle,
+  type RegionId,
+  type SeededRandom,
+} from '@skerry/base';
 import { decodeLinkFrame, decodeRegionEntry } from '@skerry/replica';
 import { Outages, restartIfDown, type LinkEnds } from '../faults/outages.ts';
 import { scheduleFaults } from '../faults/schedule.ts';
@@ -124,7 +132,11 @@ export class AimedFaults {
     if (key === null || possible.length === 0 || this.#writesToSkip-- > 0) return;
     this.#left.aimed--;
     this.#writesToSkip = this.#drawWritesToSkip();
-    const outage = { kind: randomPick(random, possible), region: regions.find(({ region }) => region === from) as Region, key };
+    const outage = {
+      kind: randomPick(random, possible),
+      region: regions.find(({ region }) => region === from) as Region,
+      key,
+    };
     // A slightly later outage lets the write reach some regions, and loses their confirmations.
     if (randomChance(random, 0.2)) this.#outages.later(randomInt(random, 0, 2 * latencyMs), () => this.#inject(outage));
     else this.#inject(outage);
@@ -147,7 +159,10 @@ export class AimedFaults {
     const { kind, region, key } = outage;
     if (region.isGone) return;
     const { short, medium, long } = durationsMs;
-    const { min, max } = randomPick(random, key === null ? [short, short, medium, medium, long] : [short, medium, long, long, long]);
+    const { min, max } = randomPick(
+      random,
+      key === null ? [short, short, medium, medium, long] : [short, medium, long, long, long],
+    );
     const forMs = randomInt(random, min, max);
     const what = kind === 'restart' ? this.#crash(region, forMs) : this.#disturbLinks(outage, forMs);
     const when = key === null ? '' : `, just after ${region.region} had committed ${JSON.stringify(key)}`;

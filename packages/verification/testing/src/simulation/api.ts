@@ -28,9 +28,9 @@ export interface SimulatedCluster extends Cluster {
    */
   withFaults<T>(action: () => T | PromiseLike<T>): Promise<T>;
   /** Waits for `ms` milliseconds of virtual time. */
-  sleep(ms: number): Promise<void>;
+  readonly sleep: (ms: number) => Promise<void>;
   /** The run's wall clock, in milliseconds since the Unix epoch. Use it instead of `Date.now()`. Clock skew and `moveClock` do not affect it. */
-  now(): number;
+  readonly now: () => number;
 }
 
 /** The test that each run executes. It fails by throwing, or by returning a promise that rejects. */

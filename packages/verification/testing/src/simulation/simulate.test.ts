@@ -20,7 +20,9 @@ test('a failure names its faults and a seed, which replays it', async () => {
   const error = await failureOf({ regions, seed: 3, runs: 50, faults: ['cut'] }, impatient);
   expect(error.cause).toMatchObject({ code: 'TIMEOUT' });
   expect(error.message).toMatch(/^Run \d+ of 50 failed: TIMEOUT/);
-  expect(error.message).toMatch(/ms: The region eu was cut off from us and ap for up to .*, just after eu had committed "mode"/);
+  expect(error.message).toMatch(
+    /ms: The region eu was cut off from us and ap for up to .*, just after eu had committed "mode"/,
+  );
   expect(error.message).toContain(`add the option seed: ${error.seed}`);
   expect(error.seed).not.toBe(3);
   expect((await failureOf({ regions, seed: error.seed, faults: ['cut'] }, impatient)).faults).toEqual(error.faults);
@@ -64,7 +66,11 @@ test('sleep, the wall clock and deadlines follow virtual time, which the seed fi
       await db.set('k', 'v', { expiresInMs: 60_000 });
       const startMs = cluster.now();
       await cluster.sleep(61_000);
-      expect([cluster.now() - startMs, db.runtime.wallMs?.(), (await db.get('k')).value]).toEqual([61_000, startMs + 61_000, null]);
+      expect([cluster.now() - startMs, db.runtime.wallMs?.(), (await db.get('k')).value]).toEqual([
+        61_000,
+        startMs + 61_000,
+        null,
+      ]);
       times.push(startMs);
     });
   expect(times[1]).toBe(times[0]);
@@ -89,7 +95,9 @@ test.for<[string, Scenario]>([
     },
   ],
 ])('a run with %s fails at its limit', async ([, scenario]) => {
-  expect((await failureOf({ timeLimitMs: 2_000 }, scenario)).message).toContain('did not finish within 2 s of virtual time');
+  expect((await failureOf({ timeLimitMs: 2_000 }, scenario)).message).toContain(
+    'did not finish within 2 s of virtual time',
+  );
 });
 
 test('withFaults passes on the failure of its action, and refuses to nest', async () => {

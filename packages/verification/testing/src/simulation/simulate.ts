@@ -54,7 +54,8 @@ function failureOf(run: string, facts: Pick<SimulationError, 'seed' | 'faults' |
 
 function checkSimulation(options: SimulationOptions, scenario: Scenario): void {
   checkOptions(options, 'simulate', ['runs', 'seed', 'faults', 'timeLimitMs']);
-  if (typeof scenario !== 'function') throw new TypeError('simulate takes the options, and then a function of the cluster');
+  if (typeof scenario !== 'function')
+    throw new TypeError('simulate takes the options, and then a function of the cluster');
   const { runs = 1, seed = 0, faults = [], timeLimitMs = 1 } = options;
   checkCount('runs', runs, runsMax);
   if (!Number.isSafeInteger(seed) || seed < 0)

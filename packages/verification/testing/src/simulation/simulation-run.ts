@@ -57,7 +57,14 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
     const result = (async () => scenario(this))();
     let isSettled = false;
     void Promise.allSettled([result]).then(() => (isSettled = true));
-    if (await this.driver.until(() => isSettled, timeLimitMs, () => this.#openCount > 0)) return void (await result);
+    if (
+      await this.driver.until(
+        () => isSettled,
+        timeLimitMs,
+        () => this.#openCount > 0,
+      )
+    )
+      return void (await result);
     const cause =
       this.#openCount > 0
         ? `calls or watches that are still open: ${this.#openCount}`

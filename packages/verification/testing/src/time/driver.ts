@@ -60,7 +60,13 @@ export class Driver {
       this.throwIfStopped();
       const { nowMs } = this;
       const deadlineMs = nowMs + msMax;
-      this.#waiters.add({ isDone: () => this.#queue.nowMs >= nowMs && isDone(), deadlineMs, isUrgent, resolve, reject });
+      this.#waiters.add({
+        isDone: () => this.#queue.nowMs >= nowMs && isDone(),
+        deadlineMs,
+        isUrgent,
+        resolve,
+        reject,
+      });
       for (const atMs of [nowMs, deadlineMs]) this.#queue.at(atMs, () => {});
     });
   }

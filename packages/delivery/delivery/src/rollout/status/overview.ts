@@ -108,10 +108,7 @@ export function followOverview(
   return interruptible(options, (own) => overviews(db, own));
 }
 
-async function* overviews(
-  db: RolloutClient,
-  options: OverviewOptions,
-): AsyncGenerator<Overview, void, undefined> {
+async function* overviews(db: RolloutClient, options: OverviewOptions): AsyncGenerator<Overview, void, undefined> {
   const { tickMs = 500, signal } = options;
   const follower = new Follower(db, options);
   let last: string | null = null;
