@@ -4,32 +4,46 @@ import type { Plugin } from 'rolldown';
 
 const load = "await import('@automerge/automerge')";
 
-/** The handler for a failed import. If Automerge is not installed, a bundler may warn, and using a document throws. */
-const orSay = `{
-  throw new Error('JSON documents need Automerge: npm install @automerge/automerge', { cause });
+/**
+ * Loads Automerge with its WebAssembly as a string, which needs no support from a bundler. Bundlers treat an import as
+ * optional only inside `try`. Each runtime and bundler has its own error for a missing package, but all quote the specifier.
+ */
+const fromBase64 = (bytes: string): string => `try {
+  const automerge = await import('@automerge/automerge/slim');
+  if (!automerge.isWasmInitialized()) {
+    const { automergeWasmBase64 } = await import('@automerge/automerge/automerge.wasm.base64');
+    await automerge.initializeWasm(${bytes});
+  }
+  return automerge;
+} catch (cause) {
+  const isMissing = /['"\\u201c]@automerge\\/automerge(\\/slim)?['"\\u201d]/.test(cause?.message);
+  throw new Error(
+    isMissing
+      ? 'JSON documents need Automerge: npm install @automerge/automerge'
+      : 'Automerge, which JSON documents need, failed to load: ' + cause,
+    { cause },
+  );
 }`;
 
-/** As the package loads itself. */
-const inNode = `await import('@automerge/automerge').catch((cause) => ${orSay})`;
+const loaders = {
+  // The main entry is faster, and shares its WebAssembly instance with an application that imports Automerge too.
+  // It reads a .wasm file beside its own code, so it throws in a bundle. If it is missing, Next.js substitutes an empty module.
+  node: `try {
+    const automerge = ${load};
+    if (automerge.isWasmInitialized()) return automerge;
+  } catch {}
+  ${fromBase64("Buffer.from(automergeWasmBase64, 'base64')")}`,
+  browser: fromBase64('Uint8Array.from(atob(automergeWasmBase64), (char) => char.charCodeAt(0))'),
+};
 
-/** Of what it offers, this alone needs no bundler that knows WebAssembly. */
-const inBrowsers = `await (async () => {
-  try {
-    const automerge = await import('@automerge/automerge/slim');
-    const { automergeWasmBase64 } = await import('@automerge/automerge/automerge.wasm.base64');
-    await automerge.initializeBase64Wasm(automergeWasmBase64);
-    return automerge;
-  } catch (cause) ${orSay}
-})()`;
-
-/** Automerge is installed by who uses documents, and loads in every browser and with every bundler as it is. */
+/** Makes Automerge optional in the published libraries, and lets any bundler include it without configuration. */
 export function loadAutomerge(platform: 'node' | 'browser'): Plugin {
   return {
     name: 'load-automerge',
     transform: (code, id) => {
       if (!id.endsWith('/crdt/dist/document-engine.js')) return null;
       if (!code.includes(load)) throw new Error(`${id} loads Automerge in another way than this knows`);
-      return code.replace(load, platform === 'node' ? inNode : inBrowsers);
+      return code.replace(load, `await (async () => {${loaders[platform]}})()`);
     },
   };
 }
