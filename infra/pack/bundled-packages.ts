@@ -35,20 +35,22 @@ export class BundledPackages {
     };
   }
 
-  /** Writes `notices.txt` and `sbom.cdx.json` for the package in `repository`. */
-  write(repository: string, directory: string): void {
+  /** Writes `notices.txt` and `sbom.cdx.json` for the package in `root`, unless it bundles nothing. */
+  write(root: string, directory: string): void {
+    if (this.#directories.size === 0) return;
     const byUrl = new Map(Array.from(this.#directories, readPackage).map((each) => [packageUrl(each), each]));
     const packages = [...byUrl].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each);
     const notices = packages.map(({ name, version, license, texts }) =>
       [`${name} ${version}: ${license}`, ...texts].join('\n\n'),
     );
+    if (packages.some(({ name }) => name === 'etcd3')) notices.push(etcdNotice);
     writeFileSync(
       join(directory, 'notices.txt'),
-      `Skerry contains code from these packages.\n\n${[...notices, etcdNotice].join('\n\n')}\n`,
+      `Skerry contains code from these packages.\n\n${notices.join('\n\n')}\n`,
     );
     writeFileSync(
       join(directory, 'sbom.cdx.json'),
-      `${JSON.stringify(sbomOf(readPackage(repository), packages), null, 2)}\n`,
+      `${JSON.stringify(sbomOf(readPackage(root), packages), null, 2)}\n`,
     );
   }
 }

@@ -1,16 +1,25 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { builtinModules } from 'node:module';
+import { builtinModules, isBuiltin } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { rolldown } from 'rolldown';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';
 import { parse } from 'yaml';
 import { loadAutomerge } from './automerge.ts';
-import type { BundledPackages } from './bundled-packages.ts';
+import { BundledPackages } from './bundled-packages.ts';
 import { packageDirectory } from './package-directory.ts';
 import { Declarations } from './types.ts';
 
 /** WebAssembly, and the optional native accelerators of ws and msgpackr, which work without them. */
 const keptApart = ['@automerge/automerge', 'bufferutil', 'utf-8-validate', 'msgpackr-extract'];
+
+/**
+ * These CommonJS packages `require` modules of Node.js, which throws in an ES module that esbuild has bundled. Every library
+ * therefore contains them, converted to `import`.
+ */
+const alwaysBundled = ['ws', 'yaml'];
+
+/** These libraries import modules of Node.js, so they have no build for browsers. */
+const nodeOnly = ['config'];
 
 interface Code {
   /** Packages of this repository, without their scope. Each becomes a file of the same name, and their common code goes into shared files. */
@@ -21,8 +30,10 @@ interface Code {
   readonly paths?: Readonly<Record<string, string>>;
   /** The client has another socket there. */
   readonly forBrowsers: boolean;
-  /** If set, third-party packages other than Automerge are bundled and recorded here. Otherwise they stay imports. */
-  readonly bundled?: BundledPackages;
+  /** Records the third-party packages in the bundle. */
+  readonly bundled: BundledPackages;
+  /** If true, third-party packages stay imports, except for `alwaysBundled`. */
+  readonly hasDependencies?: boolean;
 }
 
 /** Bundles packages for programs, and their types. Resolves to the names of the packages that the code still imports. */
@@ -57,28 +68,32 @@ function copyDeclarations(repository: string, folder: string, { names, apart }: 
 async function bundleModules(
   repository: string,
   folder: string,
-  { names, apart, paths = {}, forBrowsers, bundled }: Code,
+  { names, apart, paths = {}, forBrowsers, bundled, hasDependencies = false }: Code,
 ): Promise<string[]> {
   const taken = new Set<string>();
   const isExternal = (id: string): boolean => {
     if (id.startsWith('@skerry/')) return apart.includes(id);
-    return bundled === undefined ? !/^[./#]/.test(id) : keptApart.includes(packageOf(id));
+    // The plugin below handles Node's modules, and names its wrappers `builtin:`.
+    if (/^([./#]|builtin:)/.test(id) || isBuiltin(id)) return false;
+    return hasDependencies ? !alwaysBundled.includes(packageOf(id)) : keptApart.includes(packageOf(id));
   };
   for (const platform of forBrowsers ? (['node', 'browser'] as const) : (['node'] as const)) {
     const bundle = await rolldown({
       input: Object.fromEntries(
-        names.map((name) => [name, join(packageDirectory(repository, name), 'dist', 'index.js')]),
+        names
+          .filter((name) => platform === 'node' || !nodeOnly.includes(name))
+          .map((name) => [name, join(packageDirectory(repository, name), 'dist', 'index.js')]),
       ),
       platform,
       // Importing Node's modules spares the code `createRequire`, which breaks when an application bundles it as CommonJS.
       plugins: [
         loadAutomerge(platform),
-        bundled && [
-          esmExternalRequirePlugin({ external: builtinModules.flatMap((name) => [name, `node:${name}`]) }),
-          bundled.plugin(),
-        ],
+        esmExternalRequirePlugin({ external: builtinModules.flatMap((name) => [name, `node:${name}`]) }),
+        bundled.plugin(),
       ],
       external: isExternal,
+      // Unused imports of Node's modules would delay every start.
+      treeshake: { moduleSideEffects: [{ external: true, sideEffects: false }] },
     });
     const dir = platform === 'node' ? folder : join(folder, platform);
     const { output } = await bundle.write({
@@ -93,7 +108,7 @@ async function bundleModules(
     for (const each of output) {
       if (each.type !== 'chunk') continue;
       for (const id of [...each.imports, ...each.dynamicImports])
-        if (!id.startsWith('node:') && !ownFiles.has(id)) taken.add(packageOf(id));
+        if (!isBuiltin(id) && !ownFiles.has(id)) taken.add(packageOf(id));
     }
   }
   return [...taken];
@@ -133,7 +148,9 @@ export async function bundleLibrary(repository: string, library: Library): Promi
   const { name, forBrowsers, peers, optional, files = [] } = library;
   const folder = join(repository, 'dist', name);
   mkdirSync(folder, { recursive: true });
-  const taken = await bundleCode(repository, folder, { names: [name], apart: peers, forBrowsers });
+  const bundled = new BundledPackages();
+  const code = { names: [name], apart: peers, forBrowsers, bundled, hasDependencies: true };
+  const taken = await bundleCode(repository, folder, code);
   const manifest = read(join(packageDirectory(repository, name), 'package.json'));
   const { catalog: ranges } = parse(readFileSync(join(repository, 'pnpm-workspace.yaml'), 'utf8')) as {
     catalog: Record<string, string>;
@@ -167,6 +184,7 @@ export async function bundleLibrary(repository: string, library: Library): Promi
     peerDependenciesMeta: Object.fromEntries(optional.map((each) => [each, { optional: true }])),
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
+  bundled.write(folder, folder);
   for (const file of ['LICENSE', join(packageDirectory(repository, name), 'README.md'), ...files]) {
     copyFileSync(resolve(repository, file), join(folder, basename(file)));
   }
