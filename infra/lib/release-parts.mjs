@@ -25,9 +25,10 @@ import { vitestReport } from './vitest.mjs';
 
 /**
  * These files fill two cores, or have calls that must not time out, so nothing runs beside them. The processes of the
- * aging scenario read a file whenever they read a clock.
+ * aging scenario read a file whenever they read a clock. The bundlers' test also replaces the tarballs that another file installs.
  */
-const needsWholeMachine = /^test\/integration\/(?:containers\/|fleet\/|versions\/|scenarios\/(?:age|failover)\.)/;
+const needsWholeMachine =
+  /^test\/integration\/(?:containers\/|fleet\/|versions\/|packages\/bundlers\.|scenarios\/(?:age|failover)\.)/;
 
 /** The seed of CI is 1. */
 const propertySeeds = ['2', '3'];

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseAst } from 'rolldown/parseAst';
 import { expect, test } from 'vitest';
 import { repository } from './project.ts';
 
@@ -42,10 +43,33 @@ test('no declared dependency is also bundled into the code that Node.js runs', (
   expect(inNodeCode().filter((id) => (id.split(' ')[0] ?? '') in dependencies)).toEqual([]);
 });
 
-test.each(['client', 'recipes', 'config', 'delivery', 'testing'])(
-  '@skerry/%s bundles no third-party code, so it needs no notices',
-  (name) => {
-    expect(bundledIn(name)).toEqual([]);
+test.each(['recipes', 'config'])('@skerry/%s bundles no third-party code, so it needs no notices', (name) => {
+  expect(bundledIn(name)).toEqual([]);
+});
+
+test.each([
+  ['client', 'ws'],
+  ['delivery', 'yaml'],
+  ['testing', 'yaml'],
+])('@skerry/%s bundles only %s, and has its license and an SBOM', (name, bundled) => {
+  const [id = '', ...others] = bundledIn(name);
+  expect([id.split(' ')[0], ...others]).toEqual([bundled]);
+  expect(read(`dist/${name}/notices.txt`)).toMatch(new RegExp(`^${id}: \\w+\\n\\nCopyright`, 'm'));
+  expect(JSON.parse(read(`dist/${name}/sbom.cdx.json`))).toMatchObject({
+    metadata: { component: { name: `@skerry/${name}` } },
+    components: [{ name: bundled }],
+  });
+});
+
+test.each(['client/client.js', 'client/browser/client.js', 'library/dist.js', 'library/browser/dist.js'])(
+  'dist/%s imports Automerge only inside try, where bundlers treat it as optional',
+  (file) => {
+    const program = parseAst(read(`dist/${file}`));
+    const outsideTry = JSON.stringify(program, (key, value: unknown) =>
+      key === 'block' || typeof value === 'bigint' ? undefined : value,
+    );
+    expect(read(`dist/${file}`)).toContain('import("@automerge/');
+    expect(outsideTry.match(/"value":"@automerge\/[^"]*"/g)).toBeNull();
   },
 );
 

@@ -1,8 +1,11 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { expectTimeBelow } from '../../support/timing.ts';
+import { outcome, runInNode, scopes, writeMain } from './bundlers.ts';
 import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { bindingProgram, printed, program } from './first-program.ts';
 import { Project, repository, tarballs, tsc } from './project.ts';
@@ -117,6 +120,22 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
       expect(await runLibrariesProgram(project)).toBe(librariesOutput);
     },
   );
+
+  // The release tier does this with Next.js, webpack and esbuild. Like esbuild, this gives an ES module no `require`.
+  test.each(scopes)('run from a bundle of all entry points %s*, without node_modules', async (scope) => {
+    const input = writeMain(project, { scope, condition: 'default', endpoint });
+    const dir = temporaryDirectory();
+    const output = { dir, entryFileNames: 'main.mjs', chunkFileNames: '[hash].mjs', polyfillRequire: false };
+    await build({ input, platform: 'node', logLevel: 'silent', output });
+    expect(await runInNode(dir, 'main.mjs')).toEqual(outcome('default', 'Shopping'));
+  });
+
+  test.each(scopes)('need no module of Node.js in the entry points %s* for browsers', async (scope) => {
+    const input = writeMain(project, { scope, condition: 'browser', endpoint });
+    const problems: string[] = [];
+    await build({ input, platform: 'browser', write: false, onLog: (_, { message }) => void problems.push(message) });
+    expect(problems).toEqual([]);
+  });
 
   describe('provide a test cluster', () => {
     beforeAll(() => compileClusterPrograms(project, '@skerry/', 'es2022,dom,esnext.disposable'));
