@@ -1,7 +1,8 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { chromiumPath, launch } from '../../support/chromium.ts';
+import { removeTestDirectory } from '../../support/directories.mjs';
 import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { outputOf, type Program } from '../../support/harness/program.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -109,7 +110,7 @@ const next = (...args: readonly string[]): Program =>
 
 /** Writes a route handler for each scope, and a page whose client component has the entry points for browsers. */
 function writeNextApplication(): void {
-  rmSync(join(project.folder, '.next'), { recursive: true, force: true });
+  removeTestDirectory(join(project.folder, '.next'));
   const importOf = (scope: string, condition: Condition): string =>
     `import { run } from '${writeApplication(project, { scope, condition, endpoint }).replace(project.folder, '../..')}';`;
   for (const [at, scope] of scopes.entries()) {
@@ -124,11 +125,11 @@ export const GET = async () => new Response(await run());`,
       `'use client';
 import { useEffect, useState } from 'react';
 ${importOf(scope, 'browser')}
-export default function Page() {
+function Page() {
   const [text, setText] = useState('');
   useEffect(() => void run().then(setText), []);
   return <p>{text}</p>;
-}`,
+}\nexport default Page;`,
     );
   }
   project.write('app/layout.js', 'export default ({ children }) => <html><body>{children}</body></html>;');
@@ -156,6 +157,7 @@ describe.each([
       expect(await runInNode(await bundle(bundler, scope), bundler.file)).toEqual(outcome('default', document));
     });
 
+    // The builds for browsers need a real one.
     test.skipIf(chromiumPath === null).for(forBrowsers)(
       'run in a bundle of $name (skipped without chromium)',
       async (bundler) => {
@@ -178,6 +180,7 @@ describe.each([
       expect(await response.json()).toEqual(outcome('default', document));
     });
 
+    // The builds for browsers need a real one.
     test.skipIf(chromiumPath === null).each(scopes)(
       'the entry points %s* run in a client component (skipped without chromium)',
       async (scope) => {

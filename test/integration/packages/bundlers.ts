@@ -118,7 +118,7 @@ export async function runInNode(cwd: string, ...args: readonly string[]): Promis
 
 export const installAutomerge = 'JSON documents need Automerge: npm install @automerge/automerge';
 
-/** The package `skerry` depends on Automerge, so npm would not remove it. Returns a function that puts it back. */
+/** The package `skerry` depends on Automerge, so npm would not remove it. Returns a function that restores it. */
 export function removeAutomerge({ folder }: Project): () => void {
   const [installed, removed] = [join(folder, 'node_modules', '@automerge'), join(folder, 'removed')];
   renameSync(installed, removed);
