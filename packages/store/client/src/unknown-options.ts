@@ -23,7 +23,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(auth|authtoken|password|apikey)$/, 'accessToken'],
   [/^(stale|local|linearizable|serializable)$/, 'consistent'],
   [/^recurs(e|ive)$/, 'prefix'],
-  [/^(compares?|conditions?)$/, 'if'],
+  [/^(compares?|conditions?|checks?|guards?|when|where)$/, 'if'],
   [/^success$/, 'then'],
   [/^(otherwise|failure)$/, 'else'],
 ];

@@ -162,7 +162,7 @@ export function toShown<F extends Form>(view: ValueView, form: F): View<ValueOf<
   } catch (error) {
     if (!(error instanceof SkerryError) || error.code !== 'VALUE_NOT_TEXT') throw error;
     const shown: NotText = { type: 'notText', bytes: toView(view, 'bytes') };
-    return shown as unknown as View<ValueOf<F>>;
+    return Object.defineProperty(shown, 'valueType', { value: view.type }) as unknown as View<ValueOf<F>>;
   }
 }
 

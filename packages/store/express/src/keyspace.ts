@@ -60,7 +60,7 @@ export class Keyspace {
   }
 }
 
-/** Everyone who can list the keys, the history or a backup sees a key's name, so it must not contain a session ID or an address. */
+/** Everyone who can list the keys, the history or a backup sees a key's name, so it must not contain a session ID. */
 export function hashOf(id: string): string {
   return createHash('sha256').update(id).digest('hex');
 }

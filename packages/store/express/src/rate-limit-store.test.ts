@@ -1,4 +1,4 @@
-import { startVirtualCluster } from '@skerry/testing/internal';
+import { proxyOf, startVirtualCluster } from '@skerry/testing/internal';
 import type { Store } from 'express-rate-limit';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { rateLimitStore } from './rate-limit-store.ts';
@@ -59,4 +59,24 @@ test('counts and resets without a quorum, and fails if no node responds', async 
   expect((await cluster.finish(eu.increment(caller))).totalHits).toBe(1);
   cluster.stop('eu');
   await expect(cluster.finish(eu.increment(caller))).rejects.toMatchObject({ code: 'TIMEOUT' });
+});
+
+test('concurrent decrements allow no extra requests', async () => {
+  const { open } = await start();
+  const eu = await open('eu');
+  await eu.increment(caller);
+  await Promise.all([eu.decrement(caller), eu.decrement(caller), eu.decrement(caller)]);
+  await eu.increment(caller);
+  expect((await eu.increment(caller)).totalHits).toBe(2);
+});
+
+test('a token that cannot read its counter fails, instead of allowing every request', async () => {
+  const { open } = await start();
+  const { db } = await open('eu');
+  // A node returns no value to a caller that may only write.
+  const counter = (key: string) =>
+    proxyOf(db.counter(key), { add: async () => ({ valid: true, value: null }) as never });
+  const store = rateLimitStore(proxyOf(db, { counter }));
+  store.init({ windowMs });
+  await expect(store.increment(caller)).rejects.toThrow('needs the right to read "rate/60000/"');
 });

@@ -71,7 +71,9 @@ class SkerryRateLimitStore implements RateLimitStore {
   async increment(caller: string): Promise<RateLimitHits> {
     const { counter, resetTime, expiresInMs } = this.#windowOf(caller);
     const { value } = await this.#keys.repeatable((options) => counter.add(1, { ...options, expiresInMs }));
-    // Concurrent decrements can take the counter below 0, but this request is a hit.
+    if (value === null) throw new Error(`the access token needs the right to read ${JSON.stringify(this.prefix)}`);
+    // Concurrent decrements can take the counter below 0, which must not allow further requests.
+    if (value < 1n) await this.#keys.once((options) => counter.add(1n - value, { ...options, expiresInMs }));
     return { totalHits: Math.max(1, Number(value)), resetTime };
   }
 

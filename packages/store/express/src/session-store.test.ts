@@ -77,6 +77,38 @@ test('a logout also ends a session whose login has not arrived', async () => {
   expect([await eu.load(), await us.load()]).toEqual([undefined, undefined]);
 });
 
+test('a logout in a region that lacks the session ends it, although express-session has replaced its ID', async () => {
+  const { cluster, eu, us } = await start();
+  cluster.cut('us');
+  await eu.set(ana());
+  // The middleware gives its store the function that makes a new ID, and calls it after a miss.
+  session({ store: us.store, secret: 'secret', resave: false, saveUninitialized: false });
+  const request = { sessionID: id, sessionStore: us.store, session: {} as session.Session };
+  const logOut = (done: (error: unknown) => void) =>
+    us.store.get(id, () => {
+      (us.store as unknown as { generate(request: object): void }).generate(request);
+      request.session.destroy(done);
+    });
+  await cluster.finish(promisify(logOut)());
+  expect(request.sessionID).not.toBe(id);
+  cluster.heal();
+  await cluster.converged();
+  expect(await eu.load()).toBeUndefined();
+});
+
+test('a save just after the deadline does not delete a session that another region has renewed', async () => {
+  const { cluster, eu, us } = await startSignedIn();
+  cluster.cut('us');
+  cluster.moveClock(hourMs - 1_000);
+  await eu.touch(ana());
+  const data = (await us.load())!;
+  cluster.moveClock(2_000);
+  await us.set(data);
+  cluster.heal();
+  await cluster.converged();
+  expect((await eu.load())?.user).toBe('ana');
+});
+
 test('a login and a logout survive the loss of their region', async () => {
   const { cluster, eu } = await start({ eu: 1, us: 1, ap: 1, sa: 1, af: 1 });
   await eu.set(ana());

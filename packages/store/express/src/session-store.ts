@@ -16,6 +16,11 @@ interface BaseStore {
   createSession(request: unknown, data: object): object;
 }
 
+/** express-session gives a request a new ID and a new session with this function, which it assigns to its store. */
+type Generate = (request: { sessionID?: string }) => void;
+
+/** Only the request that got a new ID needs its entry, so the limit has to cover the requests in flight. */
+const replacedIdsMax = 10_000;
 const optionNames = ['prefix', 'timeoutMs', 'ttlMs', 'majorityMs'];
 const ttlMsDefault = 86_400_000;
 const majorityMsDefault = 500;
@@ -39,15 +44,43 @@ export function sessionStore<Store extends object>(
   });
   /** The session objects that came from the store, or have been saved. Saving any other one is a login. */
   const stored = new WeakSet<object>();
+  /**
+   * The IDs that were not found, by the IDs that replaced them. Such a session may only not have arrived. The application
+   * can no longer name it, so a logout of its replacement must end it too.
+   */
+  const replacedIds = new Map<string, string>();
+  /** The ID of a miss, while express-session handles that miss. */
+  let missedId: string | null = null;
 
   // The store never emits `disconnect`, because express-session would then serve requests without their sessions.
   class SkerryStore extends (session.Store as unknown as new () => BaseStore) {
-    get(id: string, callback?: Callback<object | null>): void {
-      respond(callback, async () => {
-        const data = await sessions.load(id);
-        if (data !== null) stored.add(data);
-        return data;
-      });
+    #generate: Generate | undefined;
+
+    get generate(): Generate | undefined {
+      return this.#generate;
+    }
+
+    set generate(generate: Generate) {
+      this.#generate = (request) => {
+        generate(request);
+        if (missedId === null || request.sessionID === undefined) return;
+        replacedIds.set(request.sessionID, missedId);
+        missedId = null;
+        if (replacedIds.size > replacedIdsMax) replacedIds.delete(replacedIds.keys().next().value as string);
+      };
+    }
+
+    get(id: string, callback: Callback<object | null>): void {
+      const onLoaded: typeof callback = (error, data) => {
+        if (data != null) stored.add(data);
+        missedId = data === null ? id : null;
+        try {
+          callback(error, data);
+        } finally {
+          missedId = null;
+        }
+      };
+      respond(onLoaded, () => sessions.load(id));
     }
 
     set(id: string, data: SessionData, callback?: Callback): void {
@@ -62,7 +95,8 @@ export function sessionStore<Store extends object>(
     }
 
     destroy(id: string, callback?: Callback): void {
-      respond(callback, () => sessions.end(id));
+      const ids = [id, replacedIds.get(id) ?? []].flat();
+      respond(callback, async () => void (await Promise.all(ids.map((each) => sessions.end(each)))));
     }
 
     /** express-session calls this to turn the result of `get` into `req.session`. */

@@ -55,6 +55,8 @@ export class Sessions {
   /** Every save waits for a majority, because an application can log a user in by changing an existing session. */
   async save(id: string, session: SessionData, { isNew }: { readonly isNew: boolean }): Promise<void> {
     const data = JSON.parse(JSON.stringify(session)) as object;
+    // The session may have ended since it was loaded. A write to an expired key would also delete it where it was renewed.
+    if (!isNew && (await this.load(id)) === null) return;
     await this.#write(id, isNew ? { login: true, data } : { data }, this.#lifetimeOf(session));
   }
 

@@ -110,7 +110,7 @@ function txnOperation({
 }: TypedTxn): Extract<Operation, { readonly kind: 'txn' }> {
   return {
     kind: 'txn',
-    compares: conditions.flatMap(toCompares),
+    compares: [...conditions].flatMap(toCompares),
     then: then.map(toTxnOperation),
     otherwise: otherwise.map(toTxnOperation),
   };

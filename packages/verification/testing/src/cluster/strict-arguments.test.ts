@@ -29,6 +29,12 @@ test.for<[unknown, string]>([
   expect((await db.get('fenced')).value).toBeNull();
 });
 
+test('a hole in the list of conditions throws', async () => {
+  const conditions: TxnCompare[] = [];
+  conditions.length = 1;
+  await expect(db.txn({ if: conditions })).rejects.toThrow(TypeError);
+});
+
 test('a condition with a value and a version needs both to hold', async () => {
   const old = await db.set('both', 'v');
   const { version } = await db.set('both', 'v');
@@ -57,13 +63,14 @@ test('a listing and a watch name the true type of each value', async () => {
   await db.counter('type/counter').add(1);
   await db.flag('type/flag').enable();
   await db.map('type/map').update({ a: 1 });
+  await db.set('type/register', new Uint8Array([0xff]));
   const { entries } = await db.list('type/');
   const watch = db.watch('type/', { prefix: true, cursor: '' });
   const { events } = (await watch.next()).value!;
   await watch.return();
   for (const items of [entries, events]) {
-    expect(items.map(({ view }) => view!.valueType)).toEqual(['boundedCounter', 'counter', 'flag', 'map']);
-    expect(items.map(({ view }) => view!.type)).toEqual(['counter', 'counter', 'flag', 'register']);
+    expect(items.map(({ view }) => view!.valueType)).toEqual(['boundedCounter', 'counter', 'flag', 'map', 'register']);
+    expect(items.map(({ view }) => view!.type)).toEqual(['counter', 'counter', 'flag', 'register', 'notText']);
   }
   expect(entries[1]!.view).toEqual({ type: 'counter', total: 1n });
 });

@@ -4,15 +4,7 @@
  * An application's bugs need a fault within the few milliseconds between a local commit and its replication, which faults at
  * random times would rarely hit. So most faults begin when a region sends a new write of the application.
  */
-import {
-  randomChance,
-  randomFloat,
-  randomInt,
-  randomPick,
-  randomShuffle,
-  type RegionId,
-  type SeededRandom,
-} from '@skerry/base';
+import { randomChance, randomFloat, randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
 import { decodeLinkFrame, decodeRegionEntry } from '@skerry/replica';
 import { Outages, restartIfDown, type LinkEnds } from '../faults/outages.ts';
 import { scheduleFaults } from '../faults/schedule.ts';
@@ -43,7 +35,7 @@ interface Outage {
 }
 
 /** How often each kind is chosen after a commit. A cut is what separates the regions' views of a write. */
-const aimedKinds: readonly OutageKind[] = ['cut', 'cut', 'cut', 'cut', 'restart', 'delay'];
+const aimedKinds: readonly OutageKind[] = ['cut', 'cut', 'cut', 'cut', 'cut', 'cut', 'restart', 'delay'];
 
 /** An outage ends before any timeout, or around a failover, or after the longest TTL of a global lock and its takeover. */
 const durationsMs = {
@@ -52,8 +44,8 @@ const durationsMs = {
   long: { min: 17_000, max: 25_000 },
 };
 
-/** The clocks of two regions can differ by twice this much. */
-const skewMsMax = 30_000;
+/** The most by which the clocks of two regions differ. */
+const skewMsMax = 60_000;
 
 /** The keys of locks and of Skerry itself. A lock writes many, which would draw the faults away from the write that it guards. */
 const ownKey = /^\0?skerry\//;
@@ -68,15 +60,20 @@ export class AimedFaults {
   /** The numbers of faults are limited, so that an application which retries will finish, and a failure is easy to read. */
   readonly #left: { aimed: number; random: number };
   #writesToSkip: number;
+  /** True if the clocks stay right until the first aimed outage. */
+  #aimsSkew = false;
   readonly #observe: Links['observers'][number] = (frame, { from }) => this.#onFrame(frame, from);
 
   constructor(options: AimedFaultsOptions) {
     const { queue, links, kinds, random } = (this.#options = options);
     this.#outages = new Outages(queue);
-    this.#left = { aimed: randomPick(random, [0, 1, 1, 1, 2, 3]), random: randomPick(random, [0, 0, 1, 2, 4]) };
+    this.#left = { aimed: randomPick(random, [0, 1, 1, 1, 1, 2, 2, 3]), random: randomPick(random, [0, 0, 1, 2, 4]) };
     this.#writesToSkip = this.#drawWritesToSkip();
-    if (kinds.includes('skew') && randomChance(random, 0.8)) this.#skewClocks();
     const outageKinds = kinds.filter((kind) => kind !== 'skew');
+    if (kinds.includes('skew') && randomChance(random, 0.9)) {
+      this.#aimsSkew = this.#left.aimed > 0 && outageKinds.length > 0 && randomChance(random, 0.7);
+      if (!this.#aimsSkew) this.#skewClocks();
+    }
     const injectAnywhere = (kind: OutageKind): void => {
       this.#left.random--;
       this.#inject({ kind, region: randomPick(random, options.regions), key: null });
@@ -105,17 +102,28 @@ export class AimedFaults {
   }
 
   #skewClocks(): void {
-    const { regions, random, report } = this.#options;
-    // Mostly the clocks are as far apart as they can be, so that a write can win over one that follows a whole outage later.
-    const isSpread = regions.length > 1 && randomChance(random, 0.8);
-    for (const [at, region] of randomShuffle(random, regions).entries()) {
-      const share = isSpread ? at / (regions.length - 1) : randomFloat(random);
-      const skewMs = Math.round((2 * share - 1) * skewMsMax);
-      if (skewMs === 0) continue;
-      this.#skewsMs.set(region, skewMs);
-      moveClocks(region, skewMs);
-      report(`The clock of ${region.region} ran ${timeText(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}.`);
-    }
+    const { regions, random } = this.#options;
+    for (const region of regions)
+      this.#skew(region, randomPick(random, [-1, 1, 2 * randomFloat(random) - 1]) * (skewMsMax / 2));
+  }
+
+  /**
+   * Lets the write that an outage has isolated win over the writes that follow it elsewhere. Skew that began earlier would do
+   * that only for the region with the fastest clock, because its timestamps pull those of the other regions ahead.
+   */
+  #skewAgainst(isolated: Region): void {
+    this.#aimsSkew = false;
+    const skewMs = -randomInt(this.#options.random, skewMsMax / 2, skewMsMax);
+    for (const region of this.#options.regions) if (region !== isolated) this.#skew(region, skewMs);
+  }
+
+  #skew(region: Region, byMs: number): void {
+    const skewMs = Math.round(byMs);
+    this.#skewsMs.set(region, skewMs);
+    moveClocks(region, skewMs);
+    this.#options.report(
+      `The clock of ${region.region} was set ${skewMs < 0 ? 'back' : 'ahead'} by ${timeText(Math.abs(skewMs))}.`,
+    );
   }
 
   /** Mostly one of the next few writes is hit, but a long test needs later ones too. */
@@ -167,6 +175,7 @@ export class AimedFaults {
     const what = kind === 'restart' ? this.#crash(region, forMs) : this.#disturbLinks(outage, forMs);
     const when = key === null ? '' : `, just after ${region.region} had committed ${JSON.stringify(key)}`;
     if (what !== null) report(`${what} for up to ${timeText(forMs)}${when}.`);
+    if (key !== null && this.#aimsSkew) this.#skewAgainst(region);
   }
 
   /** Returns what has happened, or null if the links were already disturbed. */
@@ -178,8 +187,8 @@ export class AimedFaults {
       (kind === 'cut' ? links.works(region, other.region) : links.isPrompt(region, other.region));
     const open = regions.filter(isOpen).map((other) => other.region);
     if (open.length === 0) return null;
-    // A third region relays around one broken link, so most outages affect all links of their region.
-    const others = randomChance(random, key === null ? 0.3 : 0.1) ? [randomPick(random, open)] : open;
+    // A third region relays around one broken link, so an aimed outage affects all links of their region.
+    const others = key === null && randomChance(random, 0.3) ? [randomPick(random, open)] : open;
     const outgoing = others.map((other): LinkEnds => [region, other]);
     if (kind === 'delay') {
       this.#outages.stall(links, outgoing, forMs);

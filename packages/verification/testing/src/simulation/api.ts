@@ -29,6 +29,8 @@ export interface SimulatedCluster extends Cluster {
   withFaults<T>(action: () => T | PromiseLike<T>): Promise<T>;
   /** Waits for `ms` milliseconds of virtual time. */
   readonly sleep: (ms: number) => Promise<void>;
+  /** Like `AbortSignal.timeout`, in virtual time. Pass it as the `signal` of a lock. */
+  readonly timeout: (ms: number) => AbortSignal;
   /** The run's wall clock, in milliseconds since the Unix epoch. Use it instead of `Date.now()`. Clock skew and `moveClock` do not affect it. */
   readonly now: () => number;
 }

@@ -105,6 +105,20 @@ test('withFaults passes on the failure of its action, and refuses to nest', asyn
   expect(error.message).toContain('withFaults is already running');
 });
 
+test('a test that does not await withFaults fails', async () => {
+  const error = await failureOf({ regions }, (cluster) => void cluster.withFaults(() => cluster.sleep(10)));
+  expect(error.message).toContain('await that call');
+});
+
+test('a signal of the cluster aborts in virtual time', () =>
+  simulate({ seed: 1 }, async (cluster) => {
+    const db = await cluster.connect();
+    cluster.stop('local');
+    const startMs = cluster.now();
+    await expect(db.get('k', { signal: cluster.timeout(5_000) })).rejects.toMatchObject({ code: 'ABORTED' });
+    expect(cluster.now() - startMs).toBe(5_000);
+  }));
+
 test.for<[unknown, string]>([
   [{ run: 5 }, 'simulate has no option "run"'],
   [{ runs: 0 }, 'runs must be an integer from 1'],

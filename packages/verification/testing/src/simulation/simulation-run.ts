@@ -29,7 +29,9 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
   /** The wall clock when the scenario begins. It lies in the past, so that a deadline from `Date.now()` has not expired. */
   readonly #beginWallMs: number;
   #beginMs = 0;
+  /** True while a call of `withFaults` is open. */
   #hasFaults = false;
+  #hasEnded = false;
 
   constructor(options: RunOptions) {
     const random = streamOf(options.seed, 'faults');
@@ -44,9 +46,16 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
   readonly now = (): number => this.#beginWallMs + Math.floor(this.nowMs - this.#beginMs);
 
   readonly sleep = async (ms: number): Promise<void> => {
-    if (!Number.isFinite(ms) || ms < 0) throw new TypeError(`sleep takes a number of milliseconds, not ${inspect(ms)}`);
-    // When the run ends, a background loop must stop without an unhandled rejection.
-    await this.advance(Math.max(1, ms)).catch(() => new Promise(() => {}));
+    await this.#unlessEnded(this.advance(checkDelay('sleep', ms)));
+  };
+
+  readonly timeout = (ms: number): AbortSignal => {
+    const controller = new AbortController();
+    this.queue.after(checkDelay('timeout', ms), () => {
+      controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
+      this.queue.owePromises();
+    });
+    return controller.signal;
   };
 
   /** Starts the cluster, and lets virtual time pass until the scenario has settled. */
@@ -57,14 +66,15 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
     const result = (async () => scenario(this))();
     let isSettled = false;
     void Promise.allSettled([result]).then(() => (isSettled = true));
-    if (
-      await this.driver.until(
-        () => isSettled,
-        timeLimitMs,
-        () => this.#openCount > 0,
-      )
-    )
-      return void (await result);
+    const isWaiting = (): boolean => this.#openCount > 0;
+    const isInTime = await this.driver
+      .until(() => isSettled, timeLimitMs, isWaiting)
+      .finally(() => (this.#hasEnded = true));
+    if (isInTime) {
+      await result;
+      if (this.#hasFaults) throw new Error('the test has returned while withFaults was running; await that call');
+      return;
+    }
     const cause =
       this.#openCount > 0
         ? `calls or watches that are still open: ${this.#openCount}`
@@ -75,19 +85,22 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
   async withFaults<T>(action: () => T | PromiseLike<T>): Promise<T> {
     if (typeof action !== 'function') throw new TypeError('withFaults takes a function, such as () => signUp(db)');
     if (this.#hasFaults) throw new Error('withFaults is already running; start concurrent work inside one call');
+    this.#hasFaults = true;
+    return this.#unlessEnded(this.#runWithFaults(action)).finally(() => (this.#hasFaults = false));
+  }
+
+  async #runWithFaults<T>(action: () => T | PromiseLike<T>): Promise<T> {
     this.driver.throwIfStopped();
     const report = (fault: string): void => void this.faults.push(`${timeText(this.nowMs - this.#beginMs)}: ${fault}`);
     const { queue, regions, links } = this;
     const { latencyMs, faults: kinds } = this.#options;
     const faultCount = this.faults.length;
     const faults = new AimedFaults({ queue, regions, links, latencyMs, kinds, random: this.#random.fork(), report });
-    this.#hasFaults = true;
     try {
       return await action();
     } finally {
       faults.end();
       if (this.faults.length > faultCount) report('The faults ended.');
-      this.#hasFaults = false;
       await this.#recover();
     }
   }
@@ -104,9 +117,22 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
     await this.converged({ timeoutMs: convergeMsMax });
   }
 
+  /** Work that the test has left behind stops when its run ends, without an unhandled rejection. */
+  async #unlessEnded<T>(work: Promise<T>): Promise<T> {
+    return work.catch((error: unknown) => {
+      if (!this.#hasEnded) throw error;
+      return new Promise<never>(() => {});
+    });
+  }
+
   get #openCount(): number {
     let count = 0;
     for (const client of this.clients) count += client.openCount;
     return count;
   }
+}
+
+function checkDelay(call: string, ms: number): number {
+  if (!Number.isFinite(ms) || ms < 0) throw new TypeError(`${call} takes a number of milliseconds, not ${inspect(ms)}`);
+  return Math.max(1, ms);
 }
