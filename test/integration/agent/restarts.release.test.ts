@@ -1,5 +1,4 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
@@ -10,7 +9,7 @@ import { outputOf, Program } from '../../support/harness/program.ts';
 import { pause, until } from '../../support/harness/until.ts';
 import { createIdentity, hasSops, sopsEncrypt } from '../../support/encryption.ts';
 import { freePorts } from '../../support/ports.ts';
-import { hasNginx } from './nginx.ts';
+import { hasNginx, nginxConfig } from './nginx.ts';
 import { hasPython, isSettled, readRecords, RestartingServer, type ServerRecord } from './restarting-server.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -129,23 +128,13 @@ class Site {
   }
 
   async #startProxy(): Promise<void> {
-    const paths = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi'].map((name) => `${name}_temp_path ${name};`);
     // With one retry, a request fails if it meets two servers that are down.
-    const config = `
-      daemon off;
-      ${userInfo().uid === 0 ? 'user root;' : ''}
-      pid nginx.pid;
-      error_log stderr notice;
-      events {}
-      http {
-        access_log off;
-        ${paths.join(' ')}
-        upstream shop { ${this.servers.map(({ port }) => `server 127.0.0.1:${port} max_fails=0;`).join(' ')} }
-        server {
-          listen 127.0.0.1:${this.#port};
-          location / { proxy_pass http://shop; proxy_next_upstream error timeout; proxy_next_upstream_tries 2; }
-        }
-      }`;
+    const config = nginxConfig(`
+      upstream shop { ${this.servers.map(({ port }) => `server 127.0.0.1:${port} max_fails=0;`).join(' ')} }
+      server {
+        listen 127.0.0.1:${this.#port};
+        location / { proxy_pass http://shop; proxy_next_upstream error timeout; proxy_next_upstream_tries 2; }
+      }`);
     writeFileSync(join(this.root, 'nginx.conf'), config);
     const command = ['nginx', '-e', 'stderr', '-p', this.root, '-c', 'nginx.conf'];
     await killedAtEnd(new Program(command, { cwd: this.root })).prints('start worker process');

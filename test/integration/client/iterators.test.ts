@@ -75,12 +75,13 @@ test.for(cases)('$method ends $name at once, while its reader waits', async ({ n
 });
 
 test('a client can serve more visitors than it has watches, if each destroys its stream', async () => {
-  const cluster = await startVirtualCluster({ clientLimits: { requestsOpenMax: 64 } });
+  const cluster = await startVirtualCluster({ clientLimits: { requestsOpenMax: 32, watchesMax: 32 } });
   onTestFinished(() => cluster.close());
   const db = await cluster.connect();
-  for (let visitor = 0; visitor < 100; visitor++) {
+  for (let visitor = 0; visitor <= db.limits!.requestsOpenMax; visitor++) {
     const stream = Readable.from(db.map('k').watch());
     await new Promise((resolve, reject) => stream.on('data', resolve).on('error', reject));
+    await cluster.advance(0);
     stream.destroy();
   }
 });

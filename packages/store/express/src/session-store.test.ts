@@ -1,5 +1,5 @@
 import { promisify } from 'node:util';
-import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
+import { startVirtualCluster, type VirtualCluster, type VirtualClusterOptions } from '@skerry/testing/internal';
 import session, { type SessionData } from 'express-session';
 import { expect, onTestFinished, test } from 'vitest';
 import { sessionStore, type SessionStoreOptions } from './session-store.ts';
@@ -24,8 +24,8 @@ async function openStore(cluster: VirtualCluster, region: string, options?: Sess
   };
 }
 
-async function start(regions: Record<string, number> = { eu: 1, us: 1, ap: 1 }) {
-  const cluster = await startVirtualCluster({ regions, latencyMs: 20 });
+async function start(regions: Record<string, number> = { eu: 1, us: 1, ap: 1 }, options: VirtualClusterOptions = {}) {
+  const cluster = await startVirtualCluster({ regions, latencyMs: 20, ...options });
   onTestFinished(() => cluster.close());
   const open = (region: string) => openStore(cluster, region in regions ? region : 'eu');
   return { cluster, eu: await open('eu'), us: await open('us') };
@@ -151,13 +151,29 @@ test('without a quorum, every operation proceeds after a brief wait, and the ses
   expect(await eu.load()).toMatchObject({ user: 'ana', theme: 'dark' });
 });
 
-test('a save that is in flight while its region is lost is repeated in the next', async () => {
+test('a logout that is in flight while its region is lost is repeated in the next', async () => {
   const { cluster, eu, us } = await startSignedIn();
-  const data = (await eu.load())!;
-  const saved = eu.set(Object.assign(data, { theme: 'dark' }));
+  const ended = eu.destroy();
   cluster.destroy('eu');
-  await saved;
-  expect((await us.load())?.theme).toBe('dark');
+  await ended;
+  expect(await us.load()).toBeUndefined();
+});
+
+test('a save from an evicted region revives no session, although the mark of its logout is gone', async () => {
+  const { cluster, eu, us } = await start(undefined, { timing: { tombstoneKeepMs: 1_000 } });
+  await eu.set(ana(30 * dayMs));
+  await cluster.converged();
+  cluster.cut('us');
+  await us.set((await us.load())!);
+  await eu.destroy();
+  await cluster.finish(eu.db.evictRegion('us'));
+  cluster.moveClock(2 * dayMs);
+  await cluster.advance(10_000);
+  expect((await eu.db.list('', { withExpired: true })).entries).toEqual([]);
+  cluster.heal();
+  await cluster.advance(10_000);
+  expect((await eu.db.list('')).entries).toHaveLength(1);
+  expect([await eu.load(), await us.load()]).toEqual([undefined, undefined]);
 });
 
 test('if no node responds, every operation fails, and none reports a missing session or a disconnect', async () => {
