@@ -54,7 +54,9 @@ export class Timeouts {
 
   /** Like {@link start}, for the calls whose requests also share the deadline of `blocking: false`. */
   share<O extends CallOptions>(options: O): O {
-    const leftMs = this.remainingMs(options);
+    // A single request takes `timeoutMs: null` for no limit, but these calls take it for an absent option.
+    const leftMs =
+      this.remainingMs(options) ?? (options.blocking === false && options.timeoutMs === null ? timeoutMsDefault : null);
     return leftMs === null ? options : { ...options, [deadline]: this.#nowMs() + leftMs };
   }
 
