@@ -43,9 +43,12 @@ test('no declared dependency is also bundled into the code that Node.js runs', (
   expect(inNodeCode().filter((id) => (id.split(' ')[0] ?? '') in dependencies)).toEqual([]);
 });
 
-test.each(['recipes', 'config'])('@skerry/%s bundles no third-party code, so it needs no notices', (name) => {
-  expect(bundledIn(name)).toEqual([]);
-});
+test.each(['recipes', 'express', 'config'])(
+  '@skerry/%s bundles no third-party code, so it needs no notices',
+  (name) => {
+    expect(bundledIn(name)).toEqual([]);
+  },
+);
 
 test.each([
   ['client', 'ws'],

@@ -36,7 +36,7 @@ describe('packages installed in an empty directory outside the repository', { ti
 
   beforeAll(async () => {
     await project.installPacked();
-    expect(tarballs()).toHaveLength(6);
+    expect(tarballs()).toHaveLength(7);
     await project.startDev(basePort, '1,1,1');
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
   }, 180_000);

@@ -45,7 +45,9 @@ export async function contentsOf(db: Client): Promise<Contents> {
   return JSON.parse(JSON.stringify({ keys, conflicts }, toJson)) as Contents;
 }
 
-function toJson(_name: string, value: unknown): unknown {
+function toJson(name: string, value: unknown): unknown {
+  // The clients that recorded the fixtures lack this field. `actual` and `map` hold the same fact.
+  if (name === 'valueType') return undefined;
   if (typeof value === 'bigint') return String(value);
   return value instanceof Uint8Array ? { hex: Buffer.from(value).toString('hex') } : value;
 }
