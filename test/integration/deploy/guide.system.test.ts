@@ -64,7 +64,11 @@ test('the commands of the guide lead to three secured regions and a protected se
   await type(`${init}${deploy}rm -r shop/ca`);
   const nodes = startServices(operator);
   expect(nodes).toHaveLength(5);
-  expect(await type(wait)).toBe('done\n');
+  // The shell only sees that a node is missing. Its log has the reason.
+  const waited = await type(wait).catch((error: Error) =>
+    [error.message, ...nodes.map((node) => node.describe())].join('\n'),
+  );
+  expect(waited, waited).toBe('done\n');
   expect(await type(check)).toMatch(/regions north,south,west\nhello\n$/);
   const inWest = '--endpoint wss://10.0.3.1:7110 --tls-ca shop/ca.pem';
   expect(await refusalOf(`env -u SKERRY_CONFIG skerry kv get greeting ${inWest}`)).toContain('UNAUTHENTICATED');

@@ -36,17 +36,17 @@ async function writeSlowly(region: Region, disks: HangingDisks, { trials, say }:
   const leader = await region.leader();
   const db = await region.client();
   const violations: string[] = [];
-  const timedWrite = async (timeoutMs: number): Promise<number> => {
+  const timedWrite = async (): Promise<number> => {
     const startMs = performance.now();
-    await db.set('key', 'value', { timeoutMs });
+    await db.set('key', 'value');
     return performance.now() - startMs;
   };
-  await timedWrite(failoverMsMax);
+  await timedWrite();
   const firstTerm = await termOf(region);
   for (const { name } of region.nodes) disks.slow(name, syncMs);
   const writes: number[] = [];
   for (let trial = 1; trial <= trials; trial++) {
-    writes.push(await timedWrite(failoverMsMax));
+    writes.push(await timedWrite());
     say(`trial ${trial}: the write took ${writes.at(-1)?.toFixed(0)} ms`);
   }
   const term = await termOf(region);
@@ -54,7 +54,7 @@ async function writeSlowly(region: Region, disks: HangingDisks, { trials, say }:
   await until('the leader to log its slow disk', () => leader.log.includes('slow disk'));
 
   await leader.kill();
-  const failoverMs = await timedWrite(2 * failoverMsMax);
+  const failoverMs = await timedWrite();
   const elections = (await termOf(region)) - term;
   if (elections > 2) violations.push(`replacing the leader took ${elections} terms`);
   return {

@@ -114,9 +114,15 @@ function makeFolder(folder: string): void {
  * Avoids Node's `recursive` option, which loops forever if an existing directory allows no new entries, as in /proc.
  */
 function makeLevels(folder: string): void {
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return;
+  const exists = (): boolean => statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true;
+  if (exists()) return;
   if (dirname(folder) !== folder) makeLevels(dirname(folder));
-  mkdirSync(folder);
+  try {
+    mkdirSync(folder);
+  } catch (error) {
+    // Another node that starts on this machine may have created a shared parent meanwhile.
+    if (!exists()) throw error;
+  }
   syncFolder(dirname(folder));
 }
 
