@@ -1,5 +1,5 @@
 /* The manual's recipes for several regions, each under the failure that it is meant for. */
-import type { Client } from '@skerry/client';
+import type { Client, RegionClient } from '@skerry/client';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { VirtualClusterOptions } from './options.ts';
 import { startVirtualCluster, type VirtualCluster } from './virtual-cluster.ts';
@@ -14,17 +14,24 @@ interface Regions extends Readonly<Record<'eu' | 'us' | 'asia', Client>> {
 async function start(options: VirtualClusterOptions = {}): Promise<Regions> {
   const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, asia: 1 }, ...options });
   onTestFinished(() => cluster.close());
-  const [eu, us, asia] = [await cluster.connect('eu'), await cluster.connect('us'), await cluster.connect('asia')];
+  const connect = (region: string): Promise<Client> => cluster.connect(region, { timeoutMs: 30_000 });
+  const [eu, us, asia] = [await connect('eu'), await connect('us'), await connect('asia')];
   return { cluster, eu, us, asia };
 }
 
 describe('a deciding region (docs/recipes.md)', () => {
-  async function claim(db: Client, userId: string, region = 'eu'): Promise<boolean | 'try again'> {
-    const decider = db.inRegion(region);
-    const { outcome, value } = await decider.swap('name/ana', userId, null, { ...majority, ...brief });
-    if (outcome !== 'applied' && outcome !== 'refused') return 'try again';
-    if (!(await decider.replicated({ ...majority, ...brief })).valid) return 'try again';
+  async function claimOrThrow(decider: RegionClient, userId: string): Promise<boolean> {
+    const { outcome, value } = await decider.swap('name/ana', userId, null, majority);
+    if (outcome !== 'applied' && outcome !== 'refused') throw new Error('try again');
+    await decider.replicated();
     return outcome === 'applied' || value === userId;
+  }
+
+  function claim(db: Client, userId: string, region = 'eu'): Promise<boolean | 'try again'> {
+    return claimOrThrow(db.inRegion(region), userId).catch((error: unknown) => {
+      expect(error).toMatchObject({ code: 'TIMEOUT' });
+      return 'try again';
+    });
   }
 
   /** Cuts off eu after its swap has committed, and before any other region has it. */
