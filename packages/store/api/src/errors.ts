@@ -82,6 +82,12 @@ const replicaErrors = {
     definite: false,
     retry: 'no',
   },
+  OUTCOME_UNKNOWN: {
+    text: 'The global write is older than the outcomes that the cluster keeps. An earlier attempt may have been applied.',
+    httpStatus: 409,
+    definite: false,
+    retry: 'no',
+  },
   RECEIPT_UNKNOWN: {
     text: 'The receipt has expired or belongs to another region.',
     httpStatus: 404,

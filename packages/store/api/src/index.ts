@@ -17,6 +17,7 @@ export * from './system-keys.ts';
 export * from './local-watch.ts';
 export * from './whole-watch.ts';
 export type * from './front-end.ts';
+export * from './global.ts';
 export * from './history.ts';
 export * from './leases.ts';
 export { hasFlags, isFlags } from './flags.ts';

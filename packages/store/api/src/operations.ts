@@ -223,8 +223,13 @@ export interface ClientRequest {
    * `read`, refers to the key's partition, and is awaited until the deadline.
    */
   readonly after?: After | Causality;
-  /** The number of voting regions that a consistent read must consult, or that must store a consistent write (I19). */
-  readonly regions?: RegionCount;
+  /**
+   * The number of voting regions that a consistent read must consult, or that must store a consistent write (I19). `'global'` makes
+   * the call linearizable across all regions (I37); see `global.ts`.
+   */
+  readonly regions?: RegionCount | 'global';
+  /** A global write fails with `PRECONDITION_FAILED` unless the key's version meets this condition. Only the server sets it. */
+  readonly precondition?: VersionCondition;
   /** The writer's name, for the history. Only the server sets it. */
   readonly author?: string;
   /** The owner of a lease that the request grants without a key. The default is `author`. Only the server sets it. */
@@ -239,6 +244,9 @@ export interface ClientRequest {
   /** Marks a read for the node's metrics, which must not wake a quiet partition. Only the server sets it. */
   readonly isMonitoring?: true;
 }
+
+/** A null version stands for a missing key, so `'>'` with null requires that the key exists. */
+export type VersionCondition = Pick<Extract<Compare, { readonly kind: 'version' }>, 'relation' | 'version'>;
 
 /**
  * The number of regions that a call waits for, including the serving region if it is eligible. For `'majority'` and for

@@ -292,10 +292,11 @@ export const afterLayout: Field<After | Causality> = {
 const behind = added(yes);
 const stalenessMs = added(uint);
 
-export const regionCountLayout: Field<RegionCount> = {
-  name: 'integer ≥ 1, "majority", "all" or "reachable"',
+export const regionCountLayout: Field<RegionCount | 'global'> = {
+  name: 'integer ≥ 1, "majority", "all", "reachable" or "global"',
   write: (value) => value,
-  read: (wire) => (wire === 'majority' || wire === 'all' || wire === 'reachable' ? wire : positive.read(wire)),
+  read: (wire) =>
+    wire === 'majority' || wire === 'all' || wire === 'reachable' || wire === 'global' ? wire : positive.read(wire),
 };
 const replicatedTo = added(list(regionName));
 const voter = record<VotersAnswer['voters'][number]>('voter', { region: regionName, counts: bool });

@@ -43,7 +43,7 @@ export interface RequestMessage {
   /** A plain {@link Causality} is allowed only on reads. */
   readonly after?: After | Causality;
   /** Omitted on the wire when absent. A 0.2 node rejects a request that has it. */
-  readonly regions?: RegionCount;
+  readonly regions?: RegionCount | 'global';
 }
 
 /** Cancels a request or ends a watch. The node no longer has to respond, but a response may still arrive. */
