@@ -5,11 +5,13 @@ import type { ClientRequest, Operation, WriteId } from './operations.ts';
 
 export type GlobalWrite = Extract<Operation, { readonly kind: 'set' | 'delete' | 'swap' }>;
 
+/** Why any other call refuses `regions: 'global'`. */
+export const notAGlobalCall = "regions: 'global' applies only to get, set, delete and swap of one plain value";
+
 /** Says why the operation cannot be a global call, or returns null if it can. */
 export function globalCallProblem(operation: ClientRequest['operation']): string | null {
   const { kind } = operation;
-  if (kind !== 'get' && kind !== 'set' && kind !== 'delete' && kind !== 'swap')
-    return "regions: 'global' applies only to get, set, delete and swap of one plain value";
+  if (kind !== 'get' && kind !== 'set' && kind !== 'delete' && kind !== 'swap') return notAGlobalCall;
   if (kind !== 'swap' && !operation.consistent) return "regions: 'global' cannot be combined with consistent: false";
   if ('lease' in operation && operation.lease !== undefined)
     return "regions: 'global' cannot be combined with a lease, which exists in only one region; use a deadline instead";
@@ -27,6 +29,11 @@ export interface GlobalTicket {
   readonly sequence: number;
   /** The name of the write's idempotency key. All attempts with that name are one write. */
   readonly idempotencyName?: string | undefined;
+}
+
+/** The ID of an attempt of the global write that has `client` to itself. */
+export function globalWriteId(client: ClientId, retry: boolean): WriteId {
+  return { client, sequence: 1, answeredBelow: 1, retry };
 }
 
 export function globalTicketOf(key: string, id: Pick<WriteId, 'client' | 'sequence' | 'idempotency'>): GlobalTicket {

@@ -2,6 +2,8 @@
  * Runtime checks of the callers' arguments. TypeScript checks neither JavaScript applications nor values parsed from
  * JSON. Without these checks, a value such as a Blob would reach the node as a frame that it cannot decode.
  */
+import { notAGlobalCall } from '@skerry/protocol';
+import { SkerryError } from './errors.ts';
 
 /** The advice in the error message for each type that callers often pass as a value by mistake. */
 const cures: Readonly<Record<string, string>> = {
@@ -159,13 +161,19 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
   }),
 );
 
-/** Throws a TypeError if a property has the wrong type. It ignores unknown names and undefined values. */
+/**
+ * Throws a TypeError if a property has the wrong type. It ignores unknown names and undefined values. It also refuses
+ * `regions: 'global'`, so that no call can run with a weaker guarantee because it overlooks that value.
+ */
 export function checkKinds(given: object, what = 'options'): void {
   if (typeof given !== 'object' || given === null) throw wrongKind(what, 'an object', given);
   for (const name in given) {
     const value: unknown = (given as Record<string, unknown>)[name];
     const kind = value === undefined ? undefined : kinds.get(name);
-    if (kind?.test(value) === false) throw wrongKind(name, kind.expected, value);
+    if (kind?.test(value) !== false) continue;
+    if (name === 'regions' && value === 'global')
+      throw new SkerryError({ code: 'BAD_REQUEST', detail: notAGlobalCall });
+    throw wrongKind(name, kind.expected, value);
   }
 }
 

@@ -92,6 +92,7 @@ import type {
   Voters,
   WatchBatch,
   WatchOptions,
+  WithGlobal,
   WriteResponse,
 } from './types.ts';
 import {
@@ -181,7 +182,7 @@ export class Client extends TypedValues {
    * never older than what this client has already seen, unless `behind` is set. Rejects with `WRONG_TYPE` if the key is
    * not a register.
    */
-  get<F extends Form = 'text'>(key: string, options: GetOptions<F> = {}): Promise<Response<ValueOf<F>>> {
+  get<F extends Form = 'text'>(key: string, options: WithGlobal<GetOptions<F>> = {}): Promise<Response<ValueOf<F>>> {
     this.#check('get()', options, names.getNames);
     try {
       const { consistent = true, r, as: form = 'text' as F, revision, time } = options;
@@ -205,7 +206,7 @@ export class Client extends TypedValues {
   set<V extends string | Uint8Array>(
     key: string,
     value: V,
-    options: SetOptions = {},
+    options: WithGlobal<SetOptions> = {},
   ): Promise<Response<ValueOf<FormOf<V>>>> {
     this.#check('set()', options, names.setNames);
     try {
@@ -229,13 +230,14 @@ export class Client extends TypedValues {
   /**
    * Writes `newValue` if the current value equals `oldValue`, as a linearizable compare-and-swap. Pass null as
    * `oldValue` to create the key only if it does not exist, or as `newValue` to delete it. On a mismatch, `valid` is
-   * false, `outcome` is `refused`, and `value` is the current value.
+   * false, `outcome` is `refused`, and `value` is the current value. It is atomic only in its region, unless it has
+   * `regions: 'global'`.
    */
   swap<V extends string | Uint8Array | null, W extends string | Uint8Array | null>(
     key: string,
     newValue: V,
     oldValue: W,
-    options: SwapOptions = {},
+    options: WithGlobal<SwapOptions> = {},
   ): Promise<Response<ValueOf<FormOf<V | W>>>> {
     this.#check('swap()', options, names.swapNames);
     return promised(() => {
@@ -298,7 +300,7 @@ export class Client extends TypedValues {
    * consistent delete removes only what a read with the same `regions` would return, so it can miss a key that has not
    * arrived from another region.
    */
-  delete(key: string, options: DeleteOptions = {}): Promise<Response> {
+  delete(key: string, options: WithGlobal<DeleteOptions> = {}): Promise<Response> {
     this.#check('delete()', options, names.deleteNames);
     return promised(() => {
       const { consistent = true, w } = options;

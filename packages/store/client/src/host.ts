@@ -6,6 +6,11 @@ export interface Host {
   readonly nowMs: () => number;
   /** Returns Unix time in milliseconds. No guarantee of the client depends on it, so it may be wrong or absent. */
   readonly wallMs?: () => number;
+  /**
+   * Returns the Unix time with which a global write is stamped. The default is `wallMs`, or else `Date.now()`. A write
+   * fails with `OUTCOME_UNKNOWN` if that time is more than a day behind the nodes' clocks.
+   */
+  readonly stampMs?: () => number;
   /** Calls `run` after `delayMs` milliseconds, and returns a function that cancels the timer. */
   readonly setTimer: (delayMs: number, run: () => void) => () => void;
   /** Calls `run` once, at the end of the current event-loop iteration. */

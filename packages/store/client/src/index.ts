@@ -51,6 +51,7 @@ export type {
   WatchBatch,
   WatchedChange,
   WatchOptions,
+  WithGlobal,
   WriteResponse,
 } from './types.ts';
 export type * from './operations/history-types.ts';

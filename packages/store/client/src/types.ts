@@ -15,6 +15,15 @@ import type {
  */
 export type RegionCount = number | 'majority' | 'all' | 'reachable';
 
+/** The options `O` of `get`, `set`, `delete` or `swap`, which can be global calls. */
+export type WithGlobal<O extends CallOptions> = Omit<O, 'regions'> & {
+  /**
+   * See {@link CallOptions.regions}. `'global'` makes the call linearizable across all regions, so that only one region
+   * can win a swap. Such a call always fails over, and excludes `lease` and `consistent: false`. It needs cluster version 0.8.
+   */
+  readonly regions?: RegionCount | 'global';
+};
+
 /** The form in which values are returned: `'text'` for strings, or `'bytes'` for `Uint8Array`s. */
 export type Form = 'text' | 'bytes';
 /** The type of a value in the given {@link Form}. */
@@ -89,8 +98,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /**
    * If true, a consistent call fails over to another region while the home region is unreachable. If false, it waits
-   * for the home region or times out. The default is the value given to `connect()`. Local reads and quorum-less writes
-   * always fail over.
+   * for the home region or times out. The default is the value given to `connect()`. Local reads, quorum-less writes
+   * and global calls always fail over.
    */
   readonly failover?: boolean;
   /**

@@ -51,6 +51,9 @@ export const fixedStagesFeature: string = mapsFeature;
 /** The node accepts `pendingKeys` on a watch. Events have `pending` only in reply to it. */
 const localWatchFeature = 'localWatch';
 
+/** The node accepts `regions: 'global'`, and the tickets of global writes. Only such writes fail with `OUTCOME_UNKNOWN`. */
+export const globalFeature = 'global';
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
@@ -94,6 +97,7 @@ export const nodeFeatures: FeaturesMessage = {
     mapsFeature,
     typedStepsFeature,
     restoreFeature,
+    globalFeature,
   ],
 };
 

@@ -38,6 +38,7 @@ export {
   afterFeature,
   expiryFeature,
   fixedStagesFeature,
+  globalFeature,
   mapsFeature,
   historyFeature,
   indirectFeature,

@@ -1,6 +1,13 @@
 import { compareText } from '@skerry/base';
 import { parseRecordKey } from '@skerry/delivery-records';
-import { bypassProblem, filterList, hasTypedSteps, isTypedStep, withoutRuleFields } from '@skerry/protocol';
+import {
+  bypassProblem,
+  filterList,
+  hasTypedSteps,
+  isTypedStep,
+  parseGlobalTicket,
+  withoutRuleFields,
+} from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { namesRecord } from '../delivery/checks/record-access/delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
@@ -105,6 +112,9 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'delete':
     case 'update':
     case 'expire':
+      // A condition reveals the key's version, like the comparison of a transaction.
+      if (request.precondition !== undefined && !rights.may('read', operation.key))
+        return refuse('read', operation.key);
       if (!rights.may('write', operation.key)) return refuse('write', operation.key);
       // A caller that may write but not read must not learn the resulting value.
       return pass(request, rights.may('read', operation.key) ? null : withoutValue);
@@ -172,8 +182,12 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'lockRegions':
       return pass(request, filterLockRegions);
     case 'receipt':
-    case 'resolve':
-      return { kind: 'pass', request, responseFilter: filterOutcome };
+      return pass(request, filterOutcome);
+    case 'resolve': {
+      // Anyone can make up a global ticket, and resolving it stores an outcome in every region.
+      const key = parseGlobalTicket(operation.ticket)?.key;
+      return key === undefined || rights.may('write', key) ? pass(request, filterOutcome) : refuse('write', key);
+    }
     case 'status':
     case 'regions':
     case 'voters':

@@ -3,6 +3,7 @@ import {
   detailsFeature,
   encodeFrame,
   expiryFeature,
+  globalFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
@@ -108,6 +109,8 @@ export class Link {
   voters: AnnouncedVoters | null = null;
   /** True while the node reports that its region was removed from the cluster. */
   isRegionRemoved = false;
+  /** False for a node of 0.7. */
+  acceptsGlobalCalls = false;
   /** The life of the node's region: 0 while it has none, and null if the node does not say. */
   life: number | null = null;
   readonly url: string;
@@ -398,6 +401,7 @@ export class Link {
       if (message.kind !== 'features') continue;
       this.#isSupported ||= message.features.includes(expiryFeature);
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
+      this.acceptsGlobalCalls = message.features.includes(globalFeature);
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);

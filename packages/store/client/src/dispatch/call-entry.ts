@@ -1,5 +1,13 @@
-import type { Linked, LinkedList, RegionId } from '@skerry/base';
-import type { After, Answer, ControlOperation, Operation, RegionCount, RequestMessage } from '@skerry/protocol';
+import type { ClientId, Linked, LinkedList, RegionId } from '@skerry/base';
+import {
+  globalWriteId,
+  type After,
+  type Answer,
+  type ControlOperation,
+  type Operation,
+  type RegionCount,
+  type RequestMessage,
+} from '@skerry/protocol';
 import type { Call, Settlement } from './call.ts';
 import type { SkerryError } from '../errors.ts';
 import type { Session } from '../session/session.ts';
@@ -14,7 +22,9 @@ export interface CallRequest extends Traits {
   readonly region: RegionId | null;
   readonly timeoutMs: number | null;
   /** How many regions the call waits for. If absent, it waits only for the region that serves it. */
-  readonly regions?: RegionCount | undefined;
+  readonly regions?: RegionCount | 'global' | undefined;
+  /** True for a global call, and for the resolution of its ticket. Every region recognizes the retry of such a write. */
+  readonly isGlobal?: boolean;
   /** The node's admission queue whose credit the call uses; null if it needs none. */
   readonly queue: number | null;
   /** How long a read waits for the node to catch up with the session. Null selects the default (see `afterOf`). */
@@ -82,6 +92,8 @@ export class CallEntry implements Linked<CallEntry> {
   /** The dispatcher that currently owns the call. */
   owner: { readonly stop: (entry: CallEntry, code: 'ABORTED' | 'CLOSED') => void } | null = null;
   id: { readonly session: Session; readonly sequence: number } | null = null;
+  /** A global write belongs to no session, and has this client ID of its own instead of `id`. */
+  globalClient: ClientId | null = null;
   requestId: number | null = null;
   /** Since when the node is expected to work on the last attempt. */
   sentMs = 0;
@@ -125,8 +137,11 @@ export class CallEntry implements Linked<CallEntry> {
   /** Builds the request message for one attempt. */
   message(requestId: number, { timeoutMs, retry, after }: Attempt): RequestMessage {
     const { operation, partition } = this.request;
-    if (this.id !== null) {
-      const id = this.id.session.writeId(partition ?? 0, this.id.sequence, retry);
+    const id =
+      this.globalClient === null
+        ? this.id?.session.writeId(partition ?? 0, this.id.sequence, retry)
+        : globalWriteId(this.globalClient, retry);
+    if (id !== undefined) {
       if (after === null) return { kind: 'request', requestId, operation, id, timeoutMs };
       return { kind: 'request', requestId, operation, id, timeoutMs, after };
     }

@@ -116,11 +116,11 @@ export class Call {
 
   /**
    * Called when the client gives up on the call's region. A write that this region may have applied ends as
-   * `undecided`, because it must not be retried in another region (docs/client.md). Any other call may move.
+   * `undecided`, because it must not be retried in another region (docs/client.md). A global write, and any other call, may move.
    */
   regionLost(nowMs: number): CallAction {
     const action = this.lost(nowMs);
-    if (this.#phase !== 'waiting' || !this.#mayBeApplied) return action;
+    if (this.#phase !== 'waiting' || !this.#mayBeApplied || this.#options.isGlobal === true) return action;
     return this.#settle({ kind: 'expired', outcome: 'undecided' });
   }
 
@@ -182,6 +182,8 @@ export interface CallOptions {
   readonly write: boolean;
   /** True if the call is an administrative change, which has no write ID. Default false. */
   readonly isChange?: boolean;
+  /** True if every region recognizes a retry of the write. Default false. */
+  readonly isGlobal?: boolean | undefined;
   /** True if the call may be sent again when its response is missing. */
   readonly repeatable: boolean;
   /** The timeout, or null for a blocking call. */

@@ -22,6 +22,14 @@ import { WriteIds } from './write-ids.ts';
 /** How long a write waits for a failover from a removed region, before it fails with the reason. */
 const failoverMsMax = 5_000;
 
+const nodeLacksGlobalCalls =
+  'global calls need cluster version 0.8 or later, but this node runs 0.7; upgrade every node, then run skerry upgrade finalize';
+
+/** True if a region that was removed from its cluster cannot serve the call. */
+function needsLiveRegion({ write, isGlobal }: CallRequest): boolean {
+  return write || isGlobal === true;
+}
+
 /** Sends the calls of one region, and passes responses, timeouts and lost connections to their state machines. */
 export class Dispatcher {
   readonly #host: Host;
@@ -176,7 +184,7 @@ export class Dispatcher {
   /** True if the region was removed, and the client writes or watches. A client that only reads stays, to save the region's data. */
   get needsOtherRegion(): boolean {
     if (!this.isRemoved) return false;
-    for (const { request } of this.#calls.all()) if (request.write && request.region === null) return true;
+    for (const { request } of this.#calls.all()) if (needsLiveRegion(request) && request.region === null) return true;
     return this.#streams.movable(false).length > 0;
   }
 
@@ -292,10 +300,13 @@ export class Dispatcher {
 
   /** Sends the call if it may be sent now. `isDequeued` means that its queue has just released it. */
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
-    const isHeld = this.#isConfirming || (entry.request.regions !== undefined && this.#holdsRegionCalls());
+    const { request } = entry;
+    const countsRegions = request.regions !== undefined || request.isGlobal === true;
+    const isHeld = this.#isConfirming || (countsRegions && this.#holdsRegionCalls());
     if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) return this.#hold(entry, nowMs, entry.heldUntilMs);
-    if (entry.request.write && entry.requestId === null && this.isRemoved) return this.#awaitFailover(entry, nowMs);
+    if (needsLiveRegion(request) && entry.requestId === null && this.isRemoved)
+      return this.#awaitFailover(entry, nowMs);
     if (!isDequeued && !this.#open.maySend(entry, nowMs)) {
       this.#alarm.at(nowMs + responseMsMax);
       return this.#apply(entry, entry.call.tick(nowMs));
@@ -377,10 +388,13 @@ export class Dispatcher {
     const { request } = entry;
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
+    if (request.isGlobal === true && !link.acceptsGlobalCalls)
+      return this.#apply(entry, entry.call.refuse('UPGRADE_FIRST', nodeLacksGlobalCalls));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
+    // The outcome of a global write reaches every life.
     const isOnlyRegion = this.welcome?.regions.length === 1;
-    entry.life = link.life === 0 || isOnlyRegion ? null : link.life;
+    entry.life = link.life === 0 || isOnlyRegion || request.isGlobal === true ? null : link.life;
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;

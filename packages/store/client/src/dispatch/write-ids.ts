@@ -1,5 +1,13 @@
 import type { RegionId } from '@skerry/base';
-import { acknowledgement, isLargeResult, ticketText } from '@skerry/protocol';
+import {
+  acknowledgement,
+  globalTicketOf,
+  globalTicketText,
+  globalWriteId,
+  isLargeResult,
+  ticketText,
+  type GlobalWrite,
+} from '@skerry/protocol';
 import type { CallEntry } from './call-entry.ts';
 import { isDecided, type Greeting, type Settlement } from './call.ts';
 import type { Host } from '../host.ts';
@@ -29,6 +37,11 @@ export class WriteIds {
 
   /** Gives a write its ID, unless it has one. A new session takes the region's time from the handshake of `main`. */
   assign(entry: CallEntry, region: RegionId, main: Link): void {
+    if (entry.request.isGlobal === true) {
+      const stampMs = this.#host.stampMs?.() ?? this.#host.wallMs?.() ?? Date.now();
+      entry.globalClient ??= newClientId(Math.floor(stampMs), this.#host.random);
+      return;
+    }
     const nowMs = this.#host.nowMs();
     if (this.#session === null || nowMs - this.#sessionStartMs > sessionAgeMsMax) {
       this.#session = new Session(newClientId(main.serverNowMs(nowMs), this.#host.random), region);
@@ -57,7 +70,11 @@ export class WriteIds {
   }
 
   /** Records the end of a write, and returns its ticket if it is undecided. */
-  finish({ id, request }: CallEntry, settlement: Settlement): string | null {
+  finish({ id, globalClient, request }: CallEntry, settlement: Settlement): string | null {
+    if (globalClient !== null && !isDecided(settlement))
+      return globalTicketText(
+        globalTicketOf((request.operation as GlobalWrite).key, globalWriteId(globalClient, true)),
+      );
     if (id === null) return null;
     const { session, sequence } = id;
     const partition = request.partition ?? 0;

@@ -46,8 +46,8 @@ const rejectAfterMs = 1;
  * {@link RegionSelector} decides which region is in use.
  *
  * The central invariant is that a write is retried only in the region to which it was first sent. If the client gives
- * up on that region, the write is undecided and gets a ticket. All other calls continue in another region, unless they
- * are tied to one region.
+ * up on that region, the write is undecided and gets a ticket. Global writes, whose IDs every region recognizes, and all other
+ * calls continue in another region, unless they are tied to one region.
  */
 export class Regions {
   /** Shared with the instances that {@link pinnedTo} creates. */
@@ -242,7 +242,7 @@ export class Regions {
   call<T>(request: CallRequest, finish: (result: CallResult) => T | PromiseLike<T>): Promise<T> {
     const refusal = this.#refusalOf(request);
     if (refusal !== null) return Promise.reject(refusal);
-    const { write, repeatable, timeoutMs, operation } = request;
+    const { write, isGlobal, repeatable, timeoutMs, operation } = request;
     const dispatcher = this.#laneFor(request);
     if (dispatcher.rejectsOnArrival(request)) return this.#rejection(write).then(finish);
     const graceMs = write ? this.#options.graceMs : this.#options.readGraceMs;
@@ -250,7 +250,7 @@ export class Regions {
     const nowMs = this.#host.nowMs();
     const isChange = isAdminChange(request);
     const call = new Call(
-      { write, isChange, repeatable, timeoutMs, graceMs, random: this.#host.random, retryBudget },
+      { write, isChange, isGlobal, repeatable, timeoutMs, graceMs, random: this.#host.random, retryBudget },
       nowMs,
     );
     this.#callCount++;

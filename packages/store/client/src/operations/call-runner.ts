@@ -3,6 +3,7 @@ import {
   bypassing,
   bypassProblem,
   checkOperation,
+  parseGlobalTicket,
   ProtocolError,
   queueOf,
   skippingSchemas,
@@ -27,6 +28,7 @@ import type {
   RegionCount,
   SchemaOptions,
   UpdateOptions,
+  WithGlobal,
 } from '../types.ts';
 import { requireFresh } from './staleness.ts';
 import { regionCountOf } from './region-count.ts';
@@ -69,7 +71,10 @@ function withBypass(operation: Operation | ControlOperation, reason: string): Op
 }
 
 /** True if a client without a timeout has no use for the call's `timeoutMs`. A local read of a key uses it to catch up. */
-function isTimeoutIgnored(operation: Operation | ControlOperation, { blocking, timeoutMs }: CallOptions): boolean {
+function isTimeoutIgnored(
+  operation: Operation | ControlOperation,
+  { blocking, timeoutMs }: WithGlobal<CallOptions>,
+): boolean {
   if (blocking !== undefined || !Number.isFinite(timeoutMs)) return false;
   return (operation.kind !== 'get' && operation.kind !== 'read') || operation.consistent;
 }
@@ -126,7 +131,7 @@ export class CallRunner {
   }
 
   /** Reads a key. The result is never older than a version that this client has seen, unless it is marked `behind`. */
-  read<T>(operation: ReadOfKey, given: ReadOptions, shape: (answer: KeyResult) => T): Promise<T> {
+  read<T>(operation: ReadOfKey, given: WithGlobal<ReadOptions>, shape: (answer: KeyResult) => T): Promise<T> {
     const { key, consistent } = operation;
     const options = consistent ? given : this.timeouts.start(given);
     return this.#regions.call(this.#requestOf(operation, options, null), (result) => {
@@ -143,7 +148,11 @@ export class CallRunner {
    * Repeats a local read as a consistent read, because it returned an older version than the client has already seen.
    * If no quorum responds in time, it returns the local result marked `behind`.
    */
-  async #catchUp({ r: _, ...operation }: ReadOfKey, local: KeyResult, given: ReadOptions): Promise<KeyResult> {
+  async #catchUp(
+    { r: _, ...operation }: ReadOfKey,
+    local: KeyResult,
+    given: WithGlobal<ReadOptions>,
+  ): Promise<KeyResult> {
     const { key } = operation;
     const { timeoutMs = timeoutMsDefault, signal } = given;
     const own = {
@@ -188,7 +197,7 @@ export class CallRunner {
 
   call<T>(
     operation: OperationOnKey,
-    options: CallOptions,
+    options: WithGlobal<CallOptions>,
     shape: (answer: KeyResult) => T | PromiseLike<T>,
   ): Promise<T> {
     return this.#regions.call(this.#requestOf(operation, options, null), (result) =>
@@ -196,7 +205,7 @@ export class CallRunner {
     );
   }
 
-  #inTime(answer: KeyResult, options: CallOptions): KeyResult {
+  #inTime(answer: KeyResult, options: WithGlobal<CallOptions>): KeyResult {
     if (answer.timeout && this.timeouts.throws(options)) throw timeoutError(answer);
     return answer;
   }
@@ -228,7 +237,7 @@ export class CallRunner {
    */
   ask(
     operation: Operation | ControlOperation,
-    options: CallOptions & CatchUpOptions,
+    options: WithGlobal<CallOptions> & CatchUpOptions,
     region: RegionId | null = null,
   ): Promise<CallResult> {
     const request = this.#requestOf(operation, options, region);
@@ -278,10 +287,11 @@ export class CallRunner {
 
   #requestOf(
     given: Operation | ControlOperation,
-    options: CallOptions & CatchUpOptions & MessageOptions & SchemaOptions & BypassOptions,
+    options: WithGlobal<CallOptions> & CatchUpOptions & MessageOptions & SchemaOptions & BypassOptions,
     region: RegionId | null,
   ): CallRequest {
-    checkKinds(options);
+    // `regionCountOf` decides whether this operation can be global.
+    checkKinds(options.regions === 'global' ? { ...options, regions: undefined } : options);
     const { catchUpMs, signal, failover, message, bypass } = options;
     if (this.timeouts.clientMs === null && isTimeoutIgnored(given, options)) this.#warnOfIgnoredTimeout();
     const noted = message == null ? given : withMessage(given, message);
@@ -289,20 +299,25 @@ export class CallRunner {
     const operation = options.skipSchema === true ? skippingSchemas(exempt) : exempt;
     const traits = traitsOf(operation, this.partitionCount);
     const { partition, others, write, resolvable, repeatable, patient, shows, byLeader, bytes } = traits;
+    const regions = regionCountOf(operation, options.regions, this.#regionCount);
+    const isGlobal = operation.kind === 'resolve' ? parseGlobalTicket(operation.ticket) !== null : regions === 'global';
+    const staysHome = !isGlobal && isOfHome(operation, failover ?? this.#regions.failover);
     return {
       operation,
-      regions: regionCountOf(operation, options.regions, this.#regionCount),
+      regions,
+      isGlobal,
       timeoutMs: this.timeouts.remainingMs(options),
       queue: queueOf(operation, partition),
       catchUpMs: catchUpMs ?? null,
       signal: signal ?? undefined,
-      region: region ?? (isOfHome(operation, failover ?? this.#regions.failover) ? this.#regions.home : null),
+      region: region ?? (staysHome ? this.#regions.home : null),
       partition,
       others,
       write,
       resolvable,
       repeatable,
-      patient,
+      // Resolving a global ticket is a global call like any other, which a healthy node completes promptly.
+      patient: patient && !isGlobal,
       shows,
       byLeader,
       bytes: bytes + 3 * ((message?.length ?? 0) + (bypass?.length ?? 0)),

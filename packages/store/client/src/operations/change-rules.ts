@@ -9,7 +9,7 @@ import {
   type ChangeRuleInput,
   type ChangeRuleName,
 } from '@skerry/delivery-records';
-import { wrongKind } from '../arguments.ts';
+import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, ConsistencyOptions, Page, WriteResponse } from '../types.ts';
 import { responseOf } from '../values.ts';
@@ -68,5 +68,6 @@ function write(
   operation: Parameters<CallRunner['call']>[0],
   options: CallOptions,
 ): Promise<ChangeRuleResponse> {
+  checkKinds(options);
   return calls.call(operation, options, (answer) => responseOf<never>({ ...answer, value: null }, null));
 }

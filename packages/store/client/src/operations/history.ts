@@ -13,7 +13,7 @@ import {
 import { answerOf, expect } from '../answers.ts';
 import { checkKnownOptions, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
-import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf } from '../types.ts';
+import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf, WithGlobal } from '../types.ts';
 import { checkKey, checkPrefix, responseIn, responseOf, toEntry } from '../values.ts';
 import type { CallRunner } from './call-runner.ts';
 import type {
@@ -187,7 +187,7 @@ export async function switchHistory(calls: CallRunner, enabled: boolean, options
 export async function getPastValue<F extends Form>(
   calls: CallRunner,
   key: string,
-  options: GetOptions<F>,
+  options: WithGlobal<GetOptions<F>>,
 ): Promise<Response<ValueOf<F>>> {
   const { revision, time, consistent = true } = options;
   const point = {

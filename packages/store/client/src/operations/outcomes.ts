@@ -36,7 +36,7 @@ export interface ResolvedResponse extends Response<Uint8Array> {
   readonly short?: readonly string[];
 }
 
-/** Implements `Client.resolve`. It queries the region that issued the ticket. */
+/** Implements `Client.resolve`. It queries the region that issued the ticket, or any region for a global write. */
 export async function resolveTicket(
   calls: CallRunner,
   ticket: string,

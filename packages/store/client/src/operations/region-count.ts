@@ -1,4 +1,4 @@
-import type { ControlOperation, Operation, RegionCount } from '@skerry/protocol';
+import { globalCallProblem, type ControlOperation, type Operation, type RegionCount } from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
 
 /**
@@ -7,10 +7,12 @@ import { SkerryError } from '../errors.ts';
  */
 export function regionCountOf(
   operation: Operation | ControlOperation,
-  given: RegionCount | null | undefined,
+  given: RegionCount | 'global' | null | undefined,
   byDefault: RegionCount,
-): RegionCount | undefined {
+): RegionCount | 'global' | undefined {
   if (given == null) return byDefault !== 1 && isConsistentCall(operation) ? byDefault : undefined;
+  const problem = given === 'global' ? globalCallProblem(operation) : null;
+  if (problem !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail: problem });
   if ('consistent' in operation && !operation.consistent)
     throw new SkerryError({
       code: 'BAD_REQUEST',

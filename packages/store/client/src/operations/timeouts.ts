@@ -13,7 +13,8 @@ export const timeoutMsDefault = 1_000;
 /** The option that holds the deadline of a call with several requests. It survives copies, and the checks of options skip it. */
 const deadline: unique symbol = Symbol('deadline');
 
-type Limited = CallOptions & { readonly [deadline]?: number };
+type TimeOptions = Pick<CallOptions, 'blocking' | 'timeoutMs'>;
+type Limited = TimeOptions & { readonly [deadline]?: number };
 
 /** The fields with which every kind of response reports a timeout. */
 export interface Progress {
@@ -35,7 +36,7 @@ export class Timeouts {
   }
 
   /** True if a call with these options throws its timeout. */
-  throws({ blocking }: CallOptions): boolean {
+  throws({ blocking }: TimeOptions): boolean {
     return this.clientMs !== null && blocking === undefined;
   }
 
@@ -48,12 +49,12 @@ export class Timeouts {
   }
 
   /** Starts the time of a call that throws its timeout, so that all of its requests share one deadline. */
-  start<O extends CallOptions>(options: O): O {
+  start<O extends TimeOptions>(options: O): O {
     return this.throws(options) ? this.share(options) : options;
   }
 
   /** Like {@link start}, for the calls whose requests also share the deadline of `blocking: false`. */
-  share<O extends CallOptions>(options: O): O {
+  share<O extends TimeOptions>(options: O): O {
     // A single request takes `timeoutMs: null` for no limit, but these calls take it for an absent option.
     const leftMs =
       this.remainingMs(options) ?? (options.blocking === false && options.timeoutMs === null ? timeoutMsDefault : null);
@@ -80,7 +81,7 @@ export class Timeouts {
     return response;
   }
 
-  #limitMs({ blocking, timeoutMs }: CallOptions): number | null {
+  #limitMs({ blocking, timeoutMs }: TimeOptions): number | null {
     if (blocking === true || (blocking === undefined && this.clientMs === null)) return null;
     const limitMs =
       blocking === undefined ? (timeoutMs ?? this.clientMs) : timeoutMs === undefined ? timeoutMsDefault : timeoutMs;

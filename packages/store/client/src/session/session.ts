@@ -2,11 +2,11 @@ import { randomHex, type ClientId, type Random, type RegionId } from '@skerry/ba
 import type { WriteId } from '@skerry/protocol';
 
 /**
- * Creates a client ID: 12 hex digits of the region's time in milliseconds at the start of the session, then 20 random
- * hex digits.
+ * Creates a client ID: 12 hex digits of a time in milliseconds, then 20 random hex digits. A session begins at the region's
+ * time, and a global write at the wall-clock time of its first attempt.
  */
-export function newClientId(serverNowMs: number, random: Random): ClientId {
-  return (serverNowMs.toString(16).padStart(12, '0').slice(-12) + randomHex(random, 10)) as ClientId;
+export function newClientId(startMs: number, random: Random): ClientId {
+  return (startMs.toString(16).padStart(12, '0').slice(-12) + randomHex(random, 10)) as ClientId;
 }
 
 /**

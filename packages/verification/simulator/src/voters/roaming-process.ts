@@ -55,6 +55,7 @@ export class RoamingProcess {
     this.#host = {
       nowMs: () => clockRate * process.nowMs(),
       setTimer: (ms, run) => process.setTimer(ms / clockRate, run),
+      stampMs: process.stampMs,
       endOfTurn: process.endOfTurn,
       openSocket: process.openSocket,
       random: process.random,

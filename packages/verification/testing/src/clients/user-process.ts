@@ -1,6 +1,7 @@
 import type { Host, Socket, SocketListener } from '@skerry/client';
 import type { SeededRandom } from '@skerry/base';
 import type { EventQueue } from '../time/event-queue.ts';
+import { startWallMs } from '../time/wall-clock.ts';
 
 /** Phases of a turn of Node's event loop, in their order. */
 const phases = ['timers', 'sockets', 'immediates'] as const;
@@ -37,6 +38,9 @@ export class UserProcess implements Host {
   }
 
   readonly nowMs = (): number => this.#originMs + this.#options.queue.nowMs;
+
+  /** True time. */
+  readonly stampMs = (): number => startWallMs + this.#options.queue.nowMs;
 
   readonly setTimer = (delayMs: number, run: () => void): (() => void) => {
     let cancelled = false;

@@ -19,6 +19,8 @@ export interface ClientHostOptions {
   readonly delayMsTo: (region: RegionId) => Range;
   /** If absent, the libraries on the client use `Date.now()`. */
   readonly wallMs?: (() => number) | undefined;
+  /** The wall clock of the client's region, which can be wrong. */
+  readonly stampMs: () => number;
 }
 
 /**
@@ -28,6 +30,7 @@ export interface ClientHostOptions {
 export class ClientHost implements Host {
   readonly random: SeededRandom;
   readonly wallMs?: () => number;
+  readonly stampMs: () => number;
   readonly #options: ClientHostOptions;
   readonly #process: UserProcess;
   readonly #roads = new Map<RegionId, Roads>();
@@ -37,6 +40,7 @@ export class ClientHost implements Host {
     const { queue, random, listeners, accessToken } = (this.#options = options);
     this.random = random;
     if (options.wallMs !== undefined) this.wallMs = options.wallMs;
+    this.stampMs = options.stampMs;
     this.#process = new UserProcess({
       queue,
       random,

@@ -105,7 +105,8 @@ export class VirtualCluster implements Cluster {
 
   /** The host of a client in this region, for `connectWith`. */
   host(region: string, { accessToken }: Credentials = {}): ClientHost {
-    const home = this.#region(region).region;
+    const { region: home, machines } = this.#region(region);
+    const { clock } = assertPresent([...machines.values()][0], 'a node');
     const host = new ClientHost({
       queue: this.queue,
       driver: this.driver,
@@ -115,6 +116,7 @@ export class VirtualCluster implements Cluster {
       isCutFrom: (other) => other !== home && !this.links.works(home, other),
       delayMsTo: (other) => (other === home ? this.#nearDelayMs : this.#farDelayMs),
       wallMs: this.clientWallMs,
+      stampMs: () => clock.wallMs,
     });
     this.#hosts.push(host);
     return host;

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import { ticketText } from '@skerry/protocol';
+import { globalTicketOf, globalTicketText, ticketText } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 
 type ErrorAnswer = Extract<Answer, { kind: 'error' }>;
@@ -20,12 +20,18 @@ export interface RetryContext {
  * outcome stays unknown.
  */
 export async function refusalOfWrite(
-  { operation, id, timeoutMs }: ClientRequest,
+  { operation, id, timeoutMs, regions }: ClientRequest,
   refusal: ErrorAnswer,
   { region, partition, ask }: RetryContext,
 ): Promise<ErrorAnswer | null> {
-  if (id?.retry !== true) return refusal;
-  const ticket = ticketText({ region, partition, ...id });
+  if (id === undefined) return refusal;
+  const isGlobal = regions === 'global' && 'key' in operation;
+  const ticket = isGlobal
+    ? globalTicketText(globalTicketOf(operation.key, id))
+    : ticketText({ region, partition, ...id });
+  // Any region may have an earlier attempt with this idempotency key. Resolving the ticket would use up that key, so the caller decides.
+  if (isGlobal && id.idempotency !== undefined) return { ...refusal, ticket };
+  if (!id.retry) return refusal;
   // A quorum-less write cannot be prevented once a node has stored it.
   if ('consistent' in operation && !operation.consistent) return { ...refusal, ticket };
   const earlier = await ask({ operation: { kind: 'resolve', ticket }, timeoutMs });

@@ -114,7 +114,8 @@ export class RecordPurges {
   /** A purge that waits for other regions also covers what they wrote before it (I19), so it erases once more. */
   async #eraseInRegions(handle: RequestHandle, { key, request }: OpenPurge): Promise<boolean> {
     const { regions = 1, author = null } = request;
-    if (regions === 1) return true;
+    // The core has refused a purge with `'global'`.
+    if (regions === 1 || regions === 'global') return true;
     const exchange = (): Promise<boolean> => this.#pending.store.exchange(regions);
     return this.#retry(handle, async () => {
       if (!(await exchange())) return false;
