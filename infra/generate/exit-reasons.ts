@@ -70,7 +70,7 @@ const refusals: Descriptions<Refusal> = {
   'not-atomic': 'The change needs several transactions (`--no-atomic`).',
   'mass-delete': 'The change prunes most keys (`--allow-mass-delete`).',
   drift: 'A key was changed outside of `apply` (`--drift`).',
-  protected: 'A protection requires a rollout, or other stages (`--bypass`).',
+  protected: 'A protection requires a rollout, other stages or a global call (`--bypass`).',
   open: 'Another rollout is open (`--abort-open`).',
   'not-open': 'The rollout is not open.',
   'missing-instances': 'Too few instances are registered or reachable (`--min-instances`).',

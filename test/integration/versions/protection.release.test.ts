@@ -72,3 +72,45 @@ test.skipIf(whyNoBuilds('0.6') !== null)(
     expect(await apply('1')).toMatchObject({ code: 0 });
   },
 );
+
+// Skipped where the release cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds('0.7') !== null)(
+  'the tools of 0.7 obey a global protection, and neither mistake it for another rule nor drop it silently (skipped without the git history)',
+  async () => {
+    const binOf = await binsOf(['0.7', '0.8']);
+    const [region, empty] = [await startNode('0.8'), await startNode('0.8')];
+    const run = (version: Version, line: string, at: Region = region) =>
+      startCli(line.split(' '), {
+        bin: binOf(version),
+        cwd: region.folder,
+        env: { SKERRY_ENDPOINTS: at.nodes[0]?.clientUrl ?? '' },
+      }).ended;
+    for (const { nodes } of [region, empty])
+      await expect.poll(async () => (await nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
+    const db = await region.client();
+    await db.set('name/ana', '1');
+    const rule = { kind: 'global', name: 'names', keys: ['name/**'], except: [], message: null } as const;
+    await db.setChangeRule(rule);
+
+    expect(await run('0.7', 'protect ls -o json')).toMatchObject({ code: 0, stdout: '[]\n' });
+    expect(await run('0.7', 'changes name/ --since 1h')).toMatchObject({ code: 0, stderr: '' });
+    const refused = { code: 2, stderr: expect.stringMatching(/PROTECTED.*regions: 'global'/) };
+    expect(await run('0.7', 'kv set name/ana 2')).toMatchObject(refused);
+    mkdirSync(join(region.folder, 'config'));
+    writeFileSync(join(region.folder, 'config', 'bo'), '1');
+    for (const flags of ['', ' --stages 1 --hold'])
+      expect(await run('0.7', `apply config --prefix name/${flags}`)).toMatchObject(refused);
+    for (const line of ['kv set name/ana 2 --bypass test', 'protect set names --keys other/**', 'protect rm names'])
+      expect(await run('0.7', line), line).toMatchObject({ code: 0 });
+    expect(await run('0.7', 'protect rm names')).toMatchObject({ code: 2 });
+    expect(await db.changeRules()).toEqual([rule]);
+
+    expect(await run('0.7', 'backup save names.jsonl')).toMatchObject({ code: 0 });
+    const restore = 'backup restore names.jsonl --mode merge';
+    const warning = expect.stringContaining('the global names was not restored');
+    expect(await run('0.7', restore, empty)).toMatchObject({ code: 4, stderr: warning });
+    expect(await run('0.8', restore, empty)).toMatchObject({ code: 0 });
+    const restored = await empty.client();
+    expect([(await restored.get('name/ana')).value, await restored.changeRules()]).toEqual(['2', [rule]]);
+  },
+);

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@skerry/client';
-import { isInForce, RuleMatcher, utcText, type ChangeRule } from '@skerry/delivery-records';
+import { hasEnded, isInForce, RuleMatcher, utcText, type ChangeRule } from '@skerry/delivery-records';
 import { DeliveryError } from './errors.ts';
 import type { Plan, PlanEntry, PlanRule } from './plan-types.ts';
 import { callOptionsOf, type Store } from './store.ts';
@@ -24,7 +24,7 @@ export async function readRules(
 ): Promise<ChangeRule[]> {
   const { regions: _, ...call } = callOptionsOf(options);
   const rules = (await db.changeRules?.(call)) ?? [];
-  return rules.filter((rule) => rule.kind === 'protection' || rule.untilMs > wallClock());
+  return rules.filter((rule) => !hasEnded(rule, wallClock()));
 }
 
 /** The rules that cover any of these keys. */
@@ -73,16 +73,24 @@ export function bypassFor(plan: Plan, decisions: RuleDecisions): string | undefi
   return rulesOnWrites(plan, decisions).length === 0 ? undefined : decisions.bypass;
 }
 
-export function requireUnfrozen(plan: Plan, decisions: RuleDecisions): void {
-  const { bypass, wallClock = Date.now } = decisions;
-  const freeze = bypass === undefined ? findFreeze(rulesOnWrites(plan, decisions), wallClock()) : null;
+/** Refuses a plan that the nodes would accept neither as a direct write nor as a rollout. */
+export function requireChangeable(plan: Plan, decisions: RuleDecisions): void {
+  const { wallClock = Date.now } = decisions;
+  const rules = bindingRules(plan, decisions);
+  const global = rules.find(({ rule }) => rule.kind === 'global');
+  const freeze = findFreeze(rules, wallClock());
   if (freeze !== null)
     throw new DeliveryError('FROZEN', `${coverText(freeze)}. Apply it after that, or pass --bypass REASON`);
+  if (global !== undefined)
+    throw new DeliveryError(
+      'PROTECTED',
+      `${coverText(global)}, which allows only global calls. Write each key with skerry kv set --wait-regions global, or pass --bypass REASON`,
+    );
 }
 
 /** Refuses a plan that the nodes would not accept as a direct write. */
 export function requireDirectWrite(plan: Plan, decisions: RuleDecisions): void {
-  requireUnfrozen(plan, decisions);
+  requireChangeable(plan, decisions);
   const protection = findProtection(plan, decisions);
   if (protection !== null)
     throw new DeliveryError(

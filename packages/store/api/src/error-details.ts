@@ -22,7 +22,7 @@ export interface ErrorDetails {
   readonly message?: string;
   /** `FROZEN`: the end of the freeze, in milliseconds since the Unix epoch. */
   readonly untilMs?: number;
-  /** `PROTECTED`: `direct`, `not-a-promotion`, `too-early`, `failed`, `evidence`, `stages` or `skipped-stage`. */
+  /** `PROTECTED`: `direct`, `not-a-promotion`, `too-early`, `failed`, `evidence`, `stages`, `skipped-stage` or `not-global`. */
   readonly reason?: string;
   /** With the reason `too-early`: how much longer the rollout must last. */
   readonly remainingMs?: number;

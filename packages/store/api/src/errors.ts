@@ -219,7 +219,7 @@ const otherErrors = {
     retry: 'no',
   },
   PROTECTED: {
-    text: 'The key is protected, so it changes only through a staged rollout.',
+    text: 'The key is protected, so it changes only through a staged rollout, or only by a global call.',
     httpStatus: 403,
     definite: true,
     retry: 'no',

@@ -494,7 +494,7 @@ export class Client extends TypedValues {
     return listChangeRules(this.#calls, options);
   }
 
-  /** Creates or replaces a protection or a freeze. It needs the right to operate, and cluster version 0.6. */
+  /** Creates or replaces a protection or a freeze. It needs the right to operate, and cluster version 0.6, or 0.8 for the kind `global`. */
   setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
     this.#check('setChangeRule()', options, names.writeNames);
     return setChangeRule(this.#calls, rule, options);

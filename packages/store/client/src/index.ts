@@ -63,6 +63,7 @@ export type {
   ChangeRuleInput,
   ChangeRuleName,
   Freeze,
+  GlobalProtection,
   Protection,
   RuleScope,
 } from '@skerry/delivery-records';

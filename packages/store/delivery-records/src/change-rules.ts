@@ -8,7 +8,7 @@ import { parseStage, stagesProblem } from './stages.ts';
  * A client lists the rules with a `list` of `changeRulesPrefix`, and changes one with a consistent `set` or `delete` of its key.
  */
 
-/** The fields that protections and freezes share. */
+/** The fields that all kinds of rule share. */
 export interface RuleScope {
   /** Unique among the rules of one kind. */
   readonly name: string;
@@ -40,8 +40,23 @@ export interface Freeze extends RuleScope {
   readonly untilMs: number;
 }
 
-/** A protection or a freeze. */
-export type ChangeRule = Protection | Freeze;
+/**
+ * The covered keys change only by global calls (I37). It needs cluster version 0.8. It is a kind and not a field of {@link Protection},
+ * because release 0.7 skips a record of an unknown kind, but would ignore a field, require a rollout, and drop the field in its next write.
+ */
+export interface GlobalProtection extends RuleScope {
+  readonly kind: 'global';
+}
+
+/** A protection by rollouts, a global protection or a freeze. */
+export type ChangeRule = Protection | GlobalProtection | Freeze;
+
+/** The name of each kind of rule in a sentence. */
+export const changeRuleNouns: Readonly<Record<ChangeRule['kind'], string>> = {
+  protection: 'protection',
+  global: 'global protection',
+  freeze: 'freeze',
+};
 
 /** Identifies a rule. */
 export type ChangeRuleName = Pick<ChangeRule, 'kind' | 'name'>;
@@ -49,6 +64,7 @@ export type ChangeRuleName = Pick<ChangeRule, 'kind' | 'name'>;
 /** A rule whose fields with defaults may be absent. By default, a rule has no exceptions, message, minimum times, stages or beginning. */
 export type ChangeRuleInput =
   | (Pick<Protection, 'kind' | 'name' | 'keys'> & Partial<Protection>)
+  | (Pick<GlobalProtection, 'kind' | 'name' | 'keys'> & Partial<GlobalProtection>)
   | (Pick<Freeze, 'kind' | 'name' | 'keys' | 'untilMs'> & Partial<Freeze>);
 
 export const changeRuleLimits = { rulesMax: 1_000, patternsMax: 32, messageBytesMax: 512 } as const;
@@ -68,16 +84,21 @@ export function isChangeRuleKey(key: string): boolean {
 
 /** Null unless the key has the form that {@link changeRuleKey} gives it. */
 export function parseChangeRuleKey(key: string): ChangeRuleName | null {
-  const [, kind, name = ''] = /^(protection|freeze)\/(.*)$/s.exec(key.slice(changeRulesPrefix.length)) ?? [];
+  const [, kind, name = ''] = /^(protection|global|freeze)\/(.*)$/s.exec(key.slice(changeRulesPrefix.length)) ?? [];
   return isChangeRuleKey(key) && isName(name) ? { kind: kind as ChangeRule['kind'], name } : null;
 }
 
 /** A protection is always in force. */
 export function isInForce(rule: ChangeRule, nowMs: number): boolean {
-  return rule.kind === 'protection' || ((rule.fromMs ?? 0) <= nowMs && nowMs < rule.untilMs);
+  return rule.kind !== 'freeze' || ((rule.fromMs ?? 0) <= nowMs && nowMs < rule.untilMs);
 }
 
-/** Sorts freezes before protections, and the rules of one kind by name. */
+/** Only a freeze ends by itself. */
+export function hasEnded(rule: ChangeRule, nowMs: number): boolean {
+  return rule.kind === 'freeze' && rule.untilMs <= nowMs;
+}
+
+/** Sorts freezes first, then global protections, then the other protections, and the rules of one kind by name. */
 export function compareChangeRules(a: ChangeRuleName, b: ChangeRuleName): number {
   return compareText(a.kind, b.kind) || compareText(a.name, b.name);
 }
@@ -88,6 +109,7 @@ export function changeRuleOf(input: ChangeRuleInput): ChangeRule {
   const scope = { name, keys, except, message };
   if (input.kind === 'freeze')
     return { kind: input.kind, ...scope, fromMs: input.fromMs ?? null, untilMs: input.untilMs };
+  if (input.kind === 'global') return { kind: input.kind, ...scope };
   const { stages = [], minBakeMs = 0 } = input;
   return {
     kind: input.kind,
@@ -100,16 +122,23 @@ export function changeRuleOf(input: ChangeRuleInput): ChangeRule {
 
 /** Returns why the kind or name is not valid, or null. */
 export function changeRuleNameProblem({ kind, name }: ChangeRuleName): string | null {
-  if (!['protection', 'freeze'].includes(kind)) return 'the kind of a rule must be "protection" or "freeze"';
+  if (!Object.keys(changeRuleNouns).includes(kind))
+    return 'the kind of a rule must be "protection", "global" or "freeze"';
   return typeof name === 'string' && isName(name)
     ? null
-    : `the name of a ${kind} must be 1 to 64 characters from A-Z a-z 0-9 . _ - and start and end with a letter or digit`;
+    : `the name of a ${changeRuleNouns[kind]} must be 1 to 64 characters from A-Z a-z 0-9 . _ - and start and end with a letter or digit`;
 }
 
 /** Returns why a caller cannot set the rule, or null. With a time in seconds, a freeze would begin or end in 1970. */
 export function changeRuleProblem(input: ChangeRuleInput): string | null {
   const problem = storedRuleProblem(input);
-  if (problem !== null || input.kind !== 'freeze') return problem;
+  if (problem !== null || input.kind === 'protection') return problem;
+  if (input.kind === 'global') {
+    const field = ['minRolloutMs', 'stages', 'minBakeMs'].find((one) => Reflect.get(input, one) !== undefined);
+    return field === undefined
+      ? null
+      : `${field}: does not apply to a global protection, whose keys no rollout can change`;
+  }
   for (const field of ['fromMs', 'untilMs'] as const) {
     const unitProblem = timeUnitProblem(input[field] ?? 0);
     if (unitProblem !== null) return `${field}: ${unitProblem}`;
@@ -166,6 +195,7 @@ function timesProblem(rule: ChangeRule): string | null {
     Number.isInteger(ms) && ms >= 0 && ms <= timeMsMax
       ? null
       : `${field}: must be an integer number of milliseconds from 0 to ${timeMsMax}`;
+  if (rule.kind === 'global') return null;
   if (rule.kind === 'protection') {
     const { minRolloutMs, minBakeMs = 0 } = rule;
     return problemOf('minRolloutMs', minRolloutMs) ?? problemOf('minBakeMs', minBakeMs);

@@ -1,4 +1,5 @@
 import { durationText } from '@skerry/base';
+import { changeRuleNouns } from './change-rules.ts';
 import { exceptionsOf, safeguardsIn, type Safeguard, type SchemaSafeguard } from './safeguards.ts';
 
 /* Describes safeguards. Their names, patterns and messages are untrusted text, and are not escaped. */
@@ -9,13 +10,18 @@ export function utcText(timeMs: number): string {
   return new Date(timeMs).toISOString().replace('.000Z', 'Z');
 }
 
+/** For example `the freeze launch`. */
+export function nameText({ kind, name }: Pick<Safeguard, 'kind' | 'name'>): string {
+  return `the ${kind === 'schema' ? kind : changeRuleNouns[kind]} ${name}`;
+}
+
 /** For example `the freeze launch on prod/**`. A caller that may see none of its patterns gets an empty list of them. */
 export function scopeText(safeguard: Safeguard): string {
-  const { kind, name, keys } = safeguard;
-  if (kind === 'schema' && safeguard.prefix !== undefined) return `the schema ${name}`;
+  const { kind, keys } = safeguard;
+  if (kind === 'schema' && safeguard.prefix !== undefined) return nameText(safeguard);
   const except = exceptionsOf(safeguard);
   const scope = (keys.join(', ') || 'other keys') + (except.length === 0 ? '' : ` except ${except.join(', ')}`);
-  return `the ${kind} ${name} on ${scope}`;
+  return `${nameText(safeguard)} on ${scope}`;
 }
 
 /** Says what a safeguard covers and does. */
@@ -35,6 +41,7 @@ export const safeguardRestoreAdvice =
 
 function effectText(rule: Safeguard): string {
   if (rule.kind === 'schema') return checksText(rule);
+  if (rule.kind === 'global') return 'changes need a global call';
   if (rule.kind === 'freeze')
     return `no changes ${rule.fromMs === null ? '' : `from ${utcText(rule.fromMs)} `}until ${utcText(rule.untilMs)}`;
   const { minRolloutMs, stages, minBakeMs } = rule;

@@ -4,7 +4,7 @@ import { isInForce, type Freeze, type Protection } from './change-rules.ts';
 import { fixedStagesOf } from './fixed-stages.ts';
 import { someKeyMatches } from './pattern-sets.ts';
 import { patternWarnings } from './pattern-warnings.ts';
-import { scopeText, utcText } from './safeguard-text.ts';
+import { nameText, scopeText, utcText } from './safeguard-text.ts';
 import {
   exceptionsOf,
   schemaSafeguard,
@@ -73,13 +73,13 @@ function scopeWeakenings(before: Safeguard, after: Safeguard): string[] {
     .filter((pattern) => someKeyMatches({ inside: [[pattern], before.keys], outside }))
     .map((pattern) => `now leaves out '${pattern}'`);
   const losses = [...dropped, ...excepted];
-  return losses.length === 0 ? [] : [`this narrows the ${before.kind} ${before.name}, which ${losses.join(', and ')}`];
+  return losses.length === 0 ? [] : [`this narrows ${nameText(before)}, which ${losses.join(', and ')}`];
 }
 
 function settingWeakenings(before: Safeguard, after: Safeguard, nowMs: number): string[] {
   if (before.kind === 'freeze' && after.kind === 'freeze') return freezeWeakenings(before, after, nowMs);
   const sentence = (verb: string, losses: readonly string[]): string[] =>
-    losses.length === 0 ? [] : [`this ${verb} the ${before.kind} ${before.name}: ${losses.join(', and ')}`];
+    losses.length === 0 ? [] : [`this ${verb} ${nameText(before)}: ${losses.join(', and ')}`];
   if (before.kind === 'protection' && after.kind === 'protection')
     return sentence('weakens', protectionLosses(before, after));
   return before.kind === 'schema' && after.kind === 'schema' ? sentence('replaces', schemaLosses(before, after)) : [];

@@ -1,4 +1,4 @@
-import type { ChangeRule, Freeze, Protection } from '@skerry/delivery-records';
+import type { ChangeRule, Freeze, GlobalProtection, Protection } from '@skerry/delivery-records';
 import { z } from 'zod';
 
 /* The HTTP bodies of protections and freezes. `changeRuleProblem` checks their limits. */
@@ -23,6 +23,8 @@ export const httpProtectionBodySchema: z.ZodType<Body<Protection, 'keys'>> = z.s
   ...staging,
 });
 
+export const httpGlobalProtectionBodySchema: z.ZodType<Body<GlobalProtection, 'keys'>> = z.strictObject(scope);
+
 export const httpFreezeBodySchema: z.ZodType<Body<Freeze, 'keys' | 'untilMs'>> = z.strictObject({
   ...scope,
   fromMs: milliseconds.nullable().exactOptional(),
@@ -33,6 +35,7 @@ export const httpRulesResponseSchema: z.ZodType<HttpRulesResponse> = z.object({
   rules: z.array(
     z.union([
       z.object({ kind: z.literal('protection'), ...stored, minRolloutMs: milliseconds, ...staging }),
+      z.object({ kind: z.literal('global'), ...stored }),
       z.object({ kind: z.literal('freeze'), ...stored, fromMs: milliseconds.nullable(), untilMs: milliseconds }),
     ]),
   ),

@@ -132,7 +132,12 @@ export {
   type HttpViolation,
   type HttpViolationsResponse,
 } from './http-schemas.ts';
-export { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from './http-rules.ts';
+export {
+  httpFreezeBodySchema,
+  httpGlobalProtectionBodySchema,
+  httpProtectionBodySchema,
+  type HttpRulesResponse,
+} from './http-rules.ts';
 export { checkRequestJson } from './request-json.ts';
 export { httpValueRoutes, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';

@@ -1,6 +1,11 @@
 import type { z } from 'zod';
 import { httpRuleWriteResponseSchema } from './http.ts';
-import { httpFreezeBodySchema, httpProtectionBodySchema, httpRulesResponseSchema } from './http-rules.ts';
+import {
+  httpFreezeBodySchema,
+  httpGlobalProtectionBodySchema,
+  httpProtectionBodySchema,
+  httpRulesResponseSchema,
+} from './http-rules.ts';
 import {
   blocking,
   consistent,
@@ -15,13 +20,14 @@ import {
 
 export const ruleSchemas: Readonly<Record<string, z.ZodType>> = {
   ProtectionBody: httpProtectionBodySchema,
+  GlobalProtectionBody: httpGlobalProtectionBodySchema,
   FreezeBody: httpFreezeBodySchema,
   RulesResponse: httpRulesResponseSchema,
   RuleWriteResponse: httpRuleWriteResponseSchema,
 };
 
-function rulePath(kind: 'Protection' | 'Freeze', effect: string): JsonObject {
-  const noun = kind.toLowerCase();
+function rulePath(kind: 'Protection' | 'GlobalProtection' | 'Freeze', effect: string): JsonObject {
+  const noun = kind.replace(/\B[A-Z]/, ' $&').toLowerCase();
   const description =
     'The result. Its warnings say what the change has ended or narrowed, and which patterns look wrong.';
   const parameters = [blocking, timeout, regions];
@@ -43,9 +49,10 @@ export const rulePaths: JsonObject = {
       'listRules',
       'List the protections and freezes that can cover keys which the caller may read or write.',
       [consistent, blocking, timeout, regions],
-      { 200: { description: 'The freezes and then the protections, each by name.', content: json('RulesResponse') } },
+      { 200: { description: 'The rules, sorted by kind and then by name.', content: json('RulesResponse') } },
     ),
   },
   '/v1/rules/protection/{name}': rulePath('Protection', 'Its keys change only through a staged rollout.'),
+  '/v1/rules/global/{name}': rulePath('GlobalProtection', 'Its keys change only with regions=global.'),
   '/v1/rules/freeze/{name}': rulePath('Freeze', 'Its keys do not change until it ends.'),
 };

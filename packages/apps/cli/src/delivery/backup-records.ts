@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { encodeChangeRule, recordKey, schemaKeys, type ChangeRule } from '@skerry/delivery-records';
+import { encodeChangeRule, hasEnded, nameText, recordKey, schemaKeys, type ChangeRule } from '@skerry/delivery-records';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import { createTogether } from '../cluster/conditional-writes.ts';
@@ -41,7 +41,7 @@ interface Target extends Session {
 /** Selects the records, schemas and rules that concern only keys with this prefix. It leaves out the freezes that have ended. */
 export function deliveryUnder(saved: SavedDelivery, prefix: string): SavedDelivery {
   const { applyRecords, schemaRecords, schemas, changeRules } = saved;
-  const lasting = changeRules.filter((rule) => rule.kind === 'protection' || rule.untilMs > Date.now());
+  const lasting = changeRules.filter((rule) => !hasEnded(rule, Date.now()));
   return {
     applyRecords: applyRecords.filter((record) => record.prefix.startsWith(prefix)),
     schemaRecords: schemaRecords.filter((record) => record.prefix.startsWith(prefix)),
@@ -85,7 +85,7 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
         addRecord(one, target),
       );
     for (const one of saved.changeRules)
-      if ((await attempt(`the ${one.kind} ${one.name}`, () => addRule(one, target))) > 0) rules.push(one);
+      if ((await attempt(nameText(one), () => addRule(one, target))) > 0) rules.push(one);
   } finally {
     spinner.end();
   }
@@ -122,7 +122,7 @@ async function addRule(rule: ChangeRule, { db, checkOrigin, call, terminal }: Ta
   const { consistent: _, ...options } = call;
   if (present === undefined && !checkOrigin(await db.setChangeRule(rule, options)).valid) throw timedOut();
   if (present !== undefined && !equalBytes(encodeChangeRule(present), encodeChangeRule(rule)))
-    terminal.err(`Warning: the ${rule.kind} ${present.name} differs from the backup, and was kept\n`);
+    terminal.err(`Warning: ${nameText(rule)} differs from the backup, and was kept\n`);
   return present === undefined;
 }
 

@@ -67,10 +67,11 @@ function Question({ refusal, settle }: BypassRequest): JSX.Element {
   );
 }
 
-function causeText({ code, details: { rule, key, untilMs, remainingMs } }: SkerryError): string {
+function causeText({ code, details: { rule, key, reason, untilMs, remainingMs } }: SkerryError): string {
   if (code === 'FORBIDDEN') return 'Your role allows this change only with a bypass.';
   const subject = key ?? 'these keys';
   if (code === 'FROZEN') return `The freeze ${rule} allows no change of ${subject} until ${timeText(Number(untilMs))}.`;
+  if (reason === 'not-global') return `The global protection ${rule} lets only a global call change ${subject}.`;
   if (remainingMs === undefined) return `The protection ${rule} lets only a rollout change ${subject}.`;
   return `The protection ${rule} requires this rollout to last another ${durationText(Math.ceil(Number(remainingMs) / 1_000))}.`;
 }

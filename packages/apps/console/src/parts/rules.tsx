@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import { hasEnded, isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
 import { prefixInterval } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
@@ -16,7 +16,7 @@ export function useRules(database: () => Promise<Client>): Asked<RuleMatcher> {
     async () => {
       // A local read also works without a quorum.
       const rules = await (await database()).changeRules({ consistent: false, blocking: false, timeoutMs: 5_000 });
-      return rules.filter((rule) => rule.kind === 'protection' || Date.now() < rule.untilMs);
+      return rules.filter((rule) => !hasEnded(rule, Date.now()));
     },
     [],
     { everyMs },
@@ -63,10 +63,11 @@ export function RuleBadges({ rules, prefix }: { readonly rules: RuleMatcher; rea
   return <>{[...states].flatMap((state) => [' ', <RuleBadge key={state} state={state} />])}</>;
 }
 
-type RuleState = 'protected' | 'frozen' | 'freeze planned';
+type RuleState = 'protected' | 'global calls only' | 'frozen' | 'freeze planned';
 
 function stateOf(rule: ChangeRule): RuleState {
   if (rule.kind === 'protection') return 'protected';
+  if (rule.kind === 'global') return 'global calls only';
   return isInForce(rule, Date.now()) ? 'frozen' : 'freeze planned';
 }
 
@@ -85,6 +86,7 @@ function ruleText(rule: ChangeRule): string {
     const staging = fixed.length === 0 ? '' : ` It must ${fixed.join(' and ')}.`;
     return `The protection ${rule.name} lets only a rollout${length} change ${scope}.${staging}`;
   }
+  if (rule.kind === 'global') return `The global protection ${rule.name} lets only a global call change ${scope}.`;
   const start = rule.fromMs === null ? '' : ` from ${timeText(rule.fromMs)}`;
   return `The freeze ${rule.name} allows no change of ${scope}${start} until ${timeText(rule.untilMs)}.`;
 }

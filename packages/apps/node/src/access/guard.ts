@@ -16,7 +16,11 @@ import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
 import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
 import type { Rights } from '../callers/rights.ts';
 import { invalidToken, leaseOwner, type Caller } from '../callers/table.ts';
-import { ruleWriteOf, storesFixedStages } from '../delivery/checks/record-access/rule-changes.ts';
+import {
+  changesGlobalProtection,
+  ruleWriteOf,
+  storesFixedStages,
+} from '../delivery/checks/record-access/rule-changes.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {
@@ -108,6 +112,8 @@ export function checkAccess(
   // Below version 0.7, the administrator has yet to learn which roles gain rights.
   if (emergency?.lacksReason === false && !isEmergency) return refuseEarlyEmergency(audited, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
+  if (changesGlobalProtection(request.operation) && isBefore(8, access))
+    return refuseVersion('global protections', 8, access);
   // A node of 0.5 would enforce nothing.
   if (ruleWriteOf(request.operation) !== null && isBefore(6, access))
     return refuseVersion('protections and freezes', 6, access);

@@ -51,7 +51,7 @@ export class AuthorizationStage {
     if (rules?.freshness.isStarting === true && request.id !== undefined) return this.#afterStartup(open, rules);
     const verdict = checkAccess(request, { caller, isNative: isConnection, localLeaseKeys }, access);
     if ('answer' in verdict)
-      dispatch(open, { answer: rules?.namingRule(verdict.answer, request.operation, caller) ?? verdict.answer });
+      dispatch(open, { answer: rules?.namingRule(verdict.answer, request, caller) ?? verdict.answer });
     else if (validation?.appliesTo(open, request) === true)
       validation.validate(open, request, this.#afterValidation(open, verdict, nowMs));
     else if ('queries' in verdict || awaitingAuthorization?.blocks(request) === true || this.#meetsRules(open, nowMs))
@@ -109,7 +109,7 @@ export class AuthorizationStage {
 
   #meetsRules({ request, source }: OpenRequest, nowMs: number): boolean {
     const { rules } = this.#options;
-    return rules?.appliesTo(request.operation, source.caller ?? anyone, nowMs) === true;
+    return rules?.appliesTo(request, source.caller ?? anyone, nowMs) === true;
   }
 
   async #checkRules(open: OpenRequest, authorized: Authorized, sinceMs: number): Promise<AccessResult> {

@@ -5,6 +5,7 @@ import {
   parseRecordKey,
   recordsUnder,
   schemaPrefixOf,
+  type ChangeRule,
 } from '@skerry/delivery-records';
 import {
   storedConflicts,
@@ -163,13 +164,21 @@ function* systemLines(
     yield { skerry: 'schema', name, record };
   }
   for (const rule of changeRulesIn(storedEntries(view, partition, changeRulesPrefix)))
-    if (rule.keys.every((pattern) => pattern.startsWith(prefix))) yield { skerry: 'changeRule', rule };
+    if (rule.keys.every((pattern) => pattern.startsWith(prefix))) yield ruleLine(rule);
   // The other schema records belong to rollouts, which a backup omits.
   for (const { key, value } of storedEntries(view, partition, recordsUnder('schema', prefix))) {
     const about = schemaPrefixOf(key);
     if (about !== null && value !== null)
       yield { skerry: 'schemaRecord', prefix: about, valueBase64: Buffer.from(value).toString('base64') };
   }
+}
+
+/**
+ * A restore by release 0.6 or 0.7 cannot write a global protection. It takes a rule of an unknown kind for a freeze that has ended, and
+ * skips it silently, unless the rule has an end in the future. With such an end, it restores the rest and warns that this rule is missing.
+ */
+function ruleLine(rule: ChangeRule): object {
+  return { skerry: 'changeRule', rule: rule.kind === 'global' ? { ...rule, untilMs: Number.MAX_SAFE_INTEGER } : rule };
 }
 
 /**

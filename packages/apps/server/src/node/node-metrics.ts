@@ -85,6 +85,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
         clock_time_seconds: (core?.status.clockStatus().nowMs ?? Date.now()) / 1_000,
         issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
         protections: sources.access.changeRules.countInForce('protection'),
+        global_protections: sources.access.changeRules.countInForce('global'),
         freezes_in_force: sources.access.changeRules.countInForce('freeze'),
         bypasses_total: sources.access.audit.bypassCount,
         client_connections: gateway.connectionCount,

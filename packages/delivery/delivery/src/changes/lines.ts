@@ -21,7 +21,7 @@ export interface ChangeGap {
 
 /** A protection, a freeze or a schema that was set or deleted. */
 export interface ChangedRule {
-  readonly kind: 'protection' | 'freeze' | 'schema';
+  readonly kind: 'protection' | 'global' | 'freeze' | 'schema';
   readonly name: string;
   readonly deleted: boolean;
   /** Says what the rule covers and does. */

@@ -115,6 +115,31 @@ it('a direct apply of protected keys needs a bypass, which goes only to the targ
   expect(await pipeline.apply('2')).toMatchObject({ state: 'applied' });
 });
 
+it('under a global protection, neither an apply nor the node starts a rollout without a bypass', async () => {
+  const site = await Site.running();
+  const { pipeline } = site;
+  await site.setRules(changeRuleOf({ kind: 'global', name: 'names', keys }));
+  for (const options of [{}, { noStages: true }])
+    await expect(pipeline.apply('2', {}, options)).rejects.toMatchObject({
+      code: 'PROTECTED',
+      details: [expect.stringMatching(/allows only global calls.*--bypass REASON/)],
+    });
+  site.hidesRules = true;
+  expect(await pipeline.apply('2')).toMatchObject({ message: expect.stringContaining("regions: 'global'") });
+  expect((await site.cluster.finish(rolloutStatus(site.db, prefix))).summaries).toEqual([]);
+  site.hidesRules = false;
+  expect(await pipeline.apply('2', {}, { bypass: 'incident' })).toMatchObject({ state: 'promoted' });
+});
+
+it('a global protection that is set during a rollout refuses its promotion', async () => {
+  const site = await Site.running();
+  const { pipeline, cluster, db } = site;
+  await pipeline.apply('2', { hold: true });
+  await site.setRules(changeRuleOf({ kind: 'global', name: 'names', keys }));
+  await expect(cluster.finish(promoteRollout(db, prefix))).rejects.toMatchObject({ details: { reason: 'not-global' } });
+  expect(await site.stored()).toBe('1');
+});
+
 it('a protected change that exceeds a rollout names the bypass', async () => {
   const site = await Site.start();
   await site.setRules(protection(0));

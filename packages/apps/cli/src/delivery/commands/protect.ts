@@ -1,11 +1,14 @@
 import { durationMsOf, durationText } from '@skerry/base';
-import { changeRuleOf, stageText, type Protection, type Stage } from '@skerry/delivery-records';
+import { changeRuleOf, stageText, type GlobalProtection, type Protection, type Stage } from '@skerry/delivery-records';
+import { CliError } from '@skerry/processes';
 import { Command, InvalidArgumentError } from 'commander';
+import type { Column } from '../../output/format.ts';
 import { parseStages } from '../rollout/flags.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../rules/rule-commands.ts';
 import type { CliContext } from '../../session/command.ts';
 
 interface ProtectFlags extends ScopeFlags {
+  readonly global?: boolean;
   readonly minRollout?: number;
   readonly stages?: readonly Stage[];
   readonly minBake?: number;
@@ -17,10 +20,13 @@ export function protectCommand(context: CliContext): Command {
     `
 Nodes refuse every change of a protected key, through every API, except the promotion of a rollout. skerry apply uses a
 rollout by itself. Any other change needs --bypass REASON. Without --stages and --min-bake, a rollout can give a change to all
-instances at once. Those two flags need cluster version 0.7. See docs/protect.md.
+instances at once. Those two flags need cluster version 0.7.
+
+With --global, nodes instead refuse every change except a global set, delete or swap. See docs/protect.md.
 
 Examples:
   skerry protect set prod --keys 'prod/**' --except 'prod/*/kill-switch.json' --stages 1,25% --min-bake 1m
+  skerry protect set names --keys 'name/**' --global
   skerry protect ls
   skerry protect rm prod`,
   );
@@ -39,8 +45,16 @@ Examples:
       '--min-bake <duration>',
       'the shortest bake time that a rollout may have, such as 1m (default: no minimum)',
       parseMinimum,
-    );
-  onSet<ProtectFlags>(context, set, (scope, { minRollout = 0, stages = [], minBake = 0 }) => {
+    )
+    .option('--global', 'require global calls instead of rollouts; needs cluster version 0.8');
+  onSet<ProtectFlags>(context, set, (scope, flags) => {
+    if (flags.global === true) {
+      if ((flags.minRollout ?? flags.stages ?? flags.minBake) === undefined) return { kind: 'global', ...scope };
+      throw new CliError(
+        '--global cannot be combined with --min-rollout, --stages or --min-bake, because a rollout is not a global call. Choose one kind of protection',
+      );
+    }
+    const { minRollout = 0, stages = [], minBake = 0 } = flags;
     if (stages.length > 0 && minBake === 0)
       context.terminal.err(
         'Warning: without --min-bake, a rollout with --bake 1ms passes these stages within seconds\n',
@@ -48,12 +62,22 @@ Examples:
     const staging = { stages: stages.map(stageText), minBakeMs: minBake };
     return changeRuleOf({ kind: 'protection', ...scope, minRolloutMs: minRollout, ...staging });
   });
-  const list = listCommand<Protection>(context, 'protection', [
-    { heading: 'MIN ROLLOUT', cell: ({ minRolloutMs }) => durationText(minRolloutMs) },
-    { heading: 'STAGES', cell: ({ stages }) => stages?.join(',') ?? null },
-    { heading: 'MIN BAKE', cell: ({ minBakeMs }) => (minBakeMs === undefined ? null : durationText(minBakeMs)) },
+  const list = listCommand<Protection | GlobalProtection>(context, 'protection', [
+    {
+      heading: 'MIN ROLLOUT',
+      cell: (rule) => (rule.kind === 'global' ? 'global calls only' : durationText(rule.minRolloutMs)),
+    },
+    rolloutColumn('STAGES', ({ stages }) => stages?.join(',') ?? null),
+    rolloutColumn('MIN BAKE', ({ minBakeMs }) => (minBakeMs === undefined ? null : durationText(minBakeMs))),
   ]);
   return protect.addCommand(set).addCommand(list).addCommand(removeCommand(context, 'protection'));
+}
+
+function rolloutColumn(
+  heading: string,
+  cell: (rule: Protection) => string | null,
+): Column<Protection | GlobalProtection> {
+  return { heading, cell: (rule) => (rule.kind === 'global' ? null : cell(rule)) };
 }
 
 function parseMinimum(text: string): number {

@@ -16,6 +16,7 @@ export function ruleAdvice(plans: readonly Plan[], { quote }: Markup): string {
   const bypass = quote('--bypass REASON');
   const sentences = {
     freeze: `During a freeze, every change of its keys needs ${bypass}.`,
+    global: `Under a global protection, every apply needs ${bypass}.`,
     protection: `For protected keys, ${quote('--no-stages')}, ${quote('--remove')} and an undo need ${bypass}.`,
   };
   return [...kinds].map((kind) => sentences[kind]).join(' ');

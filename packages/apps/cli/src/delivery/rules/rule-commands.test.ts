@@ -39,6 +39,47 @@ test('a protection shows its stages and bake time, and stages without a bake tim
   expect((await cli.line('protect set q --keys a --stages 1')).err).toContain('without --min-bake');
 });
 
+test('a global protection is set, listed, narrowed, logged and deleted like any other', async () => {
+  const cli = await startCli();
+  await cli.db.set('name/ana', '');
+  expect(await cli.line('protect set names --keys name/** --global')).toEqual({
+    code: 0,
+    out: 'set the global protection names on name/**: changes need a global call\nconfirmed by region-1\n',
+    err: '',
+  });
+  expect((await cli.line('protect ls')).out).toMatch(/\nnames +global calls only +- +- +name\/\*\* /);
+  expect(await cli.line('kv del name/ana')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('--wait-regions global'),
+  });
+  expect((await cli.line('protect set names --keys name/a* --global')).err).toContain(
+    'this narrows the global protection names',
+  );
+  expect((await cli.line('protect rm names')).out).toContain('deleted the global protection names');
+  expect((await cli.line('kv del name/ana')).code).toBe(0);
+  expect(
+    (await cli.line('changes name/ --since 1000d')).out.match(/(?:set|deleted) the global protection/g),
+  ).toHaveLength(3);
+});
+
+test('one kind of protection does not replace or delete its namesake of the other kind', async () => {
+  const cli = await startCli();
+  const kinds = async (): Promise<string[]> => (await cli.db.changeRules()).map(({ kind }) => kind);
+  await cli.line('protect set p --keys a --global');
+  expect(await cli.line('protect set p --keys a')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('protect rm p'),
+  });
+  await cli.cluster.finish(cli.db.setChangeRule({ kind: 'protection', name: 'p', keys: ['b'] }));
+  await cli.line('protect rm p');
+  expect(await kinds()).toEqual(['global']);
+  await cli.cluster.finish(cli.db.setChangeRule({ kind: 'protection', name: 'p', keys: ['b'] }));
+  for (const code of [0, 2]) expect((await cli.line('protect rm p --global')).code).toBe(code);
+  expect(await kinds()).toEqual(['protection']);
+  const staged = { kind: 'global', name: 'p', keys: ['a'], stages: ['1'] } as const;
+  await expect(cli.db.setChangeRule(staged)).rejects.toThrow('stages: does not apply to a global protection');
+});
+
 test('the times of a freeze are shown in UTC, and a time without a zone is explained', async () => {
   const cli = await startCli();
   await cli.db.set('a/b', new Uint8Array());
@@ -62,6 +103,9 @@ test.each([
   ['protect set p --keys prod/** --min-rollout 120', 'with a unit'],
   ['protect set p --keys prod/** --min-bake 60', 'with a unit'],
   ['protect set p --keys prod/** --stages 50%,25%', 'larger than the one before'],
+  ['protect set p --keys a --global --min-rollout 0s', '--global cannot be combined'],
+  ['protect set p --keys a --global --stages 1', '--global cannot be combined'],
+  ['protect set p --keys a --global --min-bake 1m', '--global cannot be combined'],
   ['protect set p/q --keys prod/**', 'the name of a protection'],
   ['freeze set f --keys prod/**', '--until'],
   ['freeze set f --keys prod/** --until 2026-11-30T00:00Z', 'in the past'],

@@ -1,5 +1,7 @@
 import {
+  changeRuleNouns,
   changeRuleProblem,
+  nameText,
   safeguardText,
   safeguardWarnings,
   wholePrefixAdvice,
@@ -34,13 +36,18 @@ export interface ScopeFlags extends CallFlags {
   readonly message?: string;
 }
 
-type Kind = ChangeRule['kind'];
+/** The rules of one command. Those of `skerry protect` include the global protections. */
+type Kind = 'protection' | 'freeze';
 
 const commandNames: Readonly<Record<Kind, string>> = { protection: 'protect', freeze: 'freeze' };
 
 const confirmationHelp = `
 The command needs "operate". It prints the regions that have confirmed the change, and warns of the others, which keep their
 earlier rules until they are reachable. With --wait-regions all and --timeout, it exits with code 3 unless all have confirmed.`;
+
+function commandKindOf({ kind }: ChangeRule): Kind {
+  return kind === 'freeze' ? kind : 'protection';
+}
 
 function changeCommand(name: string, description: string): Command {
   return withWaitRegions(withDeadline(withConnection(new Command(name))))
@@ -49,7 +56,7 @@ function changeCommand(name: string, description: string): Command {
     .addHelpText('after', confirmationHelp);
 }
 
-/** Declares `set` with the flags that both kinds have. */
+/** Declares `set` with the flags that both commands have. */
 export function setCommand(kind: Kind): Command {
   return changeCommand('set', `create a ${kind}, or replace all of it`)
     .requiredOption(
@@ -77,9 +84,16 @@ export function onSet<Flags extends ScopeFlags>(
     const { keys, except = [], message = null } = flags;
     const rule = ruleOf({ name, keys, except, message }, flags);
     const problem = changeRuleProblem(rule);
-    if (problem !== null) throw new CliError(`invalid ${rule.kind}: ${problem}`);
+    if (problem !== null) throw new CliError(`invalid ${changeRuleNouns[rule.kind]}: ${problem}`);
     return runSession(context, flags, async (session) => {
-      const before = (await rulesOf(session, rule.kind, flags)).find((one) => one.name === name) ?? null;
+      const namesakes = (await rulesOf(session, commandKindOf(rule), flags)).filter((one) => one.name === name);
+      const before = namesakes.find(({ kind }) => kind === rule.kind) ?? null;
+      // The write would add a rule where the user expects to replace one, and no write satisfies both kinds of protection.
+      if (before === null && namesakes[0] !== undefined)
+        throw new CliError(
+          `${safeguardText(namesakes[0])}. Adding or omitting --global cannot replace it; choose another name, or first run skerry protect rm ${name}`,
+          exitCode.refused,
+        );
       const code = await changeRule(session, flags, {
         write: (options) => session.db.setChangeRule(rule, options).then(session.checkOrigin),
         text: `set ${safeguardText(rule)}`,
@@ -94,19 +108,23 @@ export function onSet<Flags extends ScopeFlags>(
 
 export function removeCommand(context: CliContext, kind: Kind): Command {
   const command = changeCommand('rm', `delete a ${kind}; exit code 2 if it does not exist`).alias('del');
-  return onSession<CallFlags>(context, command, async (session, flags, [name = '']) => {
-    const rule = (await rulesOf(session, kind, flags)).find((one) => one.name === name);
+  if (kind === 'protection') command.option('--global', 'delete only the global protection of this name');
+  return onSession<CallFlags & { readonly global?: boolean }>(context, command, async (session, flags, [name = '']) => {
+    // Other tools can give both kinds of protection one name. The protection by rollouts is listed last, and is then the default.
+    const rule = (await rulesOf(session, kind, flags)).findLast(
+      (one) => one.name === name && (flags.global !== true || one.kind === 'global'),
+    );
     if (rule === undefined) {
       if (session.output === 'json')
         session.terminal.out(formatJson({ kind, name, valid: false, reason: 'not-found' }));
       throw new CliError(
-        `this region has no ${kind} ${JSON.stringify(name)} that the token may see; see skerry ${commandNames[kind]} ls`,
+        `this region has no ${flags.global === true ? changeRuleNouns.global : kind} ${JSON.stringify(name)} that the token may see; see skerry ${commandNames[kind]} ls`,
         exitCode.refused,
       );
     }
     return changeRule(session, flags, {
-      write: (options) => session.db.deleteChangeRule({ kind, name }, options).then(session.checkOrigin),
-      text: `deleted the ${kind} ${name}`,
+      write: (options) => session.db.deleteChangeRule({ kind: rule.kind, name }, options).then(session.checkOrigin),
+      text: `deleted ${nameText(rule)}`,
       json: ruleJson(rule),
       warnings: safeguardWarnings({ before: rule, after: null }, Date.now()),
     });
@@ -118,13 +136,13 @@ type ListFlags = CallFlags & { readonly local?: boolean };
 async function rulesOf({ db, terminal }: Session, kind: Kind, flags: ListFlags): Promise<ChangeRule[]> {
   const { regions: _, ...call } = callOptions(flags, terminal);
   const rules = await db.changeRules({ ...call, consistent: flags.local !== true });
-  return rules.filter((rule) => rule.kind === kind);
+  return rules.filter((rule) => commandKindOf(rule) === kind);
 }
 
 /** `columns` are those of the kind, and follow the name. */
 export function listCommand<Rule extends ChangeRule>(
   context: CliContext,
-  kind: Rule['kind'],
+  kind: Kind,
   columns: readonly Column<Rule>[],
 ): Command {
   const command = withDeadline(withConnection(new Command('ls')))

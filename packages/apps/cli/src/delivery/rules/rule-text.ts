@@ -7,7 +7,7 @@ export function freezeState(freeze: Freeze, nowMs: number = Date.now()): 'schedu
 
 /** The rule, and for a freeze also its state, and its times in UTC. */
 export function ruleJson(rule: ChangeRule): object {
-  if (rule.kind === 'protection') return rule;
+  if (rule.kind !== 'freeze') return rule;
   const from = rule.fromMs === null ? null : utcText(rule.fromMs);
   return { ...rule, state: freezeState(rule), from, until: utcText(rule.untilMs) };
 }

@@ -8,7 +8,7 @@ import { markEncrypted } from '../../encrypted/mark-plan.ts';
 import { DeliveryError } from '../../errors.ts';
 import type { KeyChange, Plan, PlanRule, SchemaChange, StoredValue } from '../../plan-types.ts';
 import { applyRecordKey, encodeRecord, fitRecord, hashOf, type Attribution } from '../../record.ts';
-import { bindingRules, bypassFor, coverText, findProtection, requireUnfrozen } from '../../rules.ts';
+import { bindingRules, bypassFor, coverText, findProtection, requireChangeable } from '../../rules.ts';
 import { bypassOptionOf, limitsOf, type Store } from '../../store.ts';
 import { admit, commitHashOf, type Admission, type AdmissionOptions } from './admission.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from '../records/formats.ts';
@@ -103,10 +103,10 @@ export function startProblem(store: RolloutStore, plan: Plan, options: StartOpti
   return settingsProblem(options.settings) ?? sizeProblem(candidate, draftOf(candidate, plan, options));
 }
 
-/** Refuses a plan that is frozen, or that is protected and has other stages than the fixed ones, or is too large. It needs no request. */
+/** Refuses a plan that no rollout may change, or that is protected and has other stages than the fixed ones, or is too large. It needs no request. */
 export function requireRulesAllowRollout(db: Pick<Store, 'limits'>, plan: Plan, options: StartOptions): void {
   requireValidFiles(plan, options);
-  requireUnfrozen(plan, options);
+  requireChangeable(plan, options);
   const protection = findProtection(plan, options);
   if (protection === null) return;
   const remedy = 'Change --stages or --bake, or the manifest. In an emergency, pass --bypass REASON';

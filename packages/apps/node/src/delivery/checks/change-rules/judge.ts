@@ -3,8 +3,8 @@ import type { Compare, KeyInterval } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import { changesOfStart, checkPromotion, malformed } from './promotion.ts';
 import type { RecordReader } from './record-reader.ts';
-import { directWrite, frozen, protectedBy, type Covered, type ErrorAnswer } from './refusals.ts';
-import type { RuleTable } from './rule-table.ts';
+import { directWrite, frozen, notGlobal, protectedBy, type Covered, type ErrorAnswer } from './refusals.ts';
+import type { BindingRules } from './rule-table.ts';
 import { skippedStageRefusal, startRefusal } from './staging.ts';
 import type { Target } from './targets.ts';
 
@@ -14,11 +14,11 @@ type Operation = ClientRequest['operation'];
 export type Verdict = ErrorAnswer | { readonly kind: 'promotion'; readonly compares: readonly Compare[] } | null;
 
 export interface Sources {
-  readonly table: RuleTable;
+  readonly table: BindingRules;
   readonly reader: RecordReader;
 }
 
-/** Decides whether the rules in force allow an operation (I31). A freeze takes precedence over a protection. */
+/** Decides whether the rules in force allow an operation (I31). A freeze takes precedence over a global protection, and that over a protection by rollouts. */
 export async function judge(operation: Operation, targets: readonly Target[], sources: Sources): Promise<Verdict> {
   const { table, reader } = sources;
   const written = coveredIn(
@@ -28,8 +28,8 @@ export async function judge(operation: Operation, targets: readonly Target[], so
   const starts = targets
     .filter((one) => one.kind === 'start')
     .map((start) => ({ start, covered: coveredIn(table, candidateKeys(start.prefix, start.value)) }));
-  const freeze = freezeRefusal([...written, ...starts.flatMap(({ covered }) => covered)]);
-  if (freeze !== null) return freeze;
+  const outright = outrightRefusal([...written, ...starts.flatMap(({ covered }) => covered)]);
+  if (outright !== null) return outright;
   for (const { start, covered } of starts) {
     const conflict = await startRefusal(start, protectionsIn(covered), reader);
     if (conflict !== null) return conflict;
@@ -48,12 +48,12 @@ export async function judge(operation: Operation, targets: readonly Target[], so
     const around = coveredIn(table, [promotion.interval]);
     const first = strictest(around);
     const objection = malformed('it must be a consistent write of one promotion');
-    return first === undefined ? freezeRefusal(around) : protectedBy(first, objection);
+    return first === undefined ? outrightRefusal(around) : protectedBy(first, objection);
   }
   const { prefix, id } = promotion;
   const start = await reader.get(rolloutKeys(prefix).start(id));
   const covered = [...written, ...coveredIn(table, candidateKeys(prefix, start?.value))];
-  const refusal = freezeRefusal(covered) ?? (await evidenceRefusal(operation, targets, sources));
+  const refusal = outrightRefusal(covered) ?? (await evidenceRefusal(operation, targets, sources));
   const protection = strictest(covered);
   if (refusal !== null || protection === undefined) return refusal;
   const skipped = start && (await skippedStageRefusal({ ...promotion, start }, protectionsIn(covered), reader));
@@ -65,13 +65,13 @@ export async function judge(operation: Operation, targets: readonly Target[], so
 }
 
 /** The refusal of a frozen key, or of a protected key outside of a promotion. It needs no read. */
-export function directRefusal(targets: readonly Target[], table: RuleTable): ErrorAnswer | null {
+export function directRefusal(targets: readonly Target[], table: BindingRules): ErrorAnswer | null {
   const written = coveredIn(
     table,
     targets.flatMap((one) => (one.kind === 'keys' ? one.interval : [])),
   );
   const direct = targets.some(({ kind }) => kind === 'promotion') ? undefined : strictest(written);
-  return freezeRefusal(written) ?? (direct === undefined ? null : protectedBy(direct, directWrite(direct.rule)));
+  return outrightRefusal(written) ?? (direct === undefined ? null : protectedBy(direct, directWrite(direct.rule)));
 }
 
 export function isQuorumless(operation: Operation): boolean {
@@ -83,15 +83,18 @@ function candidateKeys(prefix: string, start: Uint8Array | null | undefined): Ke
   return changesOfStart(start).flatMap(({ key }) => (key.startsWith(prefix) ? { key } : []));
 }
 
-function coveredIn(table: RuleTable, intervals: readonly KeyInterval[]): Covered<ChangeRule>[] {
+function coveredIn(table: BindingRules, intervals: readonly KeyInterval[]): Covered<ChangeRule>[] {
   return intervals.flatMap((interval) => table.covering(interval).map((rule) => ({ rule, interval })));
 }
 
-/** Names the freeze that ends last. */
-function freezeRefusal(covered: readonly Covered<ChangeRule>[]): ErrorAnswer | null {
+/** The refusal by a rule that no rollout satisfies: the freeze that ends last, or else a global protection. */
+function outrightRefusal(covered: readonly Covered<ChangeRule>[]): ErrorAnswer | null {
   const freezes = covered.flatMap(({ rule, interval }) => (rule.kind === 'freeze' ? { rule, interval } : []));
   const [last] = freezes.sort((a, b) => b.rule.untilMs - a.rule.untilMs);
-  return last === undefined ? null : frozen(last);
+  if (last !== undefined) return frozen(last);
+  for (const { rule, interval } of covered)
+    if (rule.kind === 'global') return protectedBy({ rule, interval }, notGlobal);
+  return null;
 }
 
 /** The protection that requires the longest rollout. */

@@ -1,4 +1,4 @@
-import type { Freeze, Protection } from '@skerry/delivery-records';
+import type { ChangeRule, Freeze, Protection } from '@skerry/delivery-records';
 import type { KeyInterval } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 
@@ -12,7 +12,15 @@ export interface Covered<Rule> {
 
 /** Why a protection refuses a write. `why` completes the error's text. */
 export interface Objection {
-  readonly reason: 'direct' | 'not-a-promotion' | 'too-early' | 'failed' | 'evidence' | 'stages' | 'skipped-stage';
+  readonly reason:
+    | 'direct'
+    | 'not-a-promotion'
+    | 'too-early'
+    | 'failed'
+    | 'evidence'
+    | 'stages'
+    | 'skipped-stage'
+    | 'not-global';
   readonly why: string;
   readonly remainingMs?: number;
 }
@@ -27,7 +35,10 @@ export function frozen(covered: Covered<Freeze>): ErrorAnswer {
   return { kind: 'error', code: 'FROZEN', detail, details: { ...detailsOf(covered), untilMs } };
 }
 
-export function protectedBy(covered: Covered<Protection>, { why, ...details }: Objection): ErrorAnswer {
+export function protectedBy(
+  covered: Covered<Exclude<ChangeRule, Freeze>>,
+  { why, ...details }: Objection,
+): ErrorAnswer {
   const detail = `${subjectOf(covered.interval)} protected by ${ruleText(covered.rule)}, ${why}. ${emergency}`;
   return { kind: 'error', code: 'PROTECTED', detail, details: { ...detailsOf(covered), ...details } };
 }
@@ -36,6 +47,11 @@ export function directWrite({ minRolloutMs }: Protection): Objection {
   const lasting = minRolloutMs === 0 ? '' : ` of at least ${secondsText(minRolloutMs)}`;
   return { reason: 'direct', why: `so it changes only through a rollout${lasting}; use skerry apply` };
 }
+
+export const notGlobal: Objection = {
+  reason: 'not-global',
+  why: "so it changes only by a global set, delete or swap; use regions: 'global', ?regions=global over HTTP, or --wait-regions global",
+};
 
 export function secondsText(ms: number): string {
   return `${Math.ceil(ms / 1_000)} s`;
@@ -46,11 +62,11 @@ function subjectOf({ key, end }: KeyInterval): string {
   return end === undefined ? `${quoted} is` : `the range that starts at ${quoted} can contain a key that is`;
 }
 
-function ruleText({ name, message }: Freeze | Protection): string {
+function ruleText({ name, message }: ChangeRule): string {
   return `the rule "${name}"${message === null ? '' : ` (${JSON.stringify(message)})`}`;
 }
 
-function detailsOf({ rule, interval }: Covered<Freeze | Protection>): NonNullable<ErrorAnswer['details']> {
+function detailsOf({ rule, interval }: Covered<ChangeRule>): NonNullable<ErrorAnswer['details']> {
   return {
     rule: rule.name,
     ...(interval.end === undefined && { key: interval.key.slice(0, keyLengthMax) }),

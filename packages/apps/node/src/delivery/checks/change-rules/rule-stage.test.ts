@@ -23,7 +23,7 @@ const found: Answer = { kind: 'key', valid: true, timeout: false, value: null, v
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
 
 /** One connection to a node with peers. `region` scripts the replica, and the test plays the watch that fills `table`. */
-function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 } = {}) {
+function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 | 8 } = {}) {
   const nowMs = () => Date.now();
   const schedule = (delayMs: number, run: () => void) => void setTimeout(run, delayMs);
   const region = {
@@ -80,11 +80,14 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 } = {}) {
   const answers: NodeAnswer[] = [];
   const source = new RequestSource({ onAnswer: (_, answer) => answers.push(answer) }, anyone);
   let sequence = 0;
-  const send = (operation: Operation, { retry = false, timeoutMs = null as number | null } = {}) => {
+  const send = (
+    operation: Operation,
+    { retry = false, timeoutMs = null as number | null, regions = undefined as ClientRequest['regions'] } = {},
+  ) => {
     const id = { client: clientId('a'.repeat(32)), sequence: ++sequence, answeredBelow: 1, retry };
     requests.submit(
       source,
-      { kind: 'request', requestId: sequence, operation, id, timeoutMs } as RequestMessage,
+      { kind: 'request', requestId: sequence, operation, id, timeoutMs, regions } as RequestMessage,
       nowMs(),
     );
   };
@@ -155,6 +158,48 @@ it('fixed stages need cluster version 0.7, and a client of 0.6 cannot replace th
     [{ code: 'BAD_REQUEST', detail: expect.stringContaining('would drop') }],
     [1, 3],
   ]);
+});
+
+describe('a global protection', () => {
+  const names = recordOf({ kind: 'global', name: 'names', keys: ['*/name/**'] });
+  const global = { regions: 'global' } as const;
+
+  it('needs cluster version 0.8', async () => {
+    const [old, current] = [setUp({ clusterVersion: 7 }), setUp({ clusterVersion: 8 })];
+    for (const { send } of [old, current]) send({ kind: 'set', key: names.key, value: names.value, consistent: true });
+    await pass();
+    expect([old.answers, current.sequences()]).toMatchObject([[{ code: 'UPGRADE_FIRST' }], [1]]);
+  });
+
+  it('passes global writes on immediately, and refuses a majority write with the remedy', async () => {
+    const { table, send, sequences, answers } = setUp({ clusterVersion: 8 });
+    table.apply([names]);
+    send(set('a/name/1'), global);
+    send({ kind: 'delete', key: 'a/name/2', consistent: true }, global);
+    send({ kind: 'swap', key: 'a/name/3', newValue: utf8Encode('v'), oldValue: null }, global);
+    expect(sequences()).toEqual([1, 2, 3]);
+    send(set('a/name/4'), { regions: 'majority' });
+    await pass();
+    const detail = expect.stringMatching(/regions: 'global'.*--bypass REASON/);
+    expect(answers).toMatchObject([{ code: 'PROTECTED', detail, details: { rule: 'names', reason: 'not-global' } }]);
+  });
+
+  it('is not satisfied by a write that only claims to be global', async () => {
+    const { table, send, sequences, answers } = setUp({ clusterVersion: 8 });
+    table.apply([names]);
+    send(set('a/name/1', false), global);
+    send({ kind: 'txn', compares: [], then: [set('a/name/2')], otherwise: [] }, global);
+    await pass();
+    expect([sequences(), answers]).toMatchObject([[], [{ kind: 'error' }, { kind: 'error' }]]);
+  });
+
+  it('does not exempt a global write from a freeze or from a protection by rollouts', async () => {
+    const { table, send, answers } = setUp({ clusterVersion: 8 });
+    table.apply([names, protection, recordOf({ kind: 'freeze', name: 'sale', keys: ['sale/**'], untilMs: 1_000 })]);
+    for (const key of ['prod/name/1', 'sale/name/1']) send(set(key), global);
+    await pass();
+    expect(answers).toMatchObject([{ details: { rule: 'prod', reason: 'direct' } }, { code: 'FROZEN' }]);
+  });
 });
 
 it('a range delete is refused if its range could contain a covered key', async () => {

@@ -61,15 +61,16 @@ export class RuleStage {
     this.#listLimitMax = listLimitMax;
   }
 
-  /** True if the operation must pass {@link check}. `nowMs` is the monotonic time. */
-  appliesTo(operation: Operation, caller: Caller, nowMs: number): boolean {
-    const table = this.#table;
+  /** True if the request must pass {@link check}. `nowMs` is the monotonic time. */
+  appliesTo(request: ClientRequest, caller: Caller, nowMs: number): boolean {
     const isCurrent = this.freshness.isCurrent(nowMs);
-    if (table.size === 0 && isCurrent) return false;
+    if (this.#table.size === 0 && isCurrent) return false;
+    const { operation } = request;
     if (this.#exceedsLimit(operation) || this.#replacesFixedStages(operation)) return true;
     if ('bypass' in operation) return false;
     const targets = targetsOf(operation, caller);
     if (!isCurrent && targets.length > 0 && !isQuorumless(operation)) return true;
+    const table = this.#table.bindingFor(request);
     for (const { interval } of targets) if (table.covering(interval).length > 0) return true;
     return false;
   }
@@ -79,10 +80,10 @@ export class RuleStage {
     if (this.#exceedsLimit(operation)) return tooManyRules;
     if (!context.knowsFixedStages && this.#replacesFixedStages(operation)) return wouldDropStages;
     const targets = targetsOf(operation, context.caller);
-    let verdict = await this.#judge(operation, targets, context);
+    let verdict = await this.#judge(request, targets, context);
     if (verdict?.kind !== 'error' && !isQuorumless(operation) && !this.freshness.isCurrentNow) {
       await this.#catchUp(operation, context);
-      verdict = await this.#judge(operation, targets, context);
+      verdict = await this.#judge(request, targets, context);
     }
     if (verdict?.kind !== 'error' || !isRuleRefusal(verdict.code)) return verdict;
     return refusalOfWrite({ ...request, timeoutMs: context.leftMs() }, verdict, { ...context, region: this.#region });
@@ -92,9 +93,10 @@ export class RuleStage {
    * A caller that may write only with a bypass should learn of the rule that it would skip, like any writer. Returns the rule's refusal in
    * place of that of the role, and any other response unchanged.
    */
-  namingRule(answer: Answer, operation: Operation, caller: Caller): Answer {
+  namingRule(answer: Answer, request: ClientRequest, caller: Caller): Answer {
+    const { operation } = request;
     if (answer.kind !== 'error' || answer.details?.action !== 'bypass' || 'bypass' in operation) return answer;
-    return directRefusal(targetsOf(operation, caller), this.#table) ?? answer;
+    return directRefusal(targetsOf(operation, caller), this.#table.bindingFor(request)) ?? answer;
   }
 
   /** Resolves when this node enforces the rule that the operation has changed. Null if it does already. */
@@ -117,17 +119,16 @@ export class RuleStage {
     return write?.kind === 'set' && this.#table.fixesStages(write.key);
   }
 
-  async #judge(operation: Operation, targets: readonly Target[], context: RuleContext): Promise<Verdict> {
-    const table = this.#table;
-    const { version } = table;
+  async #judge(request: ClientRequest, targets: readonly Target[], context: RuleContext): Promise<Verdict> {
+    const { version } = this.#table;
     const reader = new RecordReader(
       (read) => context.ask({ operation: read, timeoutMs: context.leftMs() }),
       this.#listLimitMax(),
     );
     try {
-      const verdict = await judge(operation, targets, { table, reader });
+      const verdict = await judge(request.operation, targets, { table: this.#table.bindingFor(request), reader });
       // The node may have learned of another rule during the reads.
-      return version === table.version ? verdict : await this.#judge(operation, targets, context);
+      return version === this.#table.version ? verdict : await this.#judge(request, targets, context);
     } catch (error) {
       if (error instanceof ReadFailure) return error.answer;
       throw error;

@@ -1,7 +1,11 @@
 import { equalBytes } from '@skerry/base';
 import { changeRulesIn, isInForce, recordFixesStages, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
-import type { KeyInterval } from '@skerry/protocol';
+import { globalCallProblem, type KeyInterval } from '@skerry/protocol';
+import type { ClientRequest } from '@skerry/replica';
 import type { RuleChange } from '../../../callers/records.ts';
+
+/** The rules that one request must obey. */
+export type BindingRules = Pick<RuleTable, 'covering' | 'nowMs'>;
 
 /** The protections and freezes that a node knows. */
 export class RuleTable {
@@ -12,6 +16,10 @@ export class RuleTable {
   /** Built at the first use after a change. */
   #matcher: RuleMatcher | null = null;
   readonly #wallMs: () => number;
+  readonly #forGlobalCalls: BindingRules = {
+    covering: (interval) => this.covering(interval).filter(({ kind }) => kind !== 'global'),
+    nowMs: () => this.nowMs(),
+  };
 
   constructor(wallMs: () => number) {
     this.#wallMs = wallMs;
@@ -51,6 +59,11 @@ export class RuleTable {
   covering(interval: KeyInterval): readonly ChangeRule[] {
     const found = this.#built().overlapping(interval);
     return found.length === 0 ? found : this.#inForce(found);
+  }
+
+  /** A global call satisfies every global protection, but no other rule. */
+  bindingFor({ operation, regions }: ClientRequest): BindingRules {
+    return regions === 'global' && globalCallProblem(operation) === null ? this.#forGlobalCalls : this;
   }
 
   countInForce(kind: ChangeRule['kind']): number {

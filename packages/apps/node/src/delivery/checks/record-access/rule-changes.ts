@@ -1,4 +1,5 @@
 import {
+  changeRuleNouns,
   changeRulesPrefix,
   decodeChangeRule,
   encodeChangeRule,
@@ -24,6 +25,11 @@ export function storesFixedStages(operation: Operation): boolean {
   return write?.kind === 'set' && recordFixesStages(write.key, write.value);
 }
 
+export function changesGlobalProtection(operation: Operation): boolean {
+  const write = ruleWriteOf(operation);
+  return write !== null && parseChangeRuleKey(write.key)?.kind === 'global';
+}
+
 export function listsRules(operation: Operation): boolean {
   return operation.kind === 'list' && operation.prefix === changeRulesPrefix;
 }
@@ -44,10 +50,11 @@ export function describeRuleWrite(write: RuleWrite): {
   readonly what: readonly ['set' | 'delete', string];
   readonly details: object;
 } {
-  const { kind = 'rule', name } = parseChangeRuleKey(write.key) ?? {};
-  if (write.kind === 'delete') return { what: ['delete', `a ${kind}`], details: { rule: name } };
+  const { kind, name } = parseChangeRuleKey(write.key) ?? {};
+  const noun = `a ${kind === undefined ? 'rule' : changeRuleNouns[kind]}`;
+  if (write.kind === 'delete') return { what: ['delete', noun], details: { rule: name } };
   const rule = decodeChangeRule(write.key, write.value);
-  return { what: ['set', `a ${kind}`], details: { rule: name, ...(typeof rule !== 'string' && { settings: rule }) } };
+  return { what: ['set', noun], details: { rule: name, ...(typeof rule !== 'string' && { settings: rule }) } };
 }
 
 /** Reduces a listing of the rules to the patterns that concern keys which the caller may read or write. */

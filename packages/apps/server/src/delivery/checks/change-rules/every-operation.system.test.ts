@@ -16,7 +16,7 @@ import { TestClient } from '../../../testing/test-client.ts';
 import { until } from '../../../testing/until.ts';
 
 /*
- * I31, without access control: every way to change a key is tried on a protected and on a frozen key, at a node that was down while the
+ * I31, without access control: every way to change a key is tried under each kind of rule, at a node that was down while the
  * rules were set. A new operation, route or method fails this test until it has rows, or is listed as one that changes no key.
  */
 
@@ -24,7 +24,8 @@ type Operation = RequestMessage['operation'];
 /** A table's rows for the covered prefix `under`, which has the register `key`. */
 type Rows<Row> = (key: string, under: string) => readonly Row[];
 
-const prefixes = { PROTECTED: 'protected/', FROZEN: 'frozen/' };
+/** The prefix of each kind of rule, with the code of its refusals. */
+const prefixes = { 'protected/': 'PROTECTED', 'global/': 'PROTECTED', 'frozen/': 'FROZEN' };
 const value = utf8Encode('changed');
 const [lease, etcdLease] = ['native', '77'];
 const txn = { kind: 'txn', compares: [], then: [], otherwise: [] } as const;
@@ -193,9 +194,10 @@ beforeAll(async () => {
     until(`${path} is stored`, async () => (await call(`PUT /v1/${path}`, { body }, first)).startsWith('200'), 60_000);
   await new ConsulClient(first).untilServing();
   for (const text of ['first', 'second'])
-    for (const under of Object.values(prefixes)) expect((await region.set('a', `${under}key`, text)).status).toBe(200);
+    for (const under of Object.keys(prefixes)) expect((await region.set('a', `${under}key`, text)).status).toBe(200);
   await region.kill('c');
   await put('rules/protection/rule', { keys: ['protected/**'], except: ['*/switch'] });
+  await put('rules/global/rule', { keys: ['global/**'], except: ['*/switch'] });
   await put('rules/freeze/rule', { keys: ['frozen/**'], except: ['*/switch'], untilMs: Date.now() + 3_600_000 });
   subscribe('fastify.initialization', noteRoutes);
   server = await region.startNode('c', { bootstrap: ['a', 'b', 'c'] });
@@ -225,14 +227,14 @@ async function stored(): Promise<unknown> {
   return [keys.entries, history.entries, server.status().partitions[0]?.pending];
 }
 
-/** Sends all rows of a table for both rules. `send` resolves to the response as text, or to null if it skips the row. */
+/** Sends all rows of a table for each rule. `send` resolves to the response as text, or to null if it skips the row. */
 async function expectRefused<Row>(
   table: Readonly<Record<string, Rows<Row> | null | undefined>>,
   send: (name: string, row: Row) => Promise<string> | null,
   refusal: (code: string) => RegExp,
 ): Promise<void> {
   const before = await stored();
-  for (const [code, under] of Object.entries(prefixes))
+  for (const [under, code] of Object.entries(prefixes))
     for (const [name, rows] of Object.entries(table))
       for (const [at, row] of (rows?.(`${under}key`, under) ?? []).entries()) {
         const response = await send(name, row);
@@ -262,6 +264,8 @@ test('a released client gets FORBIDDEN, with the code in the text', async () => 
 test('exceptions, purges and the end of a lease pass, and a bypass needs no token', async () => {
   const accepted: Operation[] = [
     setOf('frozen/switch', 'on'),
+    setOf('global/switch', 'on'),
+    { kind: 'set', key: 'global/bypassed', value, consistent: true, bypass: 'test' },
     { kind: 'set', key: 'protected/leased', value, consistent: true, lease: 'brief', bypass: 'test' },
     { kind: 'leaseRevoke', lease: 'brief', key: 'protected/leased' },
     { kind: 'purge', key: 'protected/leased' },

@@ -10,7 +10,12 @@ import {
   type ChangeRuleInput,
   type ChangeRuleName,
 } from '@skerry/delivery-records';
-import { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from '@skerry/protocol';
+import {
+  httpFreezeBodySchema,
+  httpGlobalProtectionBodySchema,
+  httpProtectionBodySchema,
+  type HttpRulesResponse,
+} from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { RuleWrite } from '@skerry/node/delivery';
@@ -28,7 +33,7 @@ const pageLimit = 100;
 /** The routes under `/v1/rules`. The request path authorizes and audits their operations, as it does those of the client library. */
 export function addRuleRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, bodyLimit: number): void {
   app.get('/v1/rules', (_request, reply) => listRules(dispatcher, reply));
-  for (const kind of ['protection', 'freeze'] as const) {
+  for (const kind of ['protection', 'global', 'freeze'] as const) {
     const path = `/v1/rules/${kind}/`;
     app.put(`${path}*`, { bodyLimit }, async (request, reply) => {
       const rule = ruleIn(request, kind, nameIn(request.url, path));
@@ -43,9 +48,15 @@ export function addRuleRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, 
 }
 
 function ruleIn({ headers, body }: FastifyRequest, kind: ChangeRule['kind'], name: string): ChangeRuleInput {
-  return kind === 'freeze'
-    ? { kind, name, ...readJson(headers['content-type'], body, httpFreezeBodySchema) }
-    : { kind, name, ...readJson(headers['content-type'], body, httpProtectionBodySchema) };
+  const type = headers['content-type'];
+  switch (kind) {
+    case 'protection':
+      return { kind, name, ...readJson(type, body, httpProtectionBodySchema) };
+    case 'global':
+      return { kind, name, ...readJson(type, body, httpGlobalProtectionBodySchema) };
+    case 'freeze':
+      return { kind, name, ...readJson(type, body, httpFreezeBodySchema) };
+  }
 }
 
 /** Sets a rule, or deletes it if `after` is null. The response says what that has ended or narrowed. */
