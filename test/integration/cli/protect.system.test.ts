@@ -147,7 +147,7 @@ test('a freeze that begins during a rollout aborts it, and the next apply after 
 
 test('the other commands that change protected keys need a bypass, which the pipeline does not have', async () => {
   const backup = join(root, 'backup.jsonl');
-  expect((await cli(`backup save ${backup}`)).out).toContain('1 protection');
+  expect((await cli(`backup save ${backup}`)).out).toContain('2 protections');
   const needsBypass = async (line: string, as = 'ON_CALL'): Promise<void> => {
     const before = (await db.get(app)).version;
     const refused = await cli(`${line} -o json`, { as });
@@ -178,6 +178,7 @@ test('the other commands that change protected keys need a bypass, which the pip
     out: expect.stringMatching(/^restored 1 key;.*restored 1 protection\n$/s),
   });
   expect(await db.changeRules()).toMatchObject([
+    { kind: 'global', name: 'names' },
     { name: 'prod', minRolloutMs: 1_000, stages: ['1', '25%'], minBakeMs: 10 },
   ]);
 });
