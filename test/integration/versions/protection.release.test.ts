@@ -114,3 +114,15 @@ test.skipIf(whyNoBuilds('0.7') !== null)(
     expect([(await restored.get('name/ana')).value, await restored.changeRules()]).toEqual(['2', [rule]]);
   },
 );
+
+// Skipped where the release cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds('0.7') !== null)(
+  'a global protection at a node of 0.7 asks for the upgrade (skipped without the git history)',
+  async () => {
+    const endpoint = (await startNode('0.7')).nodes[0]?.clientUrl ?? '';
+    const { stderr } = await startCli('protect set names --keys name/** --global'.split(' '), {
+      env: { SKERRY_ENDPOINTS: endpoint },
+    }).ended;
+    expect(stderr).toMatch(/UPGRADE_FIRST.*cluster version 0\.8/);
+  },
+);
