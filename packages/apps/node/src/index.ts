@@ -44,7 +44,7 @@ export { SkerryNode, type NodeSettings, type NodeParts, type NodeNetwork } from 
 export { NodeAccess, type AccessParts } from './policies/node-access.ts';
 export type { RequestOwner } from './requests/open-request.ts';
 export { OpenRequests } from './requests/requests.ts';
-export { SessionPool, type PooledWrite, type SessionPoolOptions } from './requests/session-pool.ts';
+export { newClientId, SessionPool, type PooledWrite, type SessionPoolOptions } from './requests/session-pool.ts';
 export { countdown } from './runtime/countdown.ts';
 export { exitCodes, fatalOf, type Fatal } from './runtime/fatal.ts';
 export type { Log } from './runtime/log.ts';

@@ -44,6 +44,12 @@ export const regions: JsonObject = query(
   { ...text, pattern: '^(majority|all|[1-9][0-9]{0,8})$' },
   'How many regions a consistent request waits for. Up to the number of voting regions, only those count. The default is 1.',
 );
+export const regionsOrGlobal: JsonObject = query(
+  'regions',
+  { ...text, pattern: '^(majority|all|global|[1-9][0-9]{0,8})$' },
+  'How many regions a consistent request waits for. Up to the number of voting regions, only those count. The default is 1. ' +
+    'With global, the request is linearizable across all regions, and cannot use a lease.',
+);
 export const skipSchema: JsonObject = query(
   'skipSchema',
   flag,

@@ -36,6 +36,7 @@ import {
   reference,
   refusedContent,
   regions,
+  regionsOrGlobal,
   session,
   skipSchema,
   text,
@@ -103,7 +104,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
         get: operation(
           'getKey',
           'Read a key.',
-          [consistent, blocking, timeout, regions, copies('r'), maxStaleness, raw, revision, session],
+          [consistent, blocking, timeout, regionsOrGlobal, copies('r'), maxStaleness, raw, revision, session],
           {
             200: valueAnswer,
             304: notModified,
@@ -117,7 +118,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
               consistent,
               blocking,
               timeout,
-              regions,
+              regionsOrGlobal,
               copies('w'),
               lease,
               ttl,
@@ -141,7 +142,18 @@ export function openApiDocument(options: { readonly version: string; readonly se
         delete: operation(
           'deleteKey',
           'Delete a key of any type.',
-          [consistent, blocking, timeout, regions, copies('w'), message, bypass, ifMatch, idempotencyKey, session],
+          [
+            consistent,
+            blocking,
+            timeout,
+            regionsOrGlobal,
+            copies('w'),
+            message,
+            bypass,
+            ifMatch,
+            idempotencyKey,
+            session,
+          ],
           writeAnswers,
         ),
       },
@@ -154,7 +166,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
             [
               blocking,
               timeout,
-              regions,
+              regionsOrGlobal,
               lease,
               ttl,
               ...deadline,
@@ -283,7 +295,9 @@ export function openApiDocument(options: { readonly version: string; readonly se
         }),
       },
       '/v1/tickets/{ticket}': {
-        parameters: [path('ticket', 'The ticket of an undecided write.')],
+        parameters: [
+          path('ticket', 'The ticket of an undecided write. Every region accepts the ticket of a global write.'),
+        ],
         get: operation('resolveTicket', 'Wait for the outcome of an undecided write.', [timeout], {
           200: keyAnswer,
         }),

@@ -30,8 +30,12 @@ export interface ElectionOptions {
  * home region. The election's keys start with `skerry/election/NAME`.
  */
 // oxlint-disable-next-line max-params -- The first three parameters are public API, so the options come fourth.
-export function election(db: HoldDb, name: string, candidate: string, { scope }: ElectionOptions = {}): Election {
-  return (checkScope(scope) === 'global' ? globalElection : regionalElection)(db, `skerry/election/${name}`, candidate);
+export function election(db: HoldDb, name: string, candidate: string, options: ElectionOptions = {}): Election {
+  return (checkScope(options) === 'global' ? globalElection : regionalElection)(
+    db,
+    `skerry/election/${name}`,
+    candidate,
+  );
 }
 
 function globalElection(db: HoldDb, key: string, candidate: string): Election {

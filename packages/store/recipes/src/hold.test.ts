@@ -290,3 +290,9 @@ it('waiting for a lock leaks no listener on a long-lived abort signal', async ()
   expect(getEventListeners(signal, 'abort')).toEqual([]);
   combine.mockRestore();
 });
+
+it("a lock and an election refuse regions: 'global', which would leave them regional", async () => {
+  const options = { regions: 'global' } as never;
+  await expect(lock(db, 'l', options)).rejects.toThrow("use scope: 'global'");
+  expect(() => election(db, 'e', 'me', options)).toThrow("use scope: 'global'");
+});

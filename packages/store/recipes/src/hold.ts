@@ -86,8 +86,10 @@ export async function endLease(lease: Lease): Promise<void> {
   }
 }
 
-/** Validates the scope, so that a misspelled one does not silently give a regional lock. */
-export function checkScope(scope: Scope | undefined): Scope {
+/** Validates the scope, so that a misspelled or misplaced one does not silently give a regional lock. */
+export function checkScope({ scope, regions }: { readonly scope?: Scope; readonly regions?: unknown }): Scope {
+  if (regions === 'global')
+    throw new TypeError("regions: 'global' does not apply to a lock or an election; use scope: 'global'");
   if (scope == null || scope === 'region' || scope === 'global') return scope ?? 'region';
   throw new TypeError(`scope: expected 'region' or 'global', got ${JSON.stringify(scope)}`);
 }

@@ -35,13 +35,10 @@ export async function lock(
 export async function lock(db: HoldDb, name: string, options?: Omit<LockOptions, 'wait'>): Promise<Hold>;
 /** Acquires the lock `name`, and returns null only if `wait` is false. */
 export async function lock(db: HoldDb, name: string, options: LockOptions): Promise<Hold | null>;
-export async function lock(
-  db: HoldDb,
-  name: string,
-  { wait = true, scope, holder, ...options }: LockOptions = {},
-): Promise<Hold | null> {
+export async function lock(db: HoldDb, name: string, given: LockOptions = {}): Promise<Hold | null> {
+  const { wait = true, scope: _, holder, ...options } = given;
   const key = `skerry/lock/${name}`;
-  if (checkScope(scope) === 'global') return acquire(globalLock(db, key), { holder: holder ?? null, wait }, options);
+  if (checkScope(given) === 'global') return acquire(globalLock(db, key), { holder: holder ?? null, wait }, options);
   const valueOf = (id: string): string => (holder === undefined ? id : `${id} ${holder}`);
   return take(db, { key, valueOf, holderIn, wait }, options);
 }

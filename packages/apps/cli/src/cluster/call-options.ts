@@ -1,14 +1,17 @@
 import type { RegionCount } from '@skerry/client';
 
+/** Only `kv get`, `set`, `del` and `swap` accept `'global'`. */
+export type Regions = RegionCount | 'global';
+
 /** The client's options as a command's flags set them. Every call states whether it blocks, and can be interrupted. */
-export interface CallOptions {
+export interface CallOptions<R extends Regions = RegionCount> {
   readonly blocking: boolean;
   readonly timeoutMs?: number;
-  readonly regions?: RegionCount;
+  readonly regions?: R;
   readonly signal: AbortSignal;
 }
 
-export interface ReadOptions extends CallOptions {
+export interface ReadOptions<R extends Regions = RegionCount> extends CallOptions<R> {
   readonly consistent: boolean;
   /** The number of local views to merge. */
   readonly r?: number;
@@ -23,7 +26,7 @@ export interface ExpiryOptions {
   readonly expiresAtMs?: number;
 }
 
-export interface WriteOptions extends CallOptions, ExpiryOptions {
+export interface WriteOptions<R extends Regions = RegionCount> extends CallOptions<R>, ExpiryOptions {
   readonly consistent: boolean;
   /** The number of replicas that must store the write before the response. */
   readonly w?: number;

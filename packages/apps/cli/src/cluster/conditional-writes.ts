@@ -1,6 +1,6 @@
 /* Writes that also find out whether their keys existed. */
 import type { Client, Response } from '@skerry/client';
-import type { CallOptions, WriteOptions } from './call-options.ts';
+import type { CallOptions, Regions, WriteOptions } from './call-options.ts';
 import type { ClientSession } from './client-session.ts';
 import { withExpiresAt } from './deadline-writes.ts';
 import type { DeleteResult, KeyResult } from './results.ts';
@@ -31,15 +31,17 @@ export async function createTogether(
 
 /**
  * A consistent delete tests and deletes in one transaction, so that `existed` is exact. Both branches delete, because an
- * expired value counts as absent, and a late extension could still bring it back.
+ * expired value counts as absent, and a late extension could still bring it back. A transaction cannot be quorum-less or global.
  */
 export async function deleteKey(
   { db, checkOrigin }: ClientSession,
   key: string,
-  options: WriteOptions,
+  given: WriteOptions<Regions>,
 ): Promise<DeleteResult> {
-  if (!options.consistent) return checkOrigin(keyResult(await db.delete(key, options)));
-  if ((options.regions ?? 1) !== 1) return checkOrigin(await deleteInRegions(db, key, options));
+  const { regions, ...rest } = given;
+  if (!given.consistent || regions === 'global') return checkOrigin(keyResult(await db.delete(key, given)));
+  const options = regions === undefined ? rest : { ...rest, regions };
+  if ((regions ?? 1) !== 1) return checkOrigin(await deleteInRegions(db, key, options));
   const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await db.txn(
     { if: [{ key, version: null }], then: [{ delete: key }], else: [{ delete: key }] },
     options,

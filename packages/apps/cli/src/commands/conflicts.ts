@@ -2,6 +2,7 @@ import { shellWord } from '@skerry/base';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import type { CallOptions } from '../cluster/call-options.ts';
 import { pause } from '../base/pause.ts';
 import { isTypedError } from '../base/typed-error.ts';
 import type { ConflictRecord } from '../cluster/results.ts';
@@ -132,11 +133,7 @@ async function storyText(record: ConflictRecord): Promise<string> {
 }
 
 /** Reads the key's current value with a local read, which needs no quorum. */
-async function presentValue(
-  { db, checkOrigin }: Session,
-  key: string,
-  options: ReturnType<typeof callOptions>,
-): Promise<Shown | null> {
+async function presentValue({ db, checkOrigin }: Session, key: string, options: CallOptions): Promise<Shown | null> {
   const { entries } = checkOrigin(
     await db.list(key, { ...options, consistent: false, after: '', limit: 1, as: 'bytes' }),
   );

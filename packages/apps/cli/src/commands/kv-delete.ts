@@ -1,6 +1,8 @@
+import type { RegionCount } from '@skerry/client';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { prefixHint } from '../arguments/suggestions.ts';
+import type { Regions } from '../cluster/call-options.ts';
 import { deleteKey } from '../cluster/conditional-writes.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -10,6 +12,7 @@ import {
   onSession,
   withConnection,
   withDeadline,
+  withGlobal,
   type CliContext,
   type Session,
 } from '../session/command.ts';
@@ -17,7 +20,7 @@ import { directWrite } from '../session/direct-write.ts';
 import { printDelete } from '../session/print-responses.ts';
 import { pages } from './kv-list.ts';
 
-interface DeleteFlags extends WriteFlags {
+interface DeleteFlags<R extends Regions = RegionCount> extends WriteFlags<R> {
   readonly prefix?: boolean;
   readonly all?: boolean;
   readonly yes?: boolean;
@@ -39,16 +42,21 @@ export function deleteCommand(context: CliContext): Command {
       `
 The command also removes expired values, so that a late extension from another region cannot bring them back.
 It misses a key that has not arrived from another region yet, unless you pass --wait-regions all.
+With --wait-regions global, it does not report whether the key existed.
 
 Examples:
   skerry kv del app/mode
   skerry kv del app/old/ --prefix`,
     );
-  return onSession<DeleteFlags>(
+  return onSession<DeleteFlags<Regions>>(
     context,
-    command,
+    withGlobal(command),
     directWrite(async (session, flags, [key = '']) => {
-      if (flags.prefix === true) return deletePrefix(session, flags, key);
+      if (flags.prefix === true) {
+        const { waitRegions, ...rest } = flags;
+        if (waitRegions === 'global') throw new CliError('--wait-regions global applies to one key, not to --prefix');
+        return deletePrefix(session, waitRegions === undefined ? rest : { ...rest, waitRegions }, key);
+      }
       if (flags.all === true || flags.yes === true) throw new CliError('--all and --yes require --prefix');
       const result = await deleteKey(session, key, writeOptions(flags, session));
       const code = printDelete(session, result);

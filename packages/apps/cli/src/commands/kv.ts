@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import type { Regions } from '../cluster/call-options.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { parseTime } from '../history/point.ts';
 import {
@@ -27,6 +28,7 @@ import {
   parseCount,
   withConnection,
   withDeadline,
+  withGlobal,
   withWaitRegions,
   type CliContext,
 } from '../session/command.ts';
@@ -102,9 +104,9 @@ Examples:
   skerry kv get app/mode --at 2026-12-30T14:03Z
   skerry kv get app/key.pem --bytes > key.pem`,
     );
-  return onSession<ReadFlags & { bytes?: boolean; versions?: boolean; revision?: number; at?: Date }>(
+  return onSession<ReadFlags<Regions> & { bytes?: boolean; versions?: boolean; revision?: number; at?: Date }>(
     context,
-    command,
+    withGlobal(command),
     async (session, flags, [key = '']) => {
       if (flags.revision !== undefined || flags.at !== undefined) reportIfHomeIsDown(session);
       const at = {
@@ -139,9 +141,9 @@ Examples:
   skerry kv set app/flags -- -v
   printf fast | skerry kv set app/mode -`,
     );
-  return onSession<WriteFlags>(
+  return onSession<WriteFlags<Regions>>(
     context,
-    withExpiry(command, 'never'),
+    withExpiry(withGlobal(command), 'never'),
     directWrite(async (session, flags, [key = '', value = '']) => {
       const result = session.checkOrigin(
         await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
@@ -171,18 +173,19 @@ Examples:
   skerry kv swap color green red              set to green if it is red
   skerry kv swap color --if red green         the same, with --if
   skerry kv swap color red --absent
+  skerry kv swap name/ana 7 --absent --wait-regions global
   skerry kv swap color green --delete
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
   return onSession<
-    CallFlags &
+    CallFlags<Regions> &
       MessageFlags &
       SchemaFlags &
       ExpiryFlags &
       BypassFlags & { if?: string; absent?: boolean; delete?: boolean }
   >(
     context,
-    withExpiry(command, 'never'),
+    withExpiry(withGlobal(command), 'never'),
     directWrite(async (session, flags, [key = '', ...given]) => {
       if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
         throw new CliError('use only one of --if, --absent and --delete');

@@ -1,13 +1,14 @@
+import type { RegionCount } from '@skerry/client';
 import { bypassProblem } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '@skerry/processes';
-import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
+import type { ReadOptions, Regions, WriteOptions } from '../cluster/call-options.ts';
 import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from './command.ts';
 import { expiryOptions, type ExpiryFlags } from './expiry-flags.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import type { ConnectionFlags } from './settings.ts';
 
-export type CallFlags = ConnectionFlags & DeadlineFlags;
+export type CallFlags<R extends Regions = RegionCount> = ConnectionFlags & DeadlineFlags<R>;
 
 /** `--local` and `--no-consistent` are synonyms. */
 export interface LocalFlags {
@@ -27,8 +28,8 @@ export interface BypassFlags {
   readonly bypass?: string;
 }
 
-export type ReadFlags = CallFlags & LocalFlags & { readonly views?: number };
-export type WriteFlags = CallFlags &
+export type ReadFlags<R extends Regions = RegionCount> = CallFlags<R> & LocalFlags & { readonly views?: number };
+export type WriteFlags<R extends Regions = RegionCount> = CallFlags<R> &
   LocalFlags &
   MessageFlags &
   SchemaFlags &
@@ -78,7 +79,11 @@ export function withLocal(command: Command, description: string): Command {
   );
 }
 
-export function isLocal({ local, consistent, waitRegions }: LocalFlags & Pick<DeadlineFlags, 'waitRegions'>): boolean {
+export function isLocal({
+  local,
+  consistent,
+  waitRegions,
+}: LocalFlags & Pick<DeadlineFlags<Regions>, 'waitRegions'>): boolean {
   const isGiven = local === true || consistent === false;
   if (isGiven && waitRegions !== undefined)
     throw new CliError(
@@ -94,7 +99,10 @@ export function withReadFlags(command: Command): Command {
   );
 }
 
-export function readOptions(flags: ReadFlags, { terminal }: Session): ReadOptions {
+export function readOptions<R extends Regions = RegionCount>(
+  flags: ReadFlags<R>,
+  { terminal }: Session,
+): ReadOptions<NoInfer<R>> {
   requireLocal(flags.views !== undefined, '--views', flags);
   return {
     ...callOptions(flags, terminal),
@@ -113,7 +121,10 @@ export function withWriteFlags(command: Command): Command {
   );
 }
 
-export function writeOptions(flags: WriteFlags, { terminal }: Session): WriteOptions {
+export function writeOptions<R extends Regions = RegionCount>(
+  flags: WriteFlags<R>,
+  { terminal }: Session,
+): WriteOptions<NoInfer<R>> {
   requireLocal(flags.copies !== undefined, '--copies', flags);
   return {
     ...callOptions(flags, terminal),

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseQuantity, timerMsMax } from '@skerry/base';
+import { assertPresent, parseQuantity, timerMsMax } from '@skerry/base';
 import type { RegionCount, Client } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
-import type { CallOptions } from '../cluster/call-options.ts';
+import type { CallOptions, Regions } from '../cluster/call-options.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
 import type { Credentials } from '../cluster/credentials.ts';
 import type { OutputFormat } from '../output/format.ts';
@@ -131,25 +131,40 @@ export function withWaitRegions(command: Command): Command {
     command.option(
       '--wait-regions <count>',
       'wait for this many regions: a number, majority (of the voting regions) or all',
-      parseRegionCount,
+      (text) => parseRegionCount(text),
     ),
   );
 }
 
-function parseRegionCount(text: string): RegionCount {
-  if (text === 'majority' || text === 'all') return text;
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It must be majority, all or a positive integer.');
+/** Lets the command's `--wait-regions` accept `global`. */
+export function withGlobal(command: Command): Command {
+  const option = assertPresent(
+    command.options.find(({ long }) => long === '--wait-regions'),
+    '--wait-regions',
+  );
+  option.description += '; global makes the call linearizable across all regions';
+  option.argParser((text: string) => (text === 'global' ? text : parseRegionCount(text, 'majority, all, global')));
+  return command;
 }
 
-export interface DeadlineFlags {
-  readonly waitRegions?: RegionCount;
+function parseRegionCount(text: string, names = 'majority, all'): RegionCount {
+  if (text === 'global') throw new InvalidArgumentError('Only kv get, kv set, kv del and kv swap can be global.');
+  if (text === 'majority' || text === 'all') return text;
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError(`It must be ${names} or a positive integer.`);
+}
+
+export interface DeadlineFlags<R extends Regions = RegionCount> {
+  readonly waitRegions?: R;
   readonly wait: boolean;
   readonly timeout?: number;
 }
 
 /** Call options for the deadline flags; the user's interrupt aborts the call. */
-export function callOptions(flags: DeadlineFlags, terminal: Terminal): CallOptions {
+export function callOptions<R extends Regions = RegionCount>(
+  flags: DeadlineFlags<R>,
+  terminal: Terminal,
+): CallOptions<NoInfer<R>> {
   const signal = terminal.interrupted;
   const regions = flags.waitRegions === undefined ? {} : { regions: flags.waitRegions };
   if (flags.timeout !== undefined) return { blocking: false, timeoutMs: flags.timeout, signal, ...regions };
@@ -166,7 +181,7 @@ export interface Session extends ClientSession {
 
 const connectAgainMs = 250;
 
-type TimedFlags = ConnectionFlags & Partial<DeadlineFlags>;
+type TimedFlags = ConnectionFlags & Partial<DeadlineFlags<Regions>>;
 type SessionBody<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
 
 /**
@@ -269,7 +284,7 @@ export async function runSession(
     onSearch,
     ...bound,
   });
-  const checkOrigin = originWarnings(db, terminal);
+  const checkOrigin = originWarnings(db, terminal, { isGlobal: flags.waitRegions === 'global' });
   try {
     return await body({ db, checkOrigin, terminal, output, home }, performance.now() - startedMs);
   } finally {

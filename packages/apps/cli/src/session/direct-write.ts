@@ -2,6 +2,7 @@ import { isRuleRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
+import type { Regions } from '../cluster/call-options.ts';
 import { readClusterClock } from '../cluster/cluster-clock.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { DeadlineFlags, Session } from './command.ts';
@@ -31,9 +32,9 @@ type Body<Flags> = (session: Session, flags: Flags, args: readonly string[]) => 
  * passed, and of the regions that get the change only later. Warnings go to standard error and change no exit code. The request for the
  * regions runs concurrently with the write.
  */
-export function directWrite<Flags extends Partial<DeadlineFlags> & ExpiryFlags & { readonly dryRun?: boolean }>(
-  body: Body<Flags>,
-): Body<Flags> {
+export function directWrite<
+  Flags extends Partial<DeadlineFlags<Regions>> & ExpiryFlags & { readonly dryRun?: boolean },
+>(body: Body<Flags>): Body<Flags> {
   return async (session, flags, args) => {
     const over = new AbortController();
     const startMs = performance.now();

@@ -3,7 +3,11 @@ import type { Terminal } from '../base/terminal.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
 
 /** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
-export function originWarnings(db: Client, terminal: Terminal): ClientSession['checkOrigin'] {
+export function originWarnings(
+  db: Client,
+  terminal: Terminal,
+  { isGlobal = false } = {},
+): ClientSession['checkOrigin'] {
   const printed = new Set<string>();
   const warn = (text: string): void => {
     if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);
@@ -11,7 +15,8 @@ export function originWarnings(db: Client, terminal: Terminal): ClientSession['c
   };
   return (response) => {
     const { region, behind } = response;
-    if (typeof region === 'string' && region !== db.home) warn(otherRegionText(db, region));
+    // A global call has the same result in every region.
+    if (!isGlobal && typeof region === 'string' && region !== db.home) warn(otherRegionText(db, region));
     if (behind === true) warn('the node or its region is behind, so this response may lack data; see skerry status');
     return response;
   };

@@ -1,3 +1,5 @@
+import { clientId } from '@skerry/base';
+import { globalTicketText } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import { describe, expect, test } from 'vitest';
 import { decide, type Decision } from './decide.ts';
@@ -34,6 +36,10 @@ const named: readonly (readonly [string, (key: string) => Operation])[] = [
   ['leaseGrant', (key) => ({ kind: 'leaseGrant', lease: 'l', ttlMs: 1, key })],
   ['watch', (key) => ({ kind: 'watch', key, prefix: false, cursor: null })],
   [
+    'resolving a global ticket',
+    (key) => ({ kind: 'resolve', ticket: globalTicketText({ key, client: clientId('a'.repeat(32)), sequence: 1 }) }),
+  ],
+  [
     "a transaction's comparison",
     (key) => ({ kind: 'txn', compares: [{ kind: 'value', key, equals: null }], then: [], otherwise: [] }),
   ],
@@ -55,6 +61,22 @@ describe('authorization of a named key', () => {
 
   test.each(named)('refuses %s with a system key, even with all rights', (_, make) => {
     expect(ask(make(`${accessPrefix}on`), allRights).kind).toBe('refuse');
+  });
+
+  test('needs write, and not read, to resolve a global ticket', () => {
+    const resolve = new Map(named).get('resolving a global ticket')!;
+    expect(ask(resolve('shared/x'), app)).toMatchObject({ kind: 'refuse', action: 'write' });
+    expect(ask(resolve('app/x'), writer)).toMatchObject({ kind: 'pass', responseFilter: filterOutcome });
+  });
+
+  test.each(['set', 'delete'])('needs read for a global %s with a precondition', (name) => {
+    const request = { operation: new Map(named).get(name)!('app/x'), timeoutMs: null, regions: 'global' } as const;
+    const conditional = { ...request, precondition: { relation: '=', version: null } } as const;
+    expect([decide(request, writer), decide(conditional, writer), decide(conditional, app)]).toMatchObject([
+      { kind: 'pass' },
+      { kind: 'refuse', action: 'read' },
+      { kind: 'pass' },
+    ]);
   });
 
   test('refuses a whole transaction if one of its steps is not allowed', () => {

@@ -1,17 +1,10 @@
 import { compareText } from '@skerry/base';
 import { parseRecordKey } from '@skerry/delivery-records';
-import {
-  bypassProblem,
-  filterList,
-  hasTypedSteps,
-  isTypedStep,
-  parseGlobalTicket,
-  withoutRuleFields,
-} from '@skerry/protocol';
+import { bypassProblem, filterList, hasTypedSteps, isTypedStep, withoutRuleFields } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
-import { namesRecord } from '../delivery/checks/record-access/delivery-records.ts';
+import { namesRecord, rightsOver } from '../delivery/checks/record-access/delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
-import { keysOf, keysWrittenBy } from '../callers/named-keys.ts';
+import { keysNamedBy, keysOf, keysWrittenBy } from '../callers/named-keys.ts';
 import { filterOutcome, filterTxn, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
 import {
@@ -185,8 +178,8 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
       return pass(request, filterOutcome);
     case 'resolve': {
       // Anyone can make up a global ticket, and resolving it stores an outcome in every region.
-      const key = parseGlobalTicket(operation.ticket)?.key;
-      return key === undefined || rights.may('write', key) ? pass(request, filterOutcome) : refuse('write', key);
+      const key = keysNamedBy(operation).find((one) => !rightsOver(one, rights).may('write', one));
+      return key === undefined ? pass(request, filterOutcome) : refuse('write', key);
     }
     case 'status':
     case 'regions':

@@ -1,4 +1,4 @@
-import { isReadStep, programAccesses } from '@skerry/protocol';
+import { isReadStep, parseGlobalTicket, programAccesses } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import type { KeyAction } from './rights.ts';
 
@@ -12,6 +12,10 @@ export function keysNamedBy(operation: Operation): readonly string[] {
     return [...new Set(programAccesses(operation.steps).map(({ interval }) => interval.key))];
   if (operation.kind === 'leases') return [];
   if (operation.kind === 'validate') return operation.entries.map(({ key }) => key);
+  if (operation.kind === 'resolve') {
+    const ticket = parseGlobalTicket(operation.ticket);
+    return ticket === null ? [] : [ticket.key];
+  }
   if ('key' in operation) return [operation.key];
   return 'prefix' in operation ? [operation.prefix] : [];
 }

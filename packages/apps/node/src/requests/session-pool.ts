@@ -123,6 +123,10 @@ export class SessionPool {
 }
 
 function newSession(runtime: NodeRuntime, clusterMs: number): Session {
-  const client = clientId(clusterMs.toString(16).padStart(12, '0') + runtime.randomHex(10));
-  return { client, nextSequence: 1, cancelAckTimer: undefined };
+  return { client: newClientId(runtime, clusterMs), nextSequence: 1, cancelAckTimer: undefined };
+}
+
+/** A session's ID begins with a cluster time, and the ID of a global write with a wall-clock time. */
+export function newClientId(runtime: NodeRuntime, startMs: number): ClientId {
+  return clientId(startMs.toString(16).padStart(12, '0') + runtime.randomHex(10));
 }

@@ -4,12 +4,17 @@ import {
   acknowledgement,
   bypassing,
   bypassProblem,
+  globalTicketOf,
+  globalTicketText,
+  globalWriteId,
+  notAGlobalCall,
   partitionOf,
   skippingSchemas,
   ticketText,
   type After,
   type Idempotency,
   type RegionCount,
+  type VersionCondition,
 } from '@skerry/protocol';
 import {
   type Answer,
@@ -25,6 +30,7 @@ import {
   countdown,
   callerKey,
   keysNamedBy,
+  newClientId,
   SessionPool,
   systemRuntime,
   type ClientLimits,
@@ -58,6 +64,8 @@ export interface WriteOptions {
   readonly idempotency?: Idempotency | undefined;
   /** The author of a write that runs with the node's own privileges. */
   readonly author?: string | null | undefined;
+  /** Only a global write can have one. Any other conditional write is a transaction. */
+  readonly precondition?: VersionCondition | undefined;
 }
 
 type KeyTarget = { readonly key: string } & (
@@ -86,7 +94,7 @@ export class HttpDispatcher {
   #isStopped = false;
   /** The session token of each HTTP request. It accumulates over all operations of that request. */
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
-  readonly #regions = new WeakMap<FastifyReply, RegionCount>();
+  readonly #regions = new WeakMap<FastifyReply, RegionCount | 'global'>();
   readonly #skipsSchemas = new WeakSet<FastifyReply>();
   readonly #bypasses = new WeakMap<FastifyReply, string>();
 
@@ -120,8 +128,15 @@ export class HttpDispatcher {
   }
 
   /** Reads the query of a route that also accepts `regions`, which, like `skipSchema` and `bypass`, applies to every call of the request. */
-  parameters(reply: FastifyReply, names: readonly (keyof Parameters)[]): Parameters {
+  parameters(reply: FastifyReply, names: readonly (keyof Parameters)[], { mayBeGlobal = false } = {}): Parameters {
     const parameters = readParameters(reply.request.url, [...names, 'regions']);
+    // The core would refuse these too, but only after the request's first calls, such as the grant of a lease.
+    if (parameters.regions === 'global' && !mayBeGlobal) throw new HttpError('BAD_REQUEST', notAGlobalCall);
+    if (parameters.regions === 'global' && (parameters.ttl ?? parameters.lease) !== undefined)
+      throw new HttpError(
+        'BAD_REQUEST',
+        'regions=global cannot be combined with ttl or lease, because a lease exists in only one region; use expiresIn',
+      );
     if (parameters.regions !== undefined) this.#regions.set(reply, parameters.regions);
     if (parameters.skipSchema === true) this.#skipsSchemas.add(reply);
     if (parameters.bypass !== undefined) {
@@ -186,22 +201,26 @@ export class HttpDispatcher {
   async write(
     reply: FastifyReply,
     given: WriteOperation,
-    { key, timeoutMs, idempotency, author }: WriteOptions,
+    { key, timeoutMs, idempotency, author, precondition }: WriteOptions,
   ): Promise<Answer> {
     const reason = this.#bypasses.get(reply);
     const exempt = reason === undefined ? given : bypassing(given, reason);
     const operation = this.#skipsSchemas.has(reply) ? skippingSchemas(exempt) : exempt;
     // A consistent set or delete neither shows nor depends on the current value.
-    const isBlind = (operation.kind === 'set' || operation.kind === 'delete') && operation.consistent;
+    const isBlind =
+      (operation.kind === 'set' || operation.kind === 'delete') && operation.consistent && precondition === undefined;
     const keys = operation.kind === 'txn' ? keysNamedBy(operation) : [key];
     const request = {
       operation,
       timeoutMs,
       ...(author != null && { author }),
+      ...(precondition && { precondition }),
       ...(operation.kind === 'leaseKeepAlive' && { needsTicket: true }),
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
-    let answer = await this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency });
+    let answer = await (this.#regions.get(reply) === 'global'
+      ? this.#writeGlobally(reply, request, { key, idempotency })
+      : this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency }));
     if (answer.kind === 'error' && isAdmitRefusal(answer.code) && idempotency !== undefined)
       answer = await this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#updateSessionToken(reply, { keys, answer });
@@ -215,13 +234,15 @@ export class HttpDispatcher {
     { key, timeoutMs, idempotency, operation }: WriteOptions & { idempotency: Idempotency; operation: WriteOperation },
   ): Promise<Answer> {
     // A quorum-less attempt can be pending on any node, and its retry must not wait for a quorum.
-    if (!('consistent' in operation) || operation.consistent) {
+    // A global write has no lookup, so its refusal has a ticket instead.
+    if (this.#regions.get(reply) !== 'global' && (!('consistent' in operation) || operation.consistent)) {
       const lookup = { key, timeoutMs, idempotency: { ...idempotency, mode: 'lookup' } } as const;
       const earlier = await this.write(reply, carrierTransaction(key), lookup);
       if ('outcome' in earlier && !earlier.timeout) return earlier.outcome === 'refused' ? refusal : earlier;
     }
     const detail = `${refusal.detail}; an earlier request with this Idempotency-Key may have been applied`;
-    throw new HttpError(refusal.code, detail, { definite: false, details: refusal.details });
+    const { code, details, ticket } = refusal;
+    throw new HttpError(code, detail, { definite: false, details, ...(ticket !== undefined && { ticket }) });
   }
 
   /**
@@ -231,6 +252,16 @@ export class HttpDispatcher {
   sessionPositions(reply: FastifyReply, key: string | null): { readonly after?: After } {
     const partitions = this.#token(reply).after(key === null ? null : partitionOf(key, this.#options.partitionCount));
     return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
+  }
+
+  /** A global write belongs to no session. Its ID takes the time of this node's clock. */
+  #writeGlobally(
+    reply: FastifyReply,
+    request: ClientRequest,
+    { key, idempotency }: Pick<WriteOptions, 'key' | 'idempotency'>,
+  ): Promise<Answer> {
+    const id = { ...globalWriteId(newClientId(systemRuntime, systemRuntime.wallMs()), false), idempotency };
+    return this.#ask(reply, { ...request, id }, { ticket: globalTicketText(globalTicketOf(key, id)) });
   }
 
   async #writeInSession(
@@ -282,7 +313,7 @@ export class HttpDispatcher {
   async #ask(
     reply: FastifyReply,
     request: ClientRequest,
-    write?: { ticket: string; onGone: () => void },
+    write?: { ticket: string; onGone?: () => void },
   ): Promise<Answer> {
     this.#options.countRequest(request.operation.kind);
     if (this.#isStopped) return stopping;
@@ -293,7 +324,7 @@ export class HttpDispatcher {
     const stop = (): void => end(write === undefined ? stopping : { ...stopping, ticket: write.ticket });
     const onDisconnect = (): void => {
       cancel();
-      write?.onGone();
+      write?.onGone?.();
       this.#pendingAborts.delete(stop);
     };
     this.#pendingAborts.add(stop);

@@ -13,6 +13,7 @@ import { bytesOf, isUtf8, readContentType, readWriteJson, requireNoBody } from '
 import { writeWithLease } from './lease-routes.ts';
 import { pathRest, readTimeoutOf, timeoutMsOf, type Parameters } from './parameters.ts';
 import {
+  conditionOf,
   satisfiesPrecondition,
   preconditionFailed,
   preconditionOf,
@@ -26,6 +27,7 @@ import { requireFresh, sendIfNotModified, sendWritten } from './replies.ts';
 const prefix = '/v1/kv/';
 const swapSuffix = '/swap';
 const expireSuffix = '/expire';
+const mayBeGlobal = { mayBeGlobal: true };
 
 export function addKeyRoutes(
   app: FastifyInstance,
@@ -51,15 +53,11 @@ export function addKeyRoutes(
 
 async function getKey(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const key = pathRest(request.url, prefix);
-  const parameters = dispatcher.parameters(reply, [
-    'consistent',
-    'blocking',
-    'timeout',
-    'r',
-    'raw',
-    'maxStalenessMs',
-    'revision',
-  ]);
+  const parameters = dispatcher.parameters(
+    reply,
+    ['consistent', 'blocking', 'timeout', 'r', 'raw', 'maxStalenessMs', 'revision'],
+    mayBeGlobal,
+  );
   const { revision } = parameters;
   const answer = await (revision === undefined
     ? dispatcher.readKey(reply, { kind: 'get', key }, parameters)
@@ -99,32 +97,29 @@ async function writeKey(
 ): Promise<unknown> {
   const { key } = write;
   const setParameters = write.kind === 'set' ? (['ttl', 'lease', ...expiryNames, 'skipSchema'] as const) : [];
-  const parameters = dispatcher.parameters(reply, [
-    'consistent',
-    'blocking',
-    'timeout',
-    'w',
-    'message',
-    'bypass',
-    ...setParameters,
-  ]);
+  const parameters = dispatcher.parameters(
+    reply,
+    ['consistent', 'blocking', 'timeout', 'w', 'message', 'bypass', ...setParameters],
+    mayBeGlobal,
+  );
   const { consistent = true, w } = parameters;
   const expiry = expiryOf(parameters);
   const compare = preconditionOf(reply.request, key);
-  if (compare === null) {
-    const answer = await writeWithLease(dispatcher, reply, {
-      key,
-      parameters,
-      operation: (attached) => ({ ...write, ...attached, ...expiry, consistent, ...(w === undefined ? {} : { w }) }),
-    });
-    return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
-  }
-  if (!consistent || w !== undefined)
+  if (compare !== null && (!consistent || w !== undefined))
     throw new HttpError(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
-  if (write.kind === 'delete') await requireSameContent(dispatcher, reply, { key, parameters });
+  if (compare !== null && write.kind === 'delete') await requireSameContent(dispatcher, reply, { key, parameters });
+  if (compare === null || parameters.regions === 'global') {
+    const answer = await writeWithLease(dispatcher, reply, {
+      key,
+      parameters,
+      precondition: conditionOf(compare),
+      operation: (attached) => ({ ...write, ...attached, ...expiry, consistent, ...(w === undefined ? {} : { w }) }),
+    });
+    return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
+  }
   // `If-Match: *` fails for an expired value. A delete still removes it, or a late extension would bring it back.
   const otherwise = write.kind === 'delete' && compare.relation === '>' ? [write] : [];
   const given = await writeWithLease(dispatcher, reply, {
@@ -197,16 +192,11 @@ async function expireKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: s
 
 async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: string): Promise<unknown> {
   const { request } = reply;
-  const parameters = dispatcher.parameters(reply, [
-    'blocking',
-    'timeout',
-    'ttl',
-    'lease',
-    ...expiryNames,
-    'message',
-    'skipSchema',
-    'bypass',
-  ]);
+  const parameters = dispatcher.parameters(
+    reply,
+    ['blocking', 'timeout', 'ttl', 'lease', ...expiryNames, 'message', 'skipSchema', 'bypass'],
+    mayBeGlobal,
+  );
   const body = readWriteJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);
@@ -214,7 +204,7 @@ async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: str
   if (newValue === null && 'expiry' in expiry)
     throw new HttpError('BAD_REQUEST', 'a swap that deletes the key cannot have expiresIn or expiresAt');
   const compare = preconditionOf(request, key);
-  if (compare !== null)
+  if (compare !== null && parameters.regions !== 'global')
     return sendWritten(
       reply,
       await swapIf(dispatcher, reply, { key, newValue, oldValue, compare, parameters }),
@@ -223,6 +213,7 @@ async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: str
   const answer = await writeWithLease(dispatcher, reply, {
     key,
     parameters,
+    precondition: conditionOf(compare),
     operation: (attached) => ({ kind: 'swap', key, newValue, oldValue, ...attached, ...expiry }),
   });
   return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);

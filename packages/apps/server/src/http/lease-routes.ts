@@ -99,9 +99,10 @@ export async function writeWithLease(
     readonly key: string;
     readonly parameters: Parameters;
     readonly operation: (attached: { readonly lease?: string }) => WriteOperation;
+    readonly precondition?: WriteOptions['precondition'];
   },
 ): Promise<Answer> {
-  const { key, parameters } = write;
+  const { key, parameters, precondition } = write;
   const { lease: handle, ttl: ttlMs, consistent = true, message } = parameters;
   const operation: typeof write.operation = (attached) => ({
     ...write.operation(attached),
@@ -115,7 +116,7 @@ export async function writeWithLease(
   const idempotency = dispatcher.idempotency(reply, key);
   if (ttlMs === undefined) {
     const attached = handle === undefined ? {} : { lease: leaseFor(dispatcher, key, handle) };
-    return dispatcher.write(reply, operation(attached), { key, timeoutMs, idempotency });
+    return dispatcher.write(reply, operation(attached), { key, timeoutMs, idempotency, precondition });
   }
   const leftMs = countdown(timeoutMs);
   for (let attempt = 0; attempt < ttlAttemptsMax; attempt++) {

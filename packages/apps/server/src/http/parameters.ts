@@ -28,8 +28,8 @@ const milliseconds = z
   .optional();
 const regionCount = z
   .string()
-  .regex(/^(majority|all|[1-9]\d{0,8})$/, 'must be majority, all or a positive integer')
-  .transform((text) => (text === 'majority' || text === 'all' ? text : Number(text)))
+  .regex(/^(majority|all|global|[1-9]\d{0,8})$/, 'must be majority, all, global or a positive integer')
+  .transform((text) => (/^\d/.test(text) ? Number(text) : text))
   .optional();
 const ttl = z
   .string()
@@ -98,7 +98,7 @@ export interface Parameters {
   readonly conflicts?: boolean | undefined;
   readonly r?: number | undefined;
   readonly w?: number | undefined;
-  readonly regions?: RegionCount | undefined;
+  readonly regions?: RegionCount | 'global' | undefined;
   readonly ttl?: number | undefined;
   readonly expiresIn?: Expiry | undefined;
   readonly expiresAt?: Expiry | undefined;

@@ -1,3 +1,4 @@
+import type { VersionCondition } from '@skerry/protocol';
 import type { Compare } from '@skerry/replica';
 import type { FastifyRequest } from 'fastify';
 import { readTags, versionOf } from './entity-tags.ts';
@@ -23,6 +24,11 @@ export function preconditionOf({ headers }: FastifyRequest, key: string): Versio
   if (tag === undefined || second !== undefined)
     throw new HttpError('BAD_REQUEST', 'If-Match must be one quoted version, or *');
   return { kind: 'version', key, relation: '=', version: versionOf(tag) };
+}
+
+/** The comparison as the precondition of a global write, which cannot be a transaction. */
+export function conditionOf(compare: VersionCompare | null): VersionCondition | undefined {
+  return compare === null ? undefined : { relation: compare.relation, version: compare.version };
 }
 
 /**

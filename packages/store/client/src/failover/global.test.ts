@@ -159,7 +159,7 @@ describe("regions: 'global' is refused before anything is sent", () => {
     // @ts-expect-error -- see above
     document: (db) => db.document('k').get(global),
     // @ts-expect-error -- see above
-    lease: (db) => db.lease(1_000, { key: 'k', ...global }),
+    lease: (db) => db.lease(1_000, { key: 'k', regions: 'global' }),
     // @ts-expect-error -- see above
     receipt: (db) => db.receipt('region-1:0:5f0c9a7be214-1').wait(global),
     // @ts-expect-error -- see above

@@ -1,0 +1,59 @@
+import { globalTicketOf, globalTicketText, notAGlobalCall, type WriteId } from '@skerry/protocol';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
+import { ticketAddress } from './problem.ts';
+
+let harness: HttpApiHarness;
+beforeEach(() => {
+  harness = new HttpApiHarness(() => ({
+    kind: 'key',
+    valid: true,
+    timeout: false,
+    value: null,
+    version: null,
+    outcome: 'applied',
+  }));
+});
+afterEach(() => harness.api.terminate());
+
+test("each global write has an ID of its own, with the time of the node's wall clock", async () => {
+  const startMs = Date.now();
+  await harness.call('PUT', '/v1/kv/k?regions=global', { body: 'v' });
+  await harness.call('DELETE', '/v1/kv/k?regions=global');
+  const id = { sequence: 1, answeredBelow: 1, retry: false };
+  expect(harness.requests).toMatchObject([0, 1].map(() => ({ id, regions: 'global' })));
+  const clients = harness.requests.map((request) => request.id?.client ?? '');
+  expect(new Set(clients).size).toBe(2);
+  for (const client of clients) expect(Number.parseInt(client.slice(0, 12), 16)).toBeGreaterThanOrEqual(startMs);
+});
+
+test('a global write that is open when the node stops gets a global ticket', async () => {
+  harness.reply = () => null;
+  const headers = { 'idempotency-key': 'once' };
+  const writing = harness.call('PUT', '/v1/kv/k?regions=global', { body: 'v', headers });
+  await vi.waitFor(() => expect(harness.requests).toHaveLength(1));
+  const stopping = harness.api.stop(0);
+  const id = harness.requests[0]?.id as WriteId;
+  expect(id.idempotency?.mode).toBe('write');
+  const ticket = ticketAddress(globalTicketText(globalTicketOf('k', id)));
+  expect((await writing).body).toMatchObject({ code: 'STOPPING', definite: false, ticket });
+  await stopping;
+});
+
+test.each([
+  ['GET', '/v1/kv?'],
+  ['DELETE', '/v1/kv?prefix=p&'],
+  ['POST', '/v1/kv/k/expire?expiresIn=1h&'],
+  ['POST', '/v1/txn?'],
+  ['POST', '/v1/counter/k?'],
+  ['GET', '/v1/map/k?'],
+  ['GET', '/v1/receipts/r?'],
+] as const)('%s %sregions=global is refused before its first call', async (method, path) => {
+  const { body } = await harness.call(method, `${path}regions=global`);
+  expect([body, harness.requests]).toMatchObject([{ code: 'BAD_REQUEST', detail: notAGlobalCall }, []]);
+});
+
+test('a global write with a ttl is refused before its lease is granted', async () => {
+  const { body } = await harness.call('PUT', '/v1/kv/k?regions=global&ttl=1m', { body: 'v' });
+  expect([body, harness.requests]).toMatchObject([{ detail: expect.stringContaining('use expiresIn') }, []]);
+});
