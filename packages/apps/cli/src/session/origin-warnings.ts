@@ -6,7 +6,7 @@ import type { ClientSession } from '../cluster/client-session.ts';
 export function originWarnings(
   db: Client,
   terminal: Terminal,
-  { isGlobal = false } = {},
+  { isGlobal = false }: { readonly isGlobal?: boolean } = {},
 ): ClientSession['checkOrigin'] {
   const printed = new Set<string>();
   const warn = (text: string): void => {

@@ -128,7 +128,11 @@ export class HttpDispatcher {
   }
 
   /** Reads the query of a route that also accepts `regions`, which, like `skipSchema` and `bypass`, applies to every call of the request. */
-  parameters(reply: FastifyReply, names: readonly (keyof Parameters)[], { mayBeGlobal = false } = {}): Parameters {
+  parameters(
+    reply: FastifyReply,
+    names: readonly (keyof Parameters)[],
+    { mayBeGlobal = false }: { readonly mayBeGlobal?: boolean } = {},
+  ): Parameters {
     const parameters = readParameters(reply.request.url, [...names, 'regions']);
     // The core would refuse these too, but only after the request's first calls, such as the grant of a lease.
     if (parameters.regions === 'global' && !mayBeGlobal) throw new HttpError('BAD_REQUEST', notAGlobalCall);
