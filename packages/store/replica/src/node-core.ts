@@ -6,6 +6,7 @@ import { RestoreWait } from './admin/restore-wait.ts';
 import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
 import { SplitPolicy } from './admin/split-policy.ts';
+import { GlobalCalls } from './global/global-calls.ts';
 import { CoreStatus } from './core-status.ts';
 import { GossipMembership } from './placement/gossip-membership.ts';
 import { Splits } from './placement/splits.ts';
@@ -80,6 +81,7 @@ export class NodeCore {
   readonly #splitPolicy: SplitPolicy;
   readonly #upgrade: Upgrade;
   readonly #voters: VotingRegions;
+  readonly #global: GlobalCalls;
   readonly #lives: RegionLives;
   readonly #historyGuard: HistoryGuard;
   readonly #restoreWait: RestoreWait;
@@ -137,6 +139,7 @@ export class NodeCore {
     this.#historyReads = new HistoryReads(nodeContext, this.#replicas, this.#readCache);
     this.#admin = new Admin(nodeContext, this.#replicas, this.#places);
     this.#voters = new VotingRegions(nodeContext, hosted);
+    this.#global = new GlobalCalls(nodeContext, this.#replicas, this.#voters);
     this.#lives = new RegionLives(nodeContext, this.#voters);
     const administered = { ...hosted, admin: this.#admin };
     this.#splitPolicy = new SplitPolicy(nodeContext, { ...administered, reports: this.#voters.freshReports });
@@ -188,6 +191,7 @@ export class NodeCore {
       regions: this.#regions,
       splitPolicy: this.#splitPolicy,
       voters: this.#voters,
+      global: this.#global,
       upgrade: this.#upgrade,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
       onSeen: (seen) => this.#regions.recordRemotePositions(seen),
@@ -228,6 +232,7 @@ export class NodeCore {
       onApplied: (replica, batch) => {
         this.#nodeContext.restored.onApplied(replica.id, replica.state.header);
         this.#transactions.onApplied(replica, batch);
+        this.#global.onApplied(replica, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && replica.id === 0) this.#regions.changed();
         if (replica.id === 0) {
@@ -265,7 +270,8 @@ export class NodeCore {
       },
       onConflict: (replica, peer, index) => this.#historyGuard.recordConflict(peer, replica.id, index),
       onServiceChanged: () => this.#onServiceChanged(),
-      onTopology: () => {
+      onTopology: (replica) => {
+        this.#global.onTopology(replica);
         this.#admin.topologyChanged();
         this.#host.regionState.time.onTopologyChanged();
       },
@@ -594,7 +600,7 @@ export class NodeCore {
    * interval, which is half a second if the node {@link isQuiet}.
    */
   idleTicks(): number {
-    if (this.#router.hasWork || this.#voters.openCount > 0) return 0;
+    if (this.#router.hasWork || this.#voters.openCount > 0 || this.#global.hasWork) return 0;
     const nodeContext = this.#nodeContext;
     if (nodeContext.storageStalled || (nodeContext.disks.isWriting && !this.isQuiet)) return 0;
     const untilStep = this.#hasBackgroundWork ? nodeContext.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
@@ -657,6 +663,7 @@ export class NodeCore {
     this.#regions.tick();
     this.#upgrade.tick();
     this.#voters.tick();
+    this.#global.tick();
     this.#lives.tick();
     this.#watches.tick();
     this.#readCache.tick();
@@ -714,6 +721,7 @@ export class NodeCore {
     return (
       this.#router.isBehind ||
       this.#voters.isBehind ||
+      this.#global.isBehind ||
       this.#lists.isBehind ||
       this.#historyReads.isBehind ||
       this.#watches.isBehind
@@ -728,6 +736,7 @@ export class NodeCore {
   flush(now: Now, hasTime: (slice: TimeSlice) => boolean = () => true): Effects | null {
     this.#nodeContext.beginFlush(now, hasTime);
     const { store, schedule } = this.#nodeContext;
+    this.#global.beginTurn();
     this.#voters.beginTurn();
     this.#router.flush();
     if (this.#quorumless.flush() && this.#nodeContext.slices.isSplit) this.#regions.applied();

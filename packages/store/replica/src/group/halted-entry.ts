@@ -76,6 +76,8 @@ function keysOf(command: Command, { partition, crossPartition }: StateMachine): 
     case 'promote':
     case 'exactDelete':
       return [command.write.key];
+    case 'globalEntry':
+      return command.entry.effects.map(({ key }) => key);
     case 'program':
       return programAccesses(command.steps).map(({ interval }) => interval.key);
     case 'txn':

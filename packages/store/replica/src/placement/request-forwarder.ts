@@ -10,6 +10,7 @@ import { fromClientForm, rankOf, toClientForm } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { changeTimedOut, markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { globalTimeoutAnswer } from '../writes/global-tickets.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
 import { afterOf, consistentKeysOf, isKeyRead, isQuorumlessWrite, isRegionWide, withRemainingTime } from './scope.ts';
@@ -370,6 +371,7 @@ function timeoutAnswer(
   [partition = 0 as PartitionId]: readonly PartitionId[],
 ): Answer {
   const { operation, id } = request;
+  if (request.regions === 'global') return globalTimeoutAnswer(request, false);
   if (isRegionWide(operation) && !['regions', 'voters', 'lockRegions'].includes(operation.kind)) return changeTimedOut;
   switch (operation.kind) {
     case 'get':

@@ -1,5 +1,5 @@
 import { partitionId, type PartitionId } from '@skerry/base';
-import type { After, ClientRequest } from '@skerry/api';
+import { parseGlobalTicket, type After, type ClientRequest } from '@skerry/api';
 import { parseLocalReceipt, parseLocalTicket } from '../state/public-ids.ts';
 import { singleKeysOf } from '../state/program/shape.ts';
 import { overlaps } from '../state/slice.ts';
@@ -99,6 +99,8 @@ export function scopeOf(
       return slice === undefined ? [] : slices.descendantsOf(slice.id).filter((id) => overlaps(slice, slices.of(id)));
     }
     case 'resolve': {
+      const key = parseGlobalTicket(operation.ticket)?.key;
+      if (key !== undefined) return [slices.partitionOf(key)];
       const ticket = parseLocalTicket(operation.ticket, region, slices.roots);
       return ticket === null ? [] : slices.descendantsOf(ticket.partition);
     }

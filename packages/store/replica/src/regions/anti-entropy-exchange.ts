@@ -2,7 +2,10 @@ import { assertPresent, compareText, type RegionId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, stampZero, valueStamp, type Digest, type Value } from '@skerry/crdt';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
+import type { Untraced } from '../state/global/global-state.ts';
+import { outcomeName } from '../state/global/outcomes.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { decodeAttributedValue } from '../state/values/attributes.ts';
@@ -27,6 +30,7 @@ export const interruptedAfterMs = 20_000;
 
 type Digests = Extract<LinkMessage, { kind: 'digests' }>;
 type ValuesPage = Extract<LinkMessage, { kind: 'values' }>;
+type OutcomesPage = Extract<LinkMessage, { kind: 'outcomes' }>;
 type PageValues = ValuesPage['values'];
 
 /** A planned comparison (see {@link Exchange}). `Comparisons` schedules them. */
@@ -92,6 +96,8 @@ export class Exchange {
   #buckets: ReadonlySet<number> | null = null;
   /** The other region's purges were fetched up to this key. Null if all were fetched, or none are needed. */
   #purgesAfter: string | null = null;
+  /** The same for the outcomes of global writes. */
+  #outcomesAfter: string | null = null;
   /** Keys were compared up to this key. Null if all were compared. */
   #after: string | null = '';
   /** The keys after `#after`, if they have arrived and were not compared yet. */
@@ -99,6 +105,8 @@ export class Exchange {
   /** The keys whose values must still be fetched. */
   #toFetch: string[] = [];
   #fetchCount = fetchCountStart;
+  /** From the latest page. A page that merges nothing may still lack a key that a global call has deleted since the digests. */
+  #untraced: Untraced | undefined;
   readonly #staleKeys: Set<string> = new Set();
   /** Commands that the leader's proposal queue has not accepted yet. */
   readonly #queued: QueuedCommand[] = [];
@@ -170,6 +178,8 @@ export class Exchange {
     if (this.#keysPage !== null && isSettled) this.#compareKeys(this.#keysPage, buckets);
     if (this.#keysPage !== null || !this.proposeQueued()) return;
     if (this.#purgesAfter !== null) return this.request.open({ kind: 'purgesAsk', exchange, after: this.#purgesAfter });
+    if (this.#outcomesAfter !== null)
+      return this.request.open({ kind: 'outcomesAsk', exchange, after: this.#outcomesAfter });
     if (this.#toFetch.length === 0 && this.#after !== null)
       return this.request.open({ kind: 'keysAsk', exchange, after: this.#after, buckets: [...buckets] });
     if (this.#toFetch.length === 0) {
@@ -192,6 +202,8 @@ export class Exchange {
         return this.#acceptDigests(message);
       case 'purges':
         return this.#acceptPurges(message);
+      case 'outcomes':
+        return this.#acceptOutcomes(message);
       case 'keys':
         return this.#acceptKeys(message);
       case 'values':
@@ -199,7 +211,13 @@ export class Exchange {
     }
   }
 
+  /** False until this partition is finalized too. The request is repeated meanwhile. */
+  get #knowsGlobalCalls(): boolean {
+    return isAtLeast(this.#replica.state.header.clusterVersion, 8);
+  }
+
   #acceptDigests(message: Digests): boolean {
+    if (message.global !== undefined && !this.#knowsGlobalCalls) return false;
     // Copy the digests, because they are a view into the received frame.
     this.#digests = { ...message, sums: message.sums.slice() };
     this.positions = positionMap(message.positions);
@@ -217,6 +235,11 @@ export class Exchange {
     this.#buckets = new Set(buckets);
     // Purges are fetched after the digests, so they include the purges of every log entry that the exchange skips.
     if (this.comparison === null) this.#purgesAfter = '';
+    // The same holds for outcomes, without which a holder in this region would evaluate a retry again.
+    const lacksCommits = digests.global?.records.some(
+      ({ era }) => header.context.prefixEndOf(era) < digests.context.lastOf(era),
+    );
+    if (this.comparison === null && !this.#options.isRemovalsOnly && lacksCommits === true) this.#outcomesAfter = '';
   }
 
   #acceptPurges({ after, purges }: Extract<LinkMessage, { kind: 'purges' }>): boolean {
@@ -229,16 +252,33 @@ export class Exchange {
     return true;
   }
 
+  #acceptOutcomes(page: OutcomesPage): boolean {
+    const { after, outcomes, horizon } = page;
+    const last = outcomes.at(-1);
+    const next = last === undefined ? null : outcomeName(last.key, last.name);
+    if (after !== this.#outcomesAfter || (next !== null && compareText(next, after) <= 0)) return false;
+    if (!this.#acceptPage(page)) return false;
+    this.#outcomesAfter = next;
+    const own = this.#replica.state.values.global.outcomes;
+    const missing = outcomes.filter(({ key, name, timeMs }) => own.find(key, name)?.timeMs !== timeMs);
+    // The other region may have dropped outcomes since its digests, so the page's horizon counts.
+    this.#queued.push({ bytes: commandBytes({ kind: 'adoptOutcomes', outcomes: missing, horizon }), values: null });
+    return true;
+  }
+
   /** Checks that the page continues the state that the digests describe, and discards the exchange otherwise. */
-  #acceptPage({ positions, fields }: KeysPage | ValuesPage): boolean {
+  #acceptPage({ positions, fields }: KeysPage | ValuesPage | OutcomesPage): boolean {
     const digests = this.#digests;
+    if (fields?.untraced !== undefined && !this.#knowsGlobalCalls) return false;
     // The other region was restored from a backup meanwhile, so its pages are older than its digests.
     if (digests === null || !covers(positionMap(positions), positionMap(digests.positions))) return this.#discard();
     // During an interruption, a restored region can also reach those positions again, with other writes. Only the leader
     // that sent the digests can rule that out.
     this.#isResumable = fields?.sentDigests === true;
-    if (this.#isInterrupted && !this.#isResumable) return this.#discard();
+    // Positions do not count the global commits that overtook a held-back entry, so another leader may lack those too.
+    if (!this.#isResumable && (this.#isInterrupted || digests.global !== undefined)) return this.#discard();
     this.#isInterrupted = false;
+    this.#untraced = fields?.untraced;
     // The other region may have evicted this one meanwhile, and collected tombstones that it had at the digests. The merge
     // removes a value that a page lacks only if `collected` covers it (I11).
     this.#digests = { ...digests, collected: stampMax(digests.collected, fields?.collected ?? stampZero) };
@@ -336,16 +376,20 @@ export class Exchange {
     const merged = values.map(({ key, value }) => ({ key, isPresent: value !== null }));
     const { context, takenAway, collected } = assertPresent(this.#digests, 'the digests that precede a page');
     const historyBytes = values.reduce((sum, { key }) => sum + this.#historyBytesOf(key), 0);
-    const bytes = commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });
+    const added = this.#untraced && { added: { untraced: this.#untraced } };
+    const page = { region, positions, context, takenAway, collected, values };
+    const bytes = commandBytes({ kind: 'joinValues', ...page, ...added });
     this.#queued.push({ bytes, historyBytes, values: merged });
   }
 
   /** The last command follows the merges in the Raft log, so a replica that applies it has applied them too. */
-  #complete({ positions: origins, context, takenAway, collected }: Digests): void {
+  #complete({ positions: origins, context, takenAway, collected, global }: Digests): void {
     if (this.#options.isRemovalsOnly) return void (this.outcome = 'completed');
+    const added = (global ?? this.#untraced) && { added: { global, untraced: this.#untraced } };
+    const adopted = { origins, context, takenAway, collected, ...added };
     const bytes = commandBytes(
       this.comparison === null
-        ? { kind: 'adopt', origins, context, takenAway, collected, legacyFloor: stampZero, replaces: false, out: [] }
+        ? { kind: 'adopt', ...adopted, legacyFloor: stampZero, replaces: false, out: [] }
         : { kind: 'compared', region: this.peer, index: this.comparison.index },
     );
     if (this.#options.propose({ bytes, values: null })) this.outcome = 'completed';

@@ -1,8 +1,11 @@
 import type { NodeContext } from '../turn/node-context.ts';
 import type { LinkMessage } from './link-message.ts';
 
-export type ExchangeRequest = Extract<LinkMessage, { kind: 'digestsAsk' | 'purgesAsk' | 'keysAsk' | 'valuesAsk' }>;
-export type ExchangeResponse = Extract<LinkMessage, { kind: 'digests' | 'purges' | 'keys' | 'values' }>;
+export type ExchangeRequest = Extract<
+  LinkMessage,
+  { kind: 'digestsAsk' | 'purgesAsk' | 'outcomesAsk' | 'keysAsk' | 'valuesAsk' }
+>;
+export type ExchangeResponse = Extract<LinkMessage, { kind: 'digests' | 'purges' | 'outcomes' | 'keys' | 'values' }>;
 
 /** A request that is lost repeatedly waits for up to this many times `linkRetryMs` before its next probe. */
 const backoffFactorMax = 4;

@@ -10,6 +10,8 @@ import { encodeAttributedValue } from '../state/values/attributes.ts';
 
 /** The number of purges in one page. */
 const purgeCountMax = 128;
+/** The outcomes of one page become one command, which must be quick to apply. */
+const outcomeBytesMax = 64 * 1_024;
 
 type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
 
@@ -60,12 +62,20 @@ export class AntiEntropyResponder {
           context: state.header.context.clone(),
           takenAway: state.header.takenAway.clone(),
           collected: state.header.collected,
+          ...(state.values.global.isUsed && { global: state.values.global.summary() }),
         });
         return;
       }
       case 'purgesAsk': {
         const purges = state.values.history.purges.listAfter(message.after).slice(0, purgeCountMax);
         return this.#send(from, { kind: 'purges', exchange, after: message.after, purges });
+      }
+      case 'outcomesAsk': {
+        const { after } = message;
+        const stored = state.values.global.outcomes;
+        const outcomes = stored.listAfter(after, outcomeBytesMax);
+        const page = { after, outcomes, horizon: stored.horizon, ...this.#pageHeader(from, exchange) };
+        return this.#send(from, { kind: 'outcomes', exchange, ...page });
       }
       case 'keysAsk': {
         const { after } = message;
@@ -114,7 +124,7 @@ export class AntiEntropyResponder {
     to: RegionId,
     exchange: number,
   ): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
-    const { header, regions } = this.#replica.state;
+    const { header, regions, values } = this.#replica.state;
     const positions = regions.list();
     if (!isAtLeast(header.clusterVersion, 4)) return { positions };
     const ahead = regions.positionsAhead();
@@ -123,6 +133,7 @@ export class AntiEntropyResponder {
       collected: header.collected,
       ...(ahead.size > 0 && { ahead }),
       ...(this.#exchanges.get(to) === exchange && { sentDigests: true }),
+      ...(values.global.isUsed && { untraced: values.global.untraced() }),
     };
     return { positions, fields };
   }

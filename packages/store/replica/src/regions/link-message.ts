@@ -11,6 +11,15 @@ import {
 } from '@skerry/base';
 import { stampZero, type CausalContext, type Digest, type Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
+import {
+  markLayout,
+  summaryLayout,
+  untracedLayout,
+  type GlobalSummary,
+  type Mark,
+  type Untraced,
+} from '../state/global/global-state.ts';
+import { decidedOutcomeLayout, horizonLayout, type DecidedOutcome, type Horizon } from '../state/global/messages.ts';
 import { purgedKeysLayout, type PurgedKey } from '../state/history/purged-key.ts';
 import { stageLayout } from '../state/legacy/records.ts';
 import {
@@ -56,9 +65,23 @@ export interface LogPosition {
   readonly received: number;
 }
 
-/** `write` and `transaction` wait for this region's own log, and `everything` waits for all logs that this region has applied. */
-const roundPurposes = ['read', 'write', 'transaction', 'everything'] as const;
+/**
+ * `write` and `transaction` wait for this region's own log, and `everything` waits for all logs that this region has applied.
+ * `exchange` is the exchange of global calls, and `globalRead` is also a `read`. These two need cluster version 0.8.
+ */
+const roundPurposes = ['read', 'write', 'transaction', 'everything', 'exchange', 'globalRead'] as const;
 export type RoundPurpose = (typeof roundPurposes)[number];
+
+/**
+ * What a state has, beyond its positions. Those do not prove it: a sole survivor has other entries at the same positions, and
+ * entries overtake a held-back one. It needs cluster version 0.8.
+ */
+export interface Proof {
+  readonly context?: CausalContext | undefined;
+  readonly mark?: Mark | undefined;
+  /** In a request: the region that has what the request waits for, and its positions. */
+  readonly source?: { readonly region: RegionId; readonly positions: readonly LogPosition[] } | undefined;
+}
 
 interface RoundFields {
   /** The node whose calls wait, and the number that it gave to the request. */
@@ -67,12 +90,15 @@ interface RoundFields {
   readonly purpose: RoundPurpose;
   /** The version of the sender's voter set. */
   readonly version: number;
+  readonly proof?: Proof | undefined;
 }
 
 /** The messages of `voters/`. */
 export type VoterMessage =
   | { readonly kind: 'voters'; readonly record: VoterRecord }
-  /** Requests a report as soon as the partition has reached `after`. */
+  /** A global call waits for the voter set to get an era. It needs cluster version 0.8. */
+  | { readonly kind: 'eraAsk' }
+  /** Requests a report as soon as the partition has reached `after`, and has what `proof` names. */
   | (RoundFields & { readonly kind: 'positionsAsk'; readonly after: readonly LogPosition[] })
   | (RoundFields & {
       readonly kind: 'positions';
@@ -160,6 +186,19 @@ export type LinkMessage =
       readonly takenAway: UnseenRemovals;
       /** The sender has collected no tombstone with a later timestamp. */
       readonly collected: Stamp;
+      /** Present once the partition knows of a global write. */
+      readonly global?: GlobalSummary | undefined;
+    }
+  /** An empty page of outcomes is the last. Both messages need cluster version 0.8. */
+  | { readonly kind: 'outcomesAsk'; readonly exchange: number; readonly after: string }
+  | {
+      readonly kind: 'outcomes';
+      readonly exchange: number;
+      readonly after: string;
+      readonly outcomes: readonly DecidedOutcome[];
+      readonly horizon: Horizon;
+      readonly positions: readonly OriginPosition[];
+      readonly fields?: PageFields;
     }
   /** An empty page of purges is the last. */
   | { readonly kind: 'purgesAsk'; readonly exchange: number; readonly after: string }
@@ -205,13 +244,15 @@ export interface PageFields {
   readonly collected?: Stamp;
   /** The leader that sends this page has also sent the digests of the exchange. */
   readonly sentDigests?: true;
+  /** Present once the partition knows of a global write. */
+  readonly untraced?: Untraced;
 }
 
 const exchange = count;
 const next = optional(text);
 const roundFields = { node, round: count, purpose: oneOf('purpose of a round', roundPurposes), version: count };
 const logPositions = list(record<LogPosition>({ origin: replica, region, applied: count, received: count }));
-const voterCodes = { first: 16, last: 18 } as const;
+const voterCodes = { first: 16, last: 19 } as const;
 
 /** A field that only 0.1 acted on. Later releases still expect its bytes, so it is written as a constant and skipped when read. */
 function reserved<T>(field: Field<T>, constant: T): Field<void> {
@@ -256,6 +297,14 @@ const pageFields = trailing(
     ahead: [2, positionsLayout],
     collected: [3, stamp],
     sentDigests: [4, flag],
+    untraced: [5, untracedLayout],
+  }),
+);
+const proof = trailing(
+  tagged<Proof>({
+    context: [1, context],
+    mark: [2, markLayout],
+    source: [3, record<NonNullable<Proof['source']>>({ region, positions: logPositions })],
   }),
 );
 const reservedStamp = reserved(stamp, stampZero);
@@ -291,6 +340,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       context,
       takenAway: followedBy(unseenRemovalsLayout, reservedStamp),
       collected: followedBy(stamp, reservedStamp, reserved(outLayout, [])),
+      global: trailing(summaryLayout),
     },
   ],
   keysAsk: [7, { exchange, after: text, buckets: list(count) }],
@@ -330,9 +380,12 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   entryPart: [36, { origin: replica, sequence: count, checksum: count, ...partFields }],
   pagePart: [37, { transfer: replica, attempt: count, ...partFields }],
   pageAck: [38, { transfer: replica, length: count, gapIn: optional(count) }],
+  outcomesAsk: [39, { exchange, after: text }],
+  outcomes: [40, { exchange, after: text, outcomes: list(decidedOutcomeLayout), horizon: horizonLayout, positions: positionListLayout, fields: pageFields }],
   voters: [voterCodes.first, { record: voterRecordLayout }],
-  positionsAsk: [17, { ...roundFields, after: logPositions }],
-  positions: [voterCodes.last, { ...roundFields, counts: bool, positions: logPositions }],
+  positionsAsk: [17, { ...roundFields, after: logPositions, proof }],
+  positions: [18, { ...roundFields, counts: bool, positions: logPositions, proof }],
+  eraAsk: [voterCodes.last, {}],
 });
 
 export function encodeLinkFrame(partition: PartitionId, message: LinkMessage): Uint8Array {
@@ -361,8 +414,8 @@ export function isVoterFrame(frame: Uint8Array): boolean {
   return frame[0] === version && code >= voterCodes.first && code <= voterCodes.last;
 }
 
-/** The codes of `digests`, `keys`, `values` and `purges`. */
-const pageCodes: ReadonlySet<number | undefined> = new Set([6, 8, 10, 31]);
+/** The codes of `digests`, `keys`, `values`, `purges` and `outcomes`. */
+const pageCodes: ReadonlySet<number | undefined> = new Set([6, 8, 10, 31, 40]);
 /** Those, and the codes of `entries`, `entryPart`, `pagePart` and `parcels`. */
 const dataCodes: ReadonlySet<number | undefined> = new Set([...pageCodes, 2, 36, 37, parcelsCode]);
 

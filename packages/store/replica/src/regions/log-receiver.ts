@@ -227,7 +227,8 @@ export class LogReceiver {
         const own = this.#slab.copy(entry);
         const decoded = decodeRegionEntry(own);
         const [keys, { fields }] = [regionEntryKeysToDecode(decoded), decoded];
-        readable.push({ entry: own, keys, hasFields: fields !== undefined, requires: fields?.requires });
+        const release = fields === undefined ? null : fields.global === undefined ? 4 : 8;
+        readable.push({ entry: own, keys, release, requires: fields?.requires });
       }
     } catch (error) {
       this.#countMalformed(error);
@@ -595,9 +596,9 @@ export class LogReceiver {
   }
 
   #isReady(queued: QueuedEntry | undefined): boolean {
-    if (queued?.hasFields !== true) return queued !== undefined;
+    if (queued?.release == null) return queued !== undefined;
     const { header, regions } = this.#replica.state;
-    if (!isAtLeast(header.clusterVersion, 4)) return false;
+    if (!isAtLeast(header.clusterVersion, queued.release)) return false;
     return [...(queued.requires ?? [])].every(([origin, sequence]) => regions.applied(origin) >= sequence);
   }
 

@@ -1,4 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
+import type { Release } from '../state/cluster-version.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import type { Reassembly } from './reassembly.ts';
 
@@ -7,8 +8,8 @@ export interface QueuedEntry {
   readonly entry: Uint8Array;
   /** The keys whose values must be decoded to apply the entry; see `DecodeBudget`. */
   readonly keys: readonly string[];
-  /** The entry waits until this partition has cluster version 0.4, because a replica of 0.3 could not apply it. */
-  readonly hasFields: boolean;
+  /** An entry with tagged fields waits until this partition has this cluster version, because an older replica could not apply it. */
+  readonly release: Release | null;
   /** The entry waits until this partition has applied other logs this far. */
   readonly requires: Positions | undefined;
 }

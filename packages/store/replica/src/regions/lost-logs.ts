@@ -87,7 +87,9 @@ export class LostLogs {
     const known = { header, region: regions.own };
     for (const [origin, { region }] of header.origins) {
       if (isRetired(header, origin)) continue;
-      if (isGone(origin, known)) this.#pullHeldBackEntries(origin, region);
+      // Calls can wait for a transaction of a region that is lost, and must not need an operator to evict it first.
+      const isDown = header.features.has(remoteTxnFeature) && region !== regions.own && !this.#heartbeats.isUp(region);
+      if (isDown || isGone(origin, known)) this.#pullHeldBackEntries(origin, region);
       if (isReplaced(origin, known) || isRemoved(header, region)) this.#discardIfStuck(origin);
     }
   }

@@ -36,6 +36,7 @@ import { LogPublisher } from './log-publisher.ts';
 import { LogRetirement } from './log-retirement.ts';
 import { RemovedRegions } from './removed-regions.ts';
 import { LogSender } from './log-sender.ts';
+import { UnreportedState } from './unreported-state.ts';
 import { linkNumberOf } from './link-number.ts';
 import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { idleBeatMs } from '../traffic/region-timing.ts';
@@ -61,6 +62,7 @@ export class RegionLinks {
   readonly outbound: Outbound;
   readonly payloads: PayloadComparison;
   readonly fullRegion: FullRegion;
+  readonly unreported: UnreportedState;
   readonly #replica: ReplicaContext;
   readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
@@ -120,6 +122,7 @@ export class RegionLinks {
     this.reports = new ReportCollector(replica);
     const { heartbeats, logReceiver, beats } = this;
     this.fullRegion = new FullRegion(replica, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
+    this.unreported = new UnreportedState(replica, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
     this.#retirement = new LogRetirement(replica, { heartbeats, logReceiver, copies: beats.copies });
     this.#removed = new RemovedRegions(replica, (region) => {
       this.#settledDirectories.delete(region);
@@ -268,6 +271,7 @@ export class RegionLinks {
         if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
         return;
       case 'purgesAsk':
+      case 'outcomesAsk':
       case 'keysAsk':
       case 'valuesAsk':
         // The response to a probe would overtake the rest of a page, which would then count as lost.
@@ -280,6 +284,7 @@ export class RegionLinks {
       case 'heartbeat':
       case 'back':
       case 'voters':
+      case 'eraAsk':
       case 'positionsAsk':
       case 'positions':
       case 'parcels':
@@ -287,6 +292,7 @@ export class RegionLinks {
         return;
       case 'digests':
       case 'purges':
+      case 'outcomes':
       case 'keys':
       case 'values':
         return this.antiEntropy.receive(from, message);

@@ -33,6 +33,8 @@ export class OpenRequest implements WriteWaiter {
   stage: 'regions' | 'wait' | 'serve' | 'forward' = 'serve';
   /** Null unless the client set `regions`. That option is then kept here and removed from `request`. */
   regionCall: RegionCall | null = null;
+  /** True while the request counts among those that wait for other regions. */
+  isParked = false;
   /** The wait stage timed out. */
   behind = false;
   readonly #table: RequestTable;

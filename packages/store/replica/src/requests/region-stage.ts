@@ -1,5 +1,12 @@
 import { assertPresent, type RegionId } from '@skerry/base';
-import { isReadStep, ticketText, type Answer, type ClientRequest } from '@skerry/api';
+import {
+  globalCallProblem,
+  isReadStep,
+  parseGlobalTicket,
+  ticketText,
+  type Answer,
+  type ClientRequest,
+} from '@skerry/api';
 import { consistentKeysOf } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
@@ -7,7 +14,7 @@ import { isAtLeast } from '../state/cluster-version.ts';
 import type { Effects } from '../core-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import { type Refusal } from '../validation/validate.ts';
+import { writeWithoutId, type Refusal } from '../validation/refusals.ts';
 import { isHiddenAnswer, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
 import { noVoterText, type VoterView } from '../voters/voter-view.ts';
@@ -38,10 +45,10 @@ const noneParked: Effects['parked'] = [];
 
 /**
  * Splits a request that waits for other regions into the `request` that the later stages serve and the `call` that this
- * stage keeps. Returns null for other requests.
+ * stage keeps. Returns null for other requests, and for a global call, which waits in the serve stage.
  */
 export function regionCallOf(given: ClientRequest): { request: SubRequest; call: RegionCall } | null {
-  if (given.regions === undefined && given.operation.kind !== 'replicated') return null;
+  if (given.regions === 'global' || (given.regions === undefined && given.operation.kind !== 'replicated')) return null;
   const { regions = 1, ...request } = given;
   const { operation } = request;
   const call = { operation, regions };
@@ -84,6 +91,19 @@ export class RegionStage {
       code: 'BAD_REQUEST',
       detail: `regions is ${regions}, but the cluster has only ${count} ${noun}; see skerry region ls`,
     };
+  }
+
+  refusalOfGlobal({ operation, id }: ClientRequest): Refusal | null {
+    const isResolve = operation.kind === 'resolve' && parseGlobalTicket(operation.ticket) !== null;
+    const problem = isResolve ? null : globalCallProblem(operation);
+    if (problem !== null) return { code: 'BAD_REQUEST', detail: problem };
+    if (!isResolve && operation.kind !== 'get' && id === undefined) return writeWithoutId;
+    return this.#parts.view.isWithoutVoters ? { code: 'BAD_REQUEST', detail: noVoterText } : null;
+  }
+
+  /** Frees the admission slot of a global call, which waits for other regions from its start. */
+  parkGlobal({ handle }: OpenRequest): void {
+    this.#parked.push({ handle, isServed: false });
   }
 
   /** Returns true if the request now waits for other regions, and proceeds later. */

@@ -1,5 +1,5 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
-import { isRenewal, type Answer, type ChangesOperation, type ClientRequest } from '@skerry/api';
+import { isRenewal, parseGlobalTicket, type Answer, type ChangesOperation, type ClientRequest } from '@skerry/api';
 import type { Replica } from '../replica.ts';
 import { DescendantRequests, isDescendantRequest } from '../placement/descendant-requests.ts';
 import { ForwardedChanges } from '../placement/forwarded-changes.ts';
@@ -150,7 +150,7 @@ export class RequestRouter {
       this.#nodeContext.clocks,
     );
     const split = regionCallOf(request);
-    const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
+    const open = new OpenRequest(this.#table, handle, split?.request ?? markedIfGlobal(request), null);
     open.regionCall = split?.call ?? null;
     if (this.#versionWait.mustWait(open)) this.#versionWait.hold(this.#park(open));
     else this.#start(open, isAdmitted);
@@ -171,22 +171,25 @@ export class RequestRouter {
 
   #start(open: OpenRequest, isAdmitted: boolean): void {
     const call = open.regionCall;
+    const isGlobal = open.request.regions === 'global';
     const refusal =
       refusalOf(open.request.operation, this.#nodeContext.options.limits) ??
-      refusalOfVersion(open.request.operation, this.#nodeContext.versions) ??
+      (isGlobal ? this.#regionStage.refusalOfGlobal(open.request) : null) ??
+      refusalOfVersion(open.request, this.#nodeContext.versions) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       refusalOfHalted(open, this.#nodeContext, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);
+    if (isGlobal) this.#regionStage.parkGlobal(open);
     if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
   }
 
   /** Requests that wait for other regions count separately, so that an unreachable region does not block local calls. */
-  #overloadRefusal({ regionCall }: OpenRequest): Refusal | null {
+  #overloadRefusal({ regionCall, request }: OpenRequest): Refusal | null {
     const { requestsOpenMax } = this.#nodeContext.options.limits;
     if (this.#open.size - this.#parkedCount >= requestsOpenMax)
       return { code: 'OVERLOADED', detail: 'node busy; retry or raise limits.requestsOpenMax' };
-    if (regionCall === null || this.#open.size < requestsOpenMax) return null;
+    if ((regionCall === null && request.regions !== 'global') || this.#open.size < requestsOpenMax) return null;
     return {
       code: 'OVERLOADED',
       detail: 'too many calls wait for other regions; retry or raise limits.requestsOpenMax',
@@ -213,7 +216,6 @@ export class RequestRouter {
     const parked = this.#successorOf(open);
     parked.stage = 'regions';
     this.#track(parked);
-    this.#parkedCount++;
     return parked;
   }
 
@@ -312,13 +314,15 @@ export class RequestRouter {
   }
 
   #close(open: OpenRequest): void {
-    if (open.open && open.stage === 'regions') this.#parkedCount--;
-    open.open = false;
+    if (open.isParked) this.#parkedCount--;
+    open.open = open.isParked = false;
     if (this.#open.delete(open.handle) && isRenewal(open.request.operation)) this.#renewalCount--;
   }
 
   #track(open: OpenRequest): void {
     if (isRenewal(open.request.operation) && !this.#open.has(open.handle)) this.#renewalCount++;
+    open.isParked = open.stage === 'regions' || open.request.regions === 'global';
+    if (open.isParked) this.#parkedCount++;
     this.#open.set(open.handle, open);
   }
 
@@ -445,4 +449,11 @@ export class RequestRouter {
       if (operation !== null) this.request(handle, { operation, timeoutMs: null }, true);
     this.#laggingWatches.waitAgain();
   }
+}
+
+/** The ticket of a global write makes its `resolve` a global call. */
+function markedIfGlobal(request: ClientRequest): ClientRequest {
+  const { operation } = request;
+  const isGlobal = operation.kind === 'resolve' && parseGlobalTicket(operation.ticket) !== null;
+  return isGlobal ? { ...request, regions: 'global' } : request;
 }

@@ -5,6 +5,7 @@ import type { Admin } from '../admin/admin.ts';
 import type { SplitPolicy } from '../admin/split-policy.ts';
 import { switchHistory } from '../admin/history-switch.ts';
 import type { RegionDirectory } from '../admin/region-directory.ts';
+import type { GlobalCalls } from '../global/global-calls.ts';
 import type { QuorumlessWrites } from '../offline/quorumless.ts';
 import type { Replica } from '../replica.ts';
 import { withOrder } from '../placement/descendant-requests.ts';
@@ -25,8 +26,9 @@ import type { KeyRecord } from '../state/values/key-record.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
+import { writeWithoutId, type Refusal } from '../validation/refusals.ts';
 import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
+import { outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimitDetail } from '../writes/limit-detail.ts';
@@ -62,6 +64,7 @@ export interface ServeParts {
   readonly splitPolicy: SplitPolicy;
   readonly upgrade: Upgrade;
   readonly voters: VotingRegions;
+  readonly global: GlobalCalls;
 }
 
 /** The serve stage: dispatches a request whose partitions are on this node to the component that executes it. */
@@ -97,7 +100,7 @@ export class ServeStage {
   }
 
   serve(open: OpenRequest, request: ClientRequest): void {
-    const refusal = this.#dispatch(open, request);
+    const refusal = request.regions === 'global' ? this.#serveGlobal(open, request) : this.#dispatch(open, request);
     if (refusal === null) this.#requestCount++;
     else this.refuse(open, refusal);
   }
@@ -171,6 +174,22 @@ export class ServeStage {
       default:
         return this.#administer(open, request);
     }
+  }
+
+  /** Limits apply only to a first attempt, because only the decision can tell whether an earlier one takes effect. */
+  #serveGlobal(open: OpenRequest, request: ClientRequest): Refusal | null {
+    const { operation, id } = request;
+    const replica = this.#replicaOf(open);
+    const ticket = operation.kind === 'resolve' || id?.retry !== false ? null : ticketOfRequest(request);
+    if (ticket !== null && replica.state.values.global.outcomes.find(ticket.key, outcomeNameOf(ticket)) === null) {
+      // Even a global delete needs space, because a full region cannot take part in deciding it.
+      const noSpace = spaceRefusalOf(replica, { needsSpace: true });
+      if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
+      const refusal = refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewResult();
+      if (refusal !== null) return refusal;
+    }
+    this.#parts.global.serve(replica, request, open.responder());
+    return null;
   }
 
   #administer(open: OpenRequest, request: ClientRequest): Refusal | null {
@@ -254,8 +273,7 @@ export class ServeStage {
 
   #write(open: OpenRequest, operation: WriteOperation, request: ClientRequest): Refusal | null {
     const { timeoutMs } = request;
-    if (request.id === undefined)
-      return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
+    if (request.id === undefined) return writeWithoutId;
     const first = this.#replica(0 as PartitionId);
     if (operation.kind === 'purge' && first.regionState.history.generation === 0) return historyDisabled;
     const unavailable = operation.kind === 'compact' ? refusalOfRevisions(first) : null;
@@ -306,12 +324,18 @@ export class ServeStage {
    * a retry would then be applied again. A `mark` is exempt, because it records writes that have already happened.
    */
   #refusalOfNewKey({ state, pending }: Replica, idempotency: Idempotency | undefined): Refusal | null {
-    if (idempotency === undefined) return null;
+    if (idempotency === undefined || idempotency.mode === 'mark') return null;
+    const refusal = this.#refusalOfNewResult();
+    if (refusal === null || state.idempotency.has(idempotency)) return null;
+    return pending.findByIdempotencyKey(idempotency) === null ? refusal : null;
+  }
+
+  #refusalOfNewResult(): Refusal | null {
     const { idempotencyBytesMax } = this.#nodeContext.options.limits;
-    const bytes = this.#parts.replicas.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);
-    if (bytes < idempotencyBytesMax || idempotency.mode === 'mark') return null;
-    if (state.idempotency.has(idempotency) || pending.findByIdempotencyKey(idempotency) !== null) return null;
-    const detail = `the stored results of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
+    let bytes = 0;
+    for (const { state } of this.#parts.replicas) bytes += state.idempotency.bytes + state.values.global.outcomes.bytes;
+    if (bytes < idempotencyBytesMax) return null;
+    const detail = `the stored results of global writes and of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
     return { code: 'OVERLOADED', detail };
   }
 

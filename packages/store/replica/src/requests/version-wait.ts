@@ -1,7 +1,6 @@
 import type { ClientId } from '@skerry/base';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import { featureOfVersion7 } from '../validation/upgrade-first.ts';
+import { missingFeatureOf } from '../validation/upgrade-first.ts';
 import type { OpenRequest } from './open-request.ts';
 
 const checkEveryMs = 10;
@@ -9,7 +8,7 @@ const checkEveryMs = 10;
 const waitMsMax = 5_000;
 
 /**
- * A new cluster serves clients a moment before its regions have agreed on their version. This class holds the writes that
+ * A new cluster serves clients a moment before its regions have agreed on their version. This class holds the calls that
  * need that version, and the later writes of their clients, which must not overtake them.
  */
 export class VersionWait {
@@ -22,11 +21,9 @@ export class VersionWait {
     this.#resume = resume;
   }
 
-  mustWait({ request: { id, operation } }: OpenRequest): boolean {
-    if (id === undefined) return false;
-    return (
-      (this.#held.size > 0 && this.#held.has(id.client)) || (this.#isStarting && featureOfVersion7(operation) !== null)
-    );
+  mustWait(open: OpenRequest): boolean {
+    const { id } = open.request;
+    return (id !== undefined && this.#held.size > 0 && this.#held.has(id.client)) || this.#awaitsVersion(open);
   }
 
   hold(open: OpenRequest): void {
@@ -38,15 +35,17 @@ export class VersionWait {
     const isOver = ({ sinceMs, request }: OpenRequest): boolean =>
       nodeContext.now.monoMs - sinceMs >= Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
     const check = (): void => {
-      if (this.#isStarting && !held.some(isOver)) return nodeContext.at(nodeContext.now.monoMs + checkEveryMs, check);
+      if (held.some(this.#awaitsVersion) && !held.some(isOver))
+        return nodeContext.at(nodeContext.now.monoMs + checkEveryMs, check);
       this.#held.delete(client);
       for (const one of held) if (one.open) this.#resume(one);
     };
     check();
   }
 
-  get #isStarting(): boolean {
+  readonly #awaitsVersion = ({ request }: OpenRequest): boolean => {
     const { versions } = this.#nodeContext;
-    return !isAtLeast(versions.cluster, 7) && versions.mayReach(7);
-  }
+    const feature = missingFeatureOf(request, versions);
+    return feature !== null && versions.mayReach(feature.release);
+  };
 }

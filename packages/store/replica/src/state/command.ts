@@ -5,6 +5,7 @@ import { antiEntropyCommands, type AntiEntropyCommand } from './commands/exchang
 import { exactDeleteCommands, type ExactDeleteCommand } from './commands/exact-delete.ts';
 import { expireCommands, type ExpireCommand } from './commands/expire.ts';
 import { finalizeCommands, type FinalizeCommand } from './commands/finalize.ts';
+import { globalCommands, type GlobalCommand } from './commands/global.ts';
 import { historyCommands, purgeCommands, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
 import { leaseCommands, type LeaseCommand } from './commands/leases.ts';
 import { lockRegionCommands, type LockRegionCommand } from './commands/lock-regions.ts';
@@ -53,6 +54,7 @@ type InternalCommand =
   | CrossPartitionCommand
   | HistoryCommand
   | FinalizeCommand
+  | GlobalCommand
   | SplitCommand;
 
 /**
@@ -84,6 +86,7 @@ const types: WriteDefinitions<ClientCommand> & ChangeDefinitions<InternalCommand
   ...lockRegionCommands,
   ...historyCommands,
   ...finalizeCommands,
+  ...globalCommands,
 };
 
 /** The registry entry of one kind of command. */
@@ -171,6 +174,11 @@ export function promotedDot(bytes: Uint8Array): Dot | null {
 /** True if an encoded command removes what has expired. */
 export function isExpiry(bytes: Uint8Array): boolean {
   return codeOf(bytes) === expireCommands.expire.code || codeOf(bytes) === expireCommands.expireLagging.code;
+}
+
+/** True if an encoded command writes a message of a global call to the region log. */
+export function isGlobalEntry(bytes: Uint8Array): boolean {
+  return codeOf(bytes) === globalCommands.globalEntry.code;
 }
 
 export function isRenewalKind(kind: Command['kind'] | undefined): boolean {

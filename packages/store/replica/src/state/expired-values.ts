@@ -1,5 +1,7 @@
 import { inInterval, isEmptyInterval, type KeyInterval } from '@skerry/api';
 import { deadlineOf, prepareExpiryDelete, valueType } from '@skerry/crdt';
+import { isExpiredGlobalWrite } from './global/global-state.ts';
+import type { GlobalRequest } from './global/messages.ts';
 import { hasHistory } from './history/history.ts';
 import { storageRangeOf } from './history/interval-reader.ts';
 import type { Machine } from './machine.ts';
@@ -40,11 +42,21 @@ export function deletableKeys({ values: { expiry } }: Machine, bounds: DeletionB
   return end < 0 ? keys : keys.slice(0, end);
 }
 
+/** A globally written value is deleted only by a decision (I37). The sweep requests that, and again after another retention. */
 export function deleteExpired(machine: Machine, bounds: DeletionBounds, limits: SweepLimits): void {
-  const visit = (key: string): void => deleteIfHidden(machine, key);
-  machine.values.expiry.recordTaken(
-    sweep(machine, deletableKeys(machine, bounds, limits.countMax), { ...limits, visit }),
-  );
+  const { values } = machine;
+  const requests: GlobalRequest[] = [];
+  const visit = (key: string): void => {
+    const record = values.global.isUsed ? values.read(key) : null;
+    if (record === null || !isExpiredGlobalWrite(values.global, record.value, bounds.passedMs))
+      return deleteIfHidden(machine, key);
+    requests.push({ kind: 'expire', key, timeMs: bounds.passedMs });
+    values.postponeDeletion(key, record);
+  };
+  values.expiry.recordTaken(sweep(machine, deletableKeys(machine, bounds, limits.countMax), { ...limits, visit }));
+  if (requests.length === 0) return;
+  values.global.apply({ kind: 'requests', requests });
+  values.own.attach({ kind: 'requests', requests });
 }
 
 export function deleteIfHidden({ values }: Machine, key: string): void {

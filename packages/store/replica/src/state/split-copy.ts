@@ -12,11 +12,11 @@ const stepRecordsMax = 256;
 const stepBytesMax = 256 * 1_024;
 
 /**
- * The kinds of records that both halves keep (see `store/keys.ts`): sessions, idempotency keys, leases, lock delays,
+ * The kinds of records that both halves keep (see `store/keys.ts`): sessions, idempotency keys, global calls, leases, lock delays,
  * receipts, region logs, the history and the records of deletes. The conflict ledger, feed, members and placement stay
  * with the half that keeps the partition ID.
  */
-const sharedRecordKinds: ReadonlySet<string> = new Set('HIJKLMNPYcrxzeytagvdw');
+const sharedRecordKinds: ReadonlySet<string> = new Set('GHIJKLMNPYcrxzeytagvdw');
 
 /**
  * The storage generation in which the new partition's state is built. Generation 0 has a partition's initial, empty

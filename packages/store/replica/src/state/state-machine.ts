@@ -26,6 +26,7 @@ import { sparedHidden } from './commands/hidden-values.ts';
 import { DuplicateWrites } from './promotion/duplicate-writes.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
 import { encodeChanges, type AppliedChange } from './values/feed.ts';
+import type { GlobalMessage } from './global/messages.ts';
 import { emptyHeader, keyFilterOf, type StateHeader } from './header.ts';
 import { HeaderWriter, readHeader } from './stored-header.ts';
 import { IdempotencyRecords } from './idempotency.ts';
@@ -57,6 +58,7 @@ export interface AppliedBatch extends Readonly<EntryOutcome> {
    * The number of operations from other regions whose timestamps are further in the future than the allowed clock skew.
    */
   readonly stampsAhead: number;
+  readonly globalMessages: readonly GlobalMessage[];
 }
 
 export interface StateOptions {
@@ -226,7 +228,8 @@ export class StateMachine implements Machine {
         index,
         changes.map(({ key }) => key),
       );
-    return { index, ...this.outcome, changes, conflicts, stampsAhead };
+    const globalMessages = this.values.global.takeApplied();
+    return { index, ...this.outcome, changes, conflicts, stampsAhead, globalMessages };
   }
 
   /**

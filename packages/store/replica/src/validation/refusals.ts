@@ -51,3 +51,8 @@ export function refusalOfLease(lease: string | null | undefined): Refusal | null
   if (lease === undefined || lease === null || /^[A-Za-z0-9._-]{1,64}$/.test(lease)) return null;
   return { code: 'BAD_REQUEST', detail: 'a lease ID must be 1 to 64 characters from A-Z a-z 0-9 . _ -' };
 }
+
+export const writeWithoutId: Refusal = {
+  code: 'BAD_REQUEST',
+  detail: 'a write must include a client ID and a sequence number',
+};

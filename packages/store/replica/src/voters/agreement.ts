@@ -1,4 +1,4 @@
-import { compareText, type RegionId } from '@skerry/base';
+import { compareText, type RegionId, type ReplicaId } from '@skerry/base';
 import type { Voter, VoterProposal, VoterRecord, VoterSet } from '../state/regions/voter-record.ts';
 
 /*
@@ -13,6 +13,8 @@ export interface AgreementView {
   readonly others: ReadonlyMap<RegionId, VoterRecord>;
   /** The voters that this region wants next, or null if it wants no change. */
   readonly wanted: readonly Voter[] | null;
+  /** The era that this region proposes if the set has none. */
+  readonly newEra?: ReplicaId | undefined;
   /** False while a ballot may still be making progress. */
   readonly mayBeginBallot: boolean;
 }
@@ -34,7 +36,8 @@ export function withVoter(voters: readonly Voter[], region: RegionId, voter: Vot
 /** Two sets of one version differ only after a forced change, or when a region was used alone. All regions then pick the same one. */
 export function compareSets(a: VoterSet, b: VoterSet): number {
   const order = a.version - b.version || a.voters.length - b.voters.length;
-  if (order !== 0 || a.voters.every((voter, index) => isSameVoter(voter, b.voters[index]))) return order;
+  if (order !== 0) return order;
+  if (a.voters.every((voter, index) => isSameVoter(voter, b.voters[index]))) return (a.era ?? 0) - (b.era ?? 0);
   const text = ({ voters }: VoterSet): string => voters.map((one) => `${one.region}/${one.incarnation}`).join();
   return compareText(text(a), text(b));
 }
@@ -92,7 +95,10 @@ export function nextRecord(own: VoterRecord, view: AgreementView): VoterRecord {
     ({ accepted }) =>
       accepted !== null && acceptors.filter((one) => one.accepted?.ballot === accepted.ballot).length >= quorum,
   )?.accepted;
-  if (chosen != null) return adopt(own, { version: own.set.version + 1, voters: chosen.voters });
+  if (chosen != null) {
+    const { ballot: _, ...next } = chosen;
+    return adopt(own, { version: own.set.version + 1, ...next });
+  }
   return answerBallots(own, acceptors) ?? propose(own, { acceptors, quorum }, view);
 }
 
@@ -125,15 +131,16 @@ function answerBallots(own: VoterRecord, acceptors: readonly VoterRecord[]): Vot
 function propose(
   own: VoterRecord,
   { acceptors, quorum }: { readonly acceptors: readonly VoterRecord[]; readonly quorum: number },
-  { region, wanted, mayBeginBallot }: AgreementView,
+  { region, wanted, newEra, mayBeginBallot }: AgreementView,
 ): VoterRecord {
   const { length } = own.set.voters;
   const index = own.set.voters.findIndex((voter) => voter.region === region);
   const ballot = own.promised;
   const promisers = acceptors.filter(({ promised }) => promised === ballot);
   if (ballot > 0 && ballot % length === index && own.accepted?.ballot !== ballot && promisers.length >= quorum) {
-    const voters = highestAccepted(promisers)?.voters ?? wanted;
-    if (voters !== null) return { ...own, accepted: { ballot, voters } };
+    const era = own.set.era ?? newEra;
+    const next = highestAccepted(promisers) ?? (wanted && { voters: wanted, ...(era !== undefined && { era }) });
+    if (next !== null) return { ...own, accepted: { ...next, ballot } };
   }
   if (wanted === null || !mayBeginBallot || acceptors.length < quorum) return own;
   return { ...own, promised: (Math.floor(ballot / length) + 1) * length + index };

@@ -3,7 +3,7 @@ import type { CatchUpWait, MissingRegions, RegionReports } from '../admin/region
 import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
-import { covers, positionsOf } from './position-reports.ts';
+import { covers, positionsOf } from './progress.ts';
 import type { PositionRounds } from './rounds.ts';
 import type { VoterView } from './voter-view.ts';
 

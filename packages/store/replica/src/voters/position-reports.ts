@@ -1,10 +1,12 @@
 import type { Replica } from '../replica.ts';
-import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
+import type { Proof, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { countsAsVoter, voterIn } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
+import { hasApplied, isExchange, positionsOf } from './progress.ts';
 import type { VoterView } from './voter-view.ts';
 
 type PositionsRequest = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
@@ -25,23 +27,6 @@ interface PositionReportsParts {
   readonly replicas: readonly Replica[];
   readonly view: VoterView;
   readonly messenger: VoterMessenger;
-}
-
-export function positionsOf({ state }: Replica): LogPosition[] {
-  return Array.from(state.header.origins, ([origin, { region, applied: received }]) => ({
-    origin,
-    region,
-    applied: state.regions.applied(origin),
-    received,
-  }));
-}
-
-/** True if `positions` has reached every position in `wanted`. */
-export function covers(positions: readonly LogPosition[], wanted: readonly LogPosition[]): boolean {
-  return wanted.every(({ origin, applied, received }) => {
-    const position = positions.find((one) => one.origin === origin);
-    return (position?.applied ?? 0) >= applied && (position?.received ?? 0) >= received;
-  });
 }
 
 /**
@@ -68,8 +53,10 @@ export class PositionReports {
     const replica = this.#replicaOf(ask);
     if (replica === null) return;
     replica.links.hurry();
-    if (this.#hasReached(replica, ask)) this.#report(replica, ask);
-    else if (this.#waiting.length < waitingMax)
+    if (this.#hasReached(replica, ask)) return this.#report(replica, ask);
+    const source = this.#sourceOf(ask);
+    if (source !== undefined) replica.links.unreported.pull(source);
+    if (this.#waiting.length < waitingMax)
       this.#waiting.push({ ask, untilMs: this.#nodeContext.now.monoMs + waitMsMax });
   }
 
@@ -79,14 +66,39 @@ export class PositionReports {
     for (const waiting of this.#waiting.splice(0)) {
       const replica = this.#replicaOf(waiting.ask);
       if (replica === null) continue;
-      if (this.#hasReached(replica, waiting.ask) || this.#nodeContext.now.monoMs >= waiting.untilMs)
-        this.#report(replica, waiting.ask);
+      if (this.#hasReached(replica, waiting.ask)) this.#report(replica, waiting.ask);
+      else if (this.#nodeContext.now.monoMs >= waiting.untilMs) this.#giveUp(replica, waiting.ask);
       else this.#waiting.push(waiting);
     }
   }
 
+  #giveUp(replica: Replica, ask: PositionsRequest): void {
+    const { after: positions, proof } = ask.message;
+    const source = this.#sourceOf(ask);
+    if (source !== undefined && !hasApplied(replica, { positions, proof })) replica.links.unreported.compare(source);
+    this.#report(replica, ask);
+  }
+
+  /** The other region that has what the request waits for. */
+  #sourceOf({ message }: PositionsRequest): Proof['source'] {
+    const source = message.proof?.source;
+    return source?.region === this.#nodeContext.options.region ? undefined : source;
+  }
+
   #hasReached(replica: Replica, { message }: PositionsRequest): boolean {
-    return this.#parts.view.set.version >= message.version && covers(positionsOf(replica), message.after);
+    const { version, after: positions, proof } = message;
+    return this.#parts.view.set.version >= version && hasApplied(replica, { positions, proof });
+  }
+
+  /** A write of this region's current log needs no proof, because no other region can have other entries at its position. */
+  #proofOf({ state: { header, values } }: Replica, purpose: RoundPurpose): Proof | undefined {
+    if (purpose === 'write' || purpose === 'transaction' || !isAtLeast(header.clusterVersion, 8)) return undefined;
+    const { era } = this.#parts.view.set;
+    return {
+      context: purpose === 'exchange' ? undefined : header.context.clone(),
+      // A voter catches up by a read, which must bring it the promise and the proposal too.
+      mark: purpose === 'everything' || era === undefined ? undefined : values.global.markOf(era),
+    };
   }
 
   /**
@@ -110,13 +122,15 @@ export class PositionReports {
       const positions = positionsOf(replica).filter(
         ({ origin }) => !isRetired(replica.state.header, origin) || message.after.some((one) => one.origin === origin),
       );
-      const report = { kind: 'positions', node, round, purpose, counts, positions } as const;
+      const proof = this.#proofOf(replica, purpose);
+      const report = { kind: 'positions', node, round, purpose, counts, positions, proof } as const;
       const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });
       view.firstPartition.linearize({ serve, isOpen });
       this.isBehind = true;
     };
     // Applied positions are committed. Only a report that must include all earlier commits needs the partition's quorum.
-    const mustBeCurrent = message.purpose === 'read' ? from !== region : from === region;
+    const mustBeCurrent =
+      isExchange(message.purpose) || (message.purpose === 'read' ? from !== region : from === region);
     if (!mustBeCurrent) return run();
     // The caller of a transaction receives its response before all partitions have logged their parts, so wait for
     // those parts.

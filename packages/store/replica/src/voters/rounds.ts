@@ -1,21 +1,21 @@
 import type { PartitionId, RegionId } from '@skerry/base';
 import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
-import type { LogPosition, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
+import type { RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
 import { firstRequestNumber } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { compareSets } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
-import { covers, positionsOf } from './position-reports.ts';
+import { hasApplied, hasReached, isExchange, positionsOf, type Progress } from './progress.ts';
 import { isMet, type Quorum } from './quorums.ts';
 import type { VoterView } from './voter-view.ts';
 
 /** A wait for other regions. */
 export interface RegionWait {
   readonly kind: RoundPurpose;
-  /** The keys whose partitions are involved, or null for all partitions. */
-  readonly keys: readonly string[] | null;
+  /** The keys whose partitions are involved, or null for all partitions. An exchange names one partition that this node hosts. */
+  readonly keys: readonly string[] | PartitionId | null;
   /** The regions that must confirm. The result changes with the voters and the region list. */
   readonly quorum: () => Quorum;
   readonly isOpen: () => boolean;
@@ -27,10 +27,10 @@ interface Round {
   /** The number of the first position request that was sent after the waits began, or Infinity until it is sent. */
   number: number;
   readonly waits: Set<RegionWait>;
-  /** For writes: the positions that other regions must reach. They are null until this region has reported them. */
-  target: readonly LogPosition[] | null;
-  /** For reads: the positions that other regions reported, until this region has applied them. */
-  readonly reported: Map<RegionId, readonly LogPosition[]>;
+  /** For writes and exchanges: what other regions must reach. It is null until this region has reported it. */
+  target: Progress | null;
+  /** For reads and exchanges: what this region must reach because of each report, until it has. */
+  readonly reported: Map<RegionId, Progress>;
   readonly confirmed: Set<RegionId>;
   hasOwnReport: boolean;
 }
@@ -52,6 +52,8 @@ interface RoundGroup {
   mustAskOthers: boolean;
   retriedMs: number;
 }
+
+type Report = Extract<VoterMessage, { kind: 'positions' }>;
 
 interface RoundsParts {
   readonly replicas: readonly Replica[];
@@ -97,7 +99,13 @@ export class PositionRounds {
   begin(wait: RegionWait): void {
     const { slices } = this.#nodeContext;
     if (this.#nextNumber === 0) this.#nextNumber = firstRequestNumber(this.#nodeContext);
-    const partitions = wait.keys === null ? slices.all() : new Set(wait.keys.map((key) => slices.partitionOf(key)));
+    const { keys } = wait;
+    const partitions =
+      typeof keys === 'number'
+        ? [keys]
+        : keys === null
+          ? slices.all()
+          : new Set(keys.map((key) => slices.partitionOf(key)));
     const rounds = Array.from(partitions, (partition) => this.#nextRound(partition, wait.kind));
     for (const round of rounds) round.waits.add(wait);
     this.#waits.set(wait, rounds);
@@ -116,28 +124,29 @@ export class PositionRounds {
     return wait.quorum().regions.filter((region) => rounds?.every(({ confirmed }) => confirmed.has(region)));
   }
 
-  receive({ from, slice, message }: Delivery<Extract<VoterMessage, { kind: 'positions' }>>): void {
+  receive({ from, slice, message }: Delivery<Report>): void {
     this.#restartIfChanged();
     const group = this.#groups.get(`${slice} ${message.purpose}`);
     if (group === undefined || message.round < group.firstNumber || message.round >= this.#nextNumber) return;
     // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
-    const isOwn = from === this.#nodeContext.options.region;
+    // An exchange treats this region like any other.
+    const isOwn = from === this.#nodeContext.options.region && !isExchange(group.purpose);
     // `counts` means that the sender is not a voter that must still catch up. It confirms a write by reaching `target`,
-    // and a read by reporting positions that this region then applies.
+    // a read by reporting a state that this region then reaches, and an exchange by both.
     for (const round of group.rounds) {
       const isFresh = message.round >= round.number;
       if (isOwn) {
         if (isFresh) this.#onOwnReport(group, round, message);
-      } else if (!message.counts || round.confirmed.has(from)) continue;
-      else if (group.purpose !== 'read') {
-        if (round.target !== null && covers(message.positions, round.target)) this.#confirm(round, from);
-      } else if (isFresh && !round.reported.has(from)) {
-        round.reported.set(from, message.positions);
+      } else if (!message.counts || round.confirmed.has(from) || round.reported.has(from)) continue;
+      else if (group.purpose !== 'read' && (round.target === null || !hasReached(message, round.target))) continue;
+      else if (group.purpose !== 'read' && !isExchange(group.purpose)) this.#confirm(round, from);
+      else if (isFresh) {
+        round.reported.set(from, requiredBy(from, message));
         if (this.#parts.places.isRemote(group.partition)) group.mustAskOwn = this.isBehind = true;
       }
     }
-    if (isOwn) this.#confirmApplied(group, message.positions);
+    if (isOwn) this.#confirmApplied(group, (wanted) => hasReached(message, wanted));
     else this.#confirmAppliedHere(group);
   }
 
@@ -188,7 +197,7 @@ export class PositionRounds {
     };
     this.#groups.set(name, group);
     group.mustAskOwn = true;
-    group.mustAskOthers ||= purpose === 'read';
+    group.mustAskOthers ||= purpose === 'read' || isExchange(purpose);
     const last = group.rounds.at(-1);
     if (last?.number === Infinity) return last;
     const round: Round = {
@@ -227,26 +236,39 @@ export class PositionRounds {
     const ask = { kind: 'positionsAsk', node, round: this.#nextNumber++, purpose, version } as const;
     const rounds = group.rounds.filter(({ waits }) => waits.size > 0);
     for (const round of rounds) round.number = Math.min(round.number, ask.round);
+    const send = (to: RegionId, { positions, proof }: Progress): void =>
+      messenger.send(to, slice, { ...ask, after: positions, proof });
+    if (isExchange(purpose)) for (const round of rounds) round.target ??= this.#exchangeTarget(group);
     if (mustAskOwn) {
-      if (rounds.some(({ hasOwnReport }) => !hasOwnReport)) messenger.send(own, slice, { ...ask, after: [] });
+      if (!isExchange(purpose) && rounds.some(({ hasOwnReport }) => !hasOwnReport)) send(own, nothing);
       const reported = rounds.findLast((round) => round.reported.size > 0)?.reported.values() ?? [];
-      for (const after of reported) messenger.send(own, slice, { ...ask, after });
+      for (const wanted of reported) send(own, wanted);
     }
     for (const region of mustAskOthers ? regionsToAsk(rounds) : []) {
       const round = rounds.findLast(
         ({ confirmed, reported, target }) =>
-          !confirmed.has(region) && (purpose === 'read' ? !reported.has(region) : target !== null),
+          !confirmed.has(region) && !reported.has(region) && (purpose === 'read' || target !== null),
       );
-      if (region === own || round === undefined) continue;
-      this.#requestCount++;
-      messenger.send(region, slice, { ...ask, after: round.target ?? [] });
+      if (round === undefined || (region === own && !isExchange(purpose))) continue;
+      if (region !== own) this.#requestCount++;
+      send(region, round.target ?? nothing);
     }
   }
 
-  #onOwnReport(group: RoundGroup, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
+  /** An exchange sends this node's own mark, so it needs no report of this region first. */
+  #exchangeTarget({ partition }: RoundGroup): Progress | null {
+    const replica = this.#parts.replicas[partition];
+    const { era } = this.#parts.view.set;
+    if (replica === undefined || era === undefined) return null;
+    const source = { region: this.#nodeContext.options.region, positions: positionsOf(replica) };
+    return { positions: [], proof: { mark: replica.state.values.global.markOf(era), source } };
+  }
+
+  #onOwnReport(group: RoundGroup, round: Round, report: Report): void {
     const { region } = this.#nodeContext.options;
     if (group.purpose !== 'read' && round.target === null) {
-      round.target = report.positions.filter((one) => group.purpose === 'everything' || one.region === region);
+      const positions = report.positions.filter((one) => group.purpose === 'everything' || one.region === region);
+      round.target = { positions, proof: report.proof && { ...report.proof, source: { region, positions } } };
       group.mustAskOthers = this.isBehind = true;
     }
     round.hasOwnReport ||= report.counts;
@@ -257,20 +279,17 @@ export class PositionRounds {
   #confirmAppliedHere(group: RoundGroup): void {
     const replica = this.#parts.replicas[group.partition];
     if (replica === undefined || this.#parts.places.isRemote(group.partition)) return;
-    if (group.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(group, positionsOf(replica));
+    this.#confirmApplied(group, (wanted) => hasApplied(replica, wanted));
   }
 
   /**
    * Checks each region's report separately, because a region may be permanently lost together with entries that it has
    * just reported.
    */
-  #confirmApplied(group: RoundGroup, applied: readonly LogPosition[]): void {
+  #confirmApplied(group: RoundGroup, isApplied: (wanted: Progress) => boolean): void {
     for (const round of group.rounds) {
-      for (const [region, positions] of round.reported) {
-        // A read needs only applied entries: a transaction that the other region still holds back has not been
-        // acknowledged.
-        const wanted = positions.map((one) => ({ ...one, received: 0 }));
-        if (!covers(applied, wanted)) continue;
+      for (const [region, wanted] of round.reported) {
+        if (!isApplied(wanted)) continue;
         round.reported.delete(region);
         this.#confirm(round, region);
       }
@@ -296,6 +315,19 @@ export class PositionRounds {
     for (const round of this.#waits.get(wait) ?? []) round.waits.delete(wait);
     this.#waits.delete(wait);
   }
+}
+
+const nothing: Progress = { positions: [] };
+
+/**
+ * A read needs only applied entries: a transaction that the other region still holds back has not been acknowledged. An exchange
+ * needs only the mark.
+ */
+function requiredBy(region: RegionId, { purpose, positions, proof }: Report): Progress {
+  return {
+    positions: purpose === 'exchange' ? [] : positions.map((one) => ({ ...one, received: 0 })),
+    proof: proof && { ...proof, source: { region, positions } },
+  };
 }
 
 /** Non-voters get requests only while a wait includes them, so a majority call costs the same in a cluster of any size. */

@@ -1,5 +1,6 @@
-import { equalBytes, partitionId, type RegionId } from '@skerry/base';
+import { equalBytes, partitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { stampZero } from '@skerry/crdt';
+import { randomWriter } from '../node-records/restored.ts';
 import { noVoterRecord, voterRecordLayout, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
@@ -35,6 +36,8 @@ interface LeaderState {
   catchUp: { readonly set: VoterSet; doneMs: number | null } | null;
   /** A voter set that a node of this region requests without a ballot: a forced set, or a set of only this region. */
   imposed: VoterSet | null;
+  /** The era that this leader proposes, because a global call waits for the set to get one. */
+  newEra: ReplicaId | undefined;
   /** An unknown region that remembers an earlier incarnation of this one. */
   rememberedBy: RegionId | null;
   /** The last step left nothing to do. The next one is due at `untilMs`, or once partition 0 has applied more than `applied`. */
@@ -62,6 +65,18 @@ export class VoterChanges {
     if (this.#leader !== null) this.#leader.imposed = set;
   }
 
+  requestEra(): void {
+    const { view } = this.#parts;
+    const leader = this.#leader;
+    if (leader === null || view.set.era !== undefined || !this.#knowsEras) return;
+    leader.newEra ??= randomWriter(this.#nodeContext.options.random);
+    leader.idle = null;
+  }
+
+  get #knowsEras(): boolean {
+    return isAtLeast(this.#parts.view.firstPartition.state.header.clusterVersion, 8);
+  }
+
   rejoin(region: RegionId): void {
     if (this.#leader !== null) this.#leader.rememberedBy = region;
   }
@@ -78,7 +93,10 @@ export class VoterChanges {
     if (leader.proposed !== null && !equalBytes(leader.proposed, encoded(voterRecordLayout, view.stored))) return;
     leader.proposed = null;
     if (this.#proposeRejoin(leader)) return;
+    if (view.set.era !== undefined) leader.newEra = undefined;
     const next = this.#nextRecord(view.own, leader);
+    // Another region has reached cluster version 0.8 a moment earlier.
+    if ((next.set.era ?? next.accepted?.era) !== undefined && !this.#knowsEras) return;
     // An incarnation must be durable before other regions learn of it. Until the first proposal, the log's origin
     // records it.
     const isBlank = next.set.version === 0 && next.accepted === null;
@@ -98,9 +116,15 @@ export class VoterChanges {
     const { view } = this.#parts;
     const { now, options } = this.#nodeContext;
     const isVoter = voterIn(own.set, options.region) !== undefined;
-    if (isVoter && (own.aged < own.set.version || view.wantedVoters() !== null)) return;
+    if (isVoter && (own.aged < own.set.version || this.#wantedVoters(leader) !== null)) return;
     const sinceMs = view.otherRegions.length === 0 ? now.monoMs : leader.sentMs;
     leader.idle = { applied: view.firstPartition.state.applied, untilMs: sinceMs + options.timing.linkRetryMs };
+  }
+
+  /** A set gets its era by a ballot for the same voters. */
+  #wantedVoters({ newEra }: LeaderState): VoterSet['voters'] | null {
+    const { view } = this.#parts;
+    return view.wantedVoters() ?? (newEra === undefined ? null : view.set.voters);
   }
 
   /** Returns true while roles wait for their commit. No step may act on the outdated ones. */
@@ -156,6 +180,7 @@ export class VoterChanges {
         ballotMs: -Infinity,
         catchUp: null,
         imposed: null,
+        newEra: undefined,
         rememberedBy: null,
         idle: null,
         rolesProposed: null,
@@ -173,7 +198,8 @@ export class VoterChanges {
     const retryMs = Math.max(options.timing.linkRetryMs, ...own.set.voters.map((one) => liveness.retryMs(one.region)));
     const ballotTimeoutMs = retryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
     const mayBeginBallot = now.monoMs - leader.ballotMs >= ballotTimeoutMs;
-    const next = nextRecord(own, { region, others: view.recentRecords(), wanted: view.wantedVoters(), mayBeginBallot });
+    const [others, wanted] = [view.recentRecords(), this.#wantedVoters(leader)];
+    const next = nextRecord(own, { region, others, wanted, newEra: leader.newEra, mayBeginBallot });
     if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leader);
     leader.ballotMs = next.set === own.set ? now.monoMs : -Infinity;
     return next;
@@ -181,7 +207,7 @@ export class VoterChanges {
 
   /**
    * Returns a set that needs no ballot, if one is due: the first set, a forced set, or the next set of a sole region
-   * that has lost its data.
+   * that has lost its data or needs an era.
    */
   #setWithoutBallot(own: VoterRecord, leader: LeaderState): VoterSet | null {
     const { view } = this.#parts;
@@ -202,7 +228,10 @@ export class VoterChanges {
       return founders !== null && view.dissenters(founders).length === 0 ? { version: 1, voters: founders } : null;
     }
     const self = voterIn(own.set, this.#nodeContext.options.region);
-    if (!isSoleRegion || voters.length > 1 || self === undefined || self.incarnation === own.incarnation) return null;
+    if (!isSoleRegion || voters.length > 1 || self === undefined) return null;
+    // The version stays, so that this set does not win over that of a cluster which the region joins later.
+    if (self.incarnation === own.incarnation)
+      return leader.newEra === undefined ? null : { ...own.set, era: leader.newEra };
     const successor = { ...self, incarnation: own.incarnation, since: version + 1, isRebuilt: true };
     return { version: version + 1, voters: [successor] };
   }

@@ -1,5 +1,6 @@
 import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { RegionCount, VotersAnswer } from '@skerry/api';
+import { randomWriter } from '../node-records/restored.ts';
 import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
@@ -234,7 +235,9 @@ export class VoterView {
       set.version,
       ...Array.from(this.recentRecords().values(), (record) => record.set.version),
     );
-    return { version: newest + 1, voters: this.#asFounders([...regions], set.voters) };
+    const forced = { version: newest + 1, voters: this.#asFounders([...regions], set.voters) };
+    // The new voters may lack decided calls, whose dots must not be used again.
+    return set.era === undefined ? forced : { ...forced, era: randomWriter(this.#nodeContext.options.random) };
   }
 
   status(): VotersAnswer {

@@ -35,6 +35,7 @@ export class VotingRegions {
   readonly #nodeContext: NodeContext;
   readonly #reports: PositionReports;
   readonly #changes: VoterChanges;
+  #eraRequestedMs = Number.NEGATIVE_INFINITY;
 
   constructor(nodeContext: NodeContext, { replicas, places }: VotingRegionsParts) {
     const view = new VoterView(nodeContext, replicas);
@@ -96,13 +97,27 @@ export class VotingRegions {
     if (!isRemoved(this.view.firstPartition.state.header, region)) this.#changes.rejoin(region);
   }
 
+  /** Asks the voters to give their set an era. Call it for as long as a global call waits for one. */
+  requestEra(): void {
+    const { now, options, slices } = this.#nodeContext;
+    if (now.monoMs - this.#eraRequestedMs < imposeEveryMs) return;
+    this.#eraRequestedMs = now.monoMs;
+    this.#foundIfAlone();
+    const { voters } = this.view.electorate;
+    for (const region of voters.length > 0 ? voters : [options.region])
+      this.messenger.send(region, slices.numberOf(partitionId(0)), { kind: 'eraAsk' });
+  }
+
   tick(): void {
     this.#changes.tick();
     this.rounds.tick();
     this.freshReports.tick();
-    if (this.rounds.openCount === 0 || this.view.set.version > 0 || this.view.otherRegions.length > 0) return;
-    // A sole region records itself as the only voter only once a call depends on that. Until then, it can still join
-    // any cluster.
+    if (this.rounds.openCount > 0) this.#foundIfAlone();
+  }
+
+  /** A sole region records itself as the only voter only once a call depends on that. Until then, it can still join any cluster. */
+  #foundIfAlone(): void {
+    if (this.view.set.version > 0 || this.view.otherRegions.length > 0) return;
     const voters = this.view.founders();
     if (voters !== null) this.#impose({ version: 1, voters });
   }
@@ -121,6 +136,7 @@ export class VotingRegions {
 
   #deliver({ from, slice, message }: Delivery): void {
     if (message.kind === 'positionsAsk') this.#reports.receive({ from, slice, message });
+    else if (message.kind === 'eraAsk') this.#changes.requestEra();
     else if (message.kind === 'positions') {
       this.rounds.receive({ from, slice, message });
       this.freshReports.receive({ from, slice, message });

@@ -21,6 +21,7 @@ import {
   commandHead,
   decodeCommand,
   isExpiry,
+  isGlobalEntry,
   isRenewalKind,
   promotedDot,
   type Command,
@@ -377,7 +378,7 @@ export class Proposals implements ProposalQueue {
     if (head !== null && this.#pendingIds.get(head.kind)?.get(head) === true) return true;
     if (head === null && needsSafeEviction(this.#replica, input.command)) this.proposeOwn({ kind: 'safeEviction' });
     const { reseeding, split, clusterVersion } = this.#replica.state.header;
-    if (head !== null && this.isLogRestored) return false;
+    if ((head !== null || isGlobalEntry(input.command)) && this.isLogRestored) return false;
     // Reseeding blocks writes, except for transaction steps while a split closes: reseeding waits for the split, and
     // the split for them.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;

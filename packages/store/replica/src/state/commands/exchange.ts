@@ -1,4 +1,5 @@
 import type { RegionId } from '@skerry/base';
+import { summaryLayout, untracedLayout, type GlobalSummary, type Untraced } from '../global/global-state.ts';
 import type { ChangeDefinitions } from '../machine.ts';
 import { bool, bytes, context, count, list, optional, record, region, stamp, text } from '../record.ts';
 import type { AdoptedState, JoinedValues } from '../regions/region-changes.ts';
@@ -7,12 +8,22 @@ import { outLayout, positionsLayout } from '../regions/region-record.ts';
 import { endComparison } from '../regions/uncompared.ts';
 import { unseenRemovalsLayout } from '../values/unseen-removals.ts';
 import { join } from '../values/exchanged.ts';
+import { tagged } from '../tagged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
+
+/** The other region's state of global calls. These fields need cluster version 0.8. */
+interface GlobalFields {
+  readonly untraced?: Untraced | undefined;
+  /** Only an adoption has this one. */
+  readonly global?: GlobalSummary | undefined;
+}
+
+const globalFields = tagged<GlobalFields>({ untraced: [1, untracedLayout], global: [2, summaryLayout] });
 
 /** The commands that apply the results of anti-entropy with another region. */
 export type AntiEntropyCommand =
-  | ({ readonly kind: 'joinValues' } & JoinedValues)
-  | ({ readonly kind: 'adopt' } & AdoptedState)
+  | ({ readonly kind: 'joinValues'; readonly added?: GlobalFields } & JoinedValues)
+  | ({ readonly kind: 'adopt'; readonly added?: GlobalFields } & AdoptedState)
   /** Marks as done the comparison with `region` that was requested at the Raft index `index`. */
   | { readonly kind: 'compared'; readonly region: RegionId; readonly index: number }
   /** Clears `StateHeader.ahead`, unless another merge has followed the one at `index`. */
@@ -31,7 +42,11 @@ export const antiEntropyCommands: ChangeDefinitions<AntiEntropyCommand> = {
       collected: stamp,
       values: optionalValuesLayout,
     },
-    apply: join,
+    added: globalFields,
+    apply(machine, page) {
+      if (page.added?.untraced !== undefined) machine.values.global.mergeUntraced(page.added.untraced);
+      join(machine, page);
+    },
   },
   adopt: {
     code: 19,
@@ -44,9 +59,13 @@ export const antiEntropyCommands: ChangeDefinitions<AntiEntropyCommand> = {
       replaces: bool,
       out: outLayout,
     },
+    added: globalFields,
     apply(machine, adopted) {
       if (adopted.replaces) finishReseeding(machine, adopted);
       else machine.regions.adopt(adopted);
+      const { global, untraced } = adopted.added ?? {};
+      if (global !== undefined) machine.values.global.adopt(global);
+      if (untraced !== undefined) machine.values.global.mergeUntraced(untraced);
     },
   },
   // Only a partition of cluster version 0.4 or later has the header fields that these two commands clear.

@@ -134,12 +134,20 @@ export class Arrivals {
     const entry = this.#decode(at, bytes);
     const isForced = isEnded && !this.#holdsBackEndedLogs;
     if (isForced && !this.isEmpty) this.releaseAll(at.origin);
+    // The rest of the transaction may be lost with its region, and global calls must go on without it (I37).
     const isBlocked = (): boolean =>
+      entry.fields?.global?.kind !== 'commit' &&
       entry.effects.some(({ key }) => this.#queuesByKey.has(queueNameOf(at.origin, key)));
     if (isForced || (entry.whole === undefined && (this.isEmpty || !isBlocked())))
       return this.#apply(at, entry, isEnded);
     this.#parts.store.defer(this.#storageKey(at), bytes.slice());
     this.#holdBack(at, entry);
+  }
+
+  /** Applies an entry that this region is about to write, exactly as the other regions will. */
+  applyOwn(entry: RegionEntry): void {
+    const at = this.#parts.values.own.nextPosition();
+    this.#apply(at, this.#ownPart(at, entry), false);
   }
 
   /**
@@ -242,8 +250,11 @@ export class Arrivals {
   }
 
   #decode(at: EntryPosition, bytes: Uint8Array): RegionEntry {
+    return this.#ownPart(at, decodeRegionEntry(bytes));
+  }
+
+  #ownPart(at: EntryPosition, entry: RegionEntry): RegionEntry {
     const { header, owns } = this.#parts;
-    const entry = decodeRegionEntry(bytes);
     return header.split.modulus === 0 ? entry : ownPartOf(entry, at, { owns, header });
   }
 

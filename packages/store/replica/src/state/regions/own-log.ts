@@ -1,6 +1,7 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Dot, Operation } from '@skerry/crdt';
 import { isAtLeast } from '../cluster-version.ts';
+import type { GlobalMessage } from '../global/messages.ts';
 import type { Note } from '../history/note.ts';
 import type { PurgedKey } from '../history/purged-key.ts';
 import { attachmentDots } from '../legacy/attachments.ts';
@@ -39,6 +40,7 @@ export class OwnLog {
   #leasedDots: number[] | undefined;
   #skippedDots: SequenceRange | undefined;
   #required: Positions | undefined;
+  #global: GlobalMessage | undefined;
 
   constructor(log: RegionLog, { header, region, partition }: MachineParts) {
     this.#log = log;
@@ -114,6 +116,12 @@ export class OwnLog {
     this.#required = positions;
   }
 
+  /** Adds a message of a global call to the current entry. */
+  attach(message: GlobalMessage): void {
+    this.#isEmpty = false;
+    this.#global = message;
+  }
+
   /**
    * Finishes the current command's entry. `note` is the command's author and message, which the entry carries to other
    * regions.
@@ -126,7 +134,7 @@ export class OwnLog {
     this.#skipDots();
     if (this.#header.regions.size > 0) this.#entries.add(this.#buildEntry(note));
     this.#entryCount++;
-    this.#writeSet = this.#purge = this.#leasedDots = this.#skippedDots = this.#required = undefined;
+    this.#writeSet = this.#purge = this.#leasedDots = this.#skippedDots = this.#required = this.#global = undefined;
     this.#isEmpty = true;
     if (this.#effects.length > 0) this.#effects = [];
     if (this.#settled.length > 0) this.#settled = [];
@@ -135,14 +143,15 @@ export class OwnLog {
   #buildEntry(note: Note | null): RegionEntry {
     const entry = { effects: this.#effects, settled: this.#settled, whole: this.#writeSet };
     const hasNote = note !== null && this.#effects.length > 0;
-    if (!hasNote && (this.#purge ?? this.#leasedDots ?? this.#skippedDots ?? this.#required) === undefined)
-      return entry;
+    const anyField = this.#purge ?? this.#leasedDots ?? this.#skippedDots ?? this.#required ?? this.#global;
+    if (!hasNote && anyField === undefined) return entry;
     const fields = {
       note: hasNote ? note : undefined,
       purge: this.#purge,
       leased: this.#leasedDots,
       skipped: this.#skippedDots,
       requires: this.#required,
+      global: this.#global,
     };
     if (isAtLeast(this.#header.clusterVersion, 4)) return { ...entry, fields };
     return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };

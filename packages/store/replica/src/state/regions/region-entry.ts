@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
 import { readList } from '../fields.ts';
+import { globalMessageLayout, type GlobalMessage } from '../global/messages.ts';
 import { trailingWriteSet, type TxnWriteSet } from './write-set.ts';
 import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
@@ -24,6 +25,8 @@ export interface EntryFields {
   readonly skipped?: SequenceRange | undefined;
   /** A region applies the entry only after it has reached these positions in other logs (`retired-logs.ts`). */
   readonly requires?: Positions | undefined;
+  /** Only a partition of cluster version 0.8 or later writes this, or commits an entry that has it. */
+  readonly global?: GlobalMessage | undefined;
 }
 
 /** Both ends are included. */
@@ -47,6 +50,7 @@ const entryFields = tagged<EntryFields>({
   purge: [2, purgedKeyLayout],
   leased: [3, list(count)],
   skipped: [4, rangeLayout],
+  global: [5, globalMessageLayout],
   requires: [25, positionsLayout],
 });
 

@@ -460,6 +460,7 @@ export class Regions {
       { untilMs: this.#header.clusterMs - keepMs, limit },
       (key, record) => {
         this.#values.history.onCollected(key, record);
+        this.#values.global.onCollected(record.value);
         if (isRetaining) legacyTombstones.add(key, record.value);
       },
     );

@@ -1,5 +1,5 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
-import { bool, count, list, optional, record, region, replica, type Field } from '../record.ts';
+import { bool, count, list, marked, optional, record, region, replica, type Field } from '../record.ts';
 
 /** A voting region. */
 export interface Voter {
@@ -17,12 +17,15 @@ export interface VoterSet {
   readonly version: number;
   /** Sorted by region. */
   readonly voters: readonly Voter[];
+  /** The era of global calls (docs/internals/global-calls.md). It is absent until the first such call, and needs cluster version 0.8. */
+  readonly era?: ReplicaId | undefined;
 }
 
 /** A proposal for the next version. */
 export interface VoterProposal {
   readonly ballot: number;
   readonly voters: readonly Voter[];
+  readonly era?: ReplicaId | undefined;
 }
 
 /** One region's part in the agreement on the voters. A region commits the record before it sends it to the others. */
@@ -53,12 +56,15 @@ export const noVoterRecord: VoterRecord = {
 
 const voters = list(record<Voter>({ region, incarnation: replica, since: count, isRebuilt: bool }));
 
+/** The number of voters follows, whose first byte is never this marker. */
+const era = marked(0xff, replica);
+
 export const voterRecordLayout: Field<VoterRecord> = record<VoterRecord>({
   origin: replica,
   incarnation: replica,
-  set: record<VoterSet>({ version: count, voters }),
+  set: record<VoterSet>({ version: count, era, voters }),
   caughtUp: count,
   aged: count,
   promised: count,
-  accepted: optional(record<VoterProposal>({ ballot: count, voters })),
+  accepted: optional(record<VoterProposal>({ ballot: count, era, voters })),
 });

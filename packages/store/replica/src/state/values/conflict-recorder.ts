@@ -3,6 +3,7 @@ import {
   deadlineOf,
   equalDots,
   operationDelta,
+  partOf,
   visiblePart,
   removesContent,
   valueDots,
@@ -16,6 +17,7 @@ import {
 } from '@skerry/crdt';
 import type { ConflictReason } from '@skerry/api';
 import { isAtLeast } from '../cluster-version.ts';
+import type { GlobalState } from '../global/global-state.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { encodeConflict, type ConflictRecord } from './ledger.ts';
 
@@ -29,12 +31,14 @@ export interface ConflictCount {
 /** Writes the conflict ledger of one partition, which records every value that loses a merge (I12). */
 export class ConflictRecorder {
   readonly #parts: MachineParts;
+  readonly #global: GlobalState;
   #wallMs = 0;
   /** Collected while one batch is applied. */
   #counts: ConflictCount[] = [];
 
-  constructor(parts: MachineParts) {
+  constructor(parts: MachineParts, global: GlobalState) {
     this.#parts = parts;
+    this.#global = global;
   }
 
   /** Starts a batch. `wallMs` is the batch's wall-clock time. */
@@ -57,6 +61,7 @@ export class ConflictRecorder {
   ): void {
     const recordsDeadlines = isAtLeast(this.#parts.header.clusterVersion, 8);
     for (const { reason, loser, stamp, winnerStamp, field } of discarded) {
+      if (this.#isGlobalSuccession(loser, value)) continue;
       const visible = field?.winner ?? visiblePart(value);
       const isIncoming = own && op !== undefined && isWrittenBy(loser, op);
       const winner = reason === 'otherType' || field ? visible : value.parts.find(({ type }) => type === 'register');
@@ -74,6 +79,16 @@ export class ConflictRecorder {
         reason: reason === 'laterStamp' ? (isIncoming ? 'superseded' : 'overwrote') : reason,
       });
     }
+  }
+
+  /**
+   * True if one global write has replaced another, which is no conflict in whatever order they arrive. A winner without a
+   * writer stands for a deletion whose tombstone was collected.
+   */
+  #isGlobalSuccession(loser: Discarded['loser'], winner: Value): boolean {
+    const era = loser.type === 'register' ? this.#global.writerOf({ parts: [loser] })?.replica : undefined;
+    const writer = era === undefined ? undefined : partOf(winner, 'register')?.dot.replica;
+    return writer !== undefined && (writer === era || writer === 0);
   }
 
   /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */
@@ -110,7 +125,8 @@ export class ConflictRecorder {
   /** Records a value that was alive here until it merged with that of `region`, in which it had expired. */
   recordLostToExpiry(key: string, value: Value, { winner, region }: { winner: Value; region: RegionId | null }): void {
     const [loser, visible] = [visiblePart(value), visiblePart(winner)];
-    if (loser === null) return;
+    // An extension of the deadline is an ordinary write, whose loss is recorded.
+    if (loser === null || (loser.deadlines === undefined && this.#isGlobalSuccession(loser, winner))) return;
     this.add({
       key,
       reason: 'overwrote',

@@ -43,6 +43,7 @@ import type { Promotion } from '../promotion/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
 import { recordFeaturesOf, safeEvictionFeature } from '../features.ts';
+import { GlobalState } from '../global/global-state.ts';
 import { History } from '../history/history.ts';
 import { isAtLeast } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
@@ -135,6 +136,7 @@ export class Values {
   readonly conflicts: ConflictRecorder;
   readonly history: History;
   readonly expiry: ExpiryIndex;
+  readonly global: GlobalState;
   readonly #writerRegion: WriterRegion;
   readonly #parts: ValuesParts;
   // Collected while one batch is applied.
@@ -149,7 +151,8 @@ export class Values {
 
   constructor(parts: ValuesParts) {
     this.#parts = parts;
-    this.conflicts = new ConflictRecorder(parts);
+    this.global = new GlobalState(parts);
+    this.conflicts = new ConflictRecorder(parts, this.global);
     this.history = new History(parts);
     this.expiry = new ExpiryIndex(parts);
     this.#writerRegion = {
@@ -436,7 +439,8 @@ export class Values {
     const remote = this.beginRemote(entry, at, region);
     for (const run of this.#runsOf(entry)) {
       const { key, op } = run;
-      this.observeRemote(op, region);
+      // A global write belongs to no region.
+      if (entry.fields?.global?.kind !== 'commit') this.observeRemote(op, region);
       // The write already arrived by another route, and may have been deleted and collected since.
       if (header.context.has(op.dot)) continue;
       const current = this.read(key);
@@ -467,6 +471,7 @@ export class Values {
     const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
     const skipped = entry.fields?.skipped;
     if (skipped !== undefined) this.#parts.header.context.addRange(at.origin, skipped.from, skipped.to);
+    if (entry.fields?.global !== undefined) this.global.apply(entry.fields.global);
     this.publishExpiriesOf(entry.effects);
     this.history.note = note;
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
@@ -499,6 +504,7 @@ export class Values {
     if (entry.effects.length > 1 && isAtLeast(header.clusterVersion, 7)) dropIntermediate(this.#changes, firstChange);
     this.history.endRevision();
     for (const dot of entry.settled) header.context.add(dot);
+    if (entry.fields?.global?.kind === 'commit') this.global.releaseCalls(entry.fields.global.dot.replica);
     return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
   }
 
@@ -531,6 +537,12 @@ export class Values {
       this.#store(key, current, current, this.#parts.region);
     else if (this.expiry.isDueToMove(current))
       this.records.put(key, { ...current, ...this.expiry.replace(key, current, current.value) });
+  }
+
+  /** Moves a hidden value to the end of the queue of those that wait for their deletion. */
+  postponeDeletion(key: string, current: KeyRecord): void {
+    this.expiry.replace(key, current, null);
+    this.records.put(key, { ...current, ...this.expiry.replace(key, null, current.value) });
   }
 
   /** Starts the revision of another region's writes, after that of the expiries which precede them. */

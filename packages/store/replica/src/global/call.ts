@@ -1,0 +1,214 @@
+import { assertPresent, type RegionId } from '@skerry/base';
+import type { Answer, ClientRequest, GlobalTicket, GlobalWrite } from '@skerry/api';
+import { valueAsOf, type Value } from '@skerry/crdt';
+import { isPartitionFull } from '../group/space.ts';
+import type { Replica } from '../replica.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import { commandBytes } from '../state/command.ts';
+import { messageCommand } from '../state/commands/global.ts';
+import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
+import type { DecidedOutcome, Era, GlobalRequest, RequestId } from '../state/global/messages.ts';
+import { sessionCreatedMs } from '../state/sessions.ts';
+import { deadlineMsOf } from '../state/values/write-request.ts';
+import type { Responder } from '../turn/responder.ts';
+import type { VotingRegions } from '../voters/voting-regions.ts';
+import {
+  errorAnswer,
+  isResultOfOtherWrite,
+  keyReusedError,
+  readAnswer,
+  reusedIdError,
+  withSubject,
+  writeAnswer,
+} from '../writes/answers.ts';
+import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
+import { withNote } from '../writes/to-command.ts';
+import { withTypeDetail } from '../writes/type-detail.ts';
+import { expiryTimeMs, hearsMajority, majorityTimeMs } from './majority.ts';
+import { Task, type Steps } from './task.ts';
+
+/** A request is repeated after the retry interval, which doubles up to this many times. */
+const doublingsMax = 3;
+
+const tooOldWrite: Answer = errorAnswer(
+  'OUTCOME_UNKNOWN',
+  'the outcome of this global write is unknown, because it began before the oldest outcome that the cluster keeps; read the key to see its value. If the write is new, correct the clock of the client, or for HTTP that of the node',
+);
+const tooOldTicket: Answer = errorAnswer(
+  'TICKET_UNKNOWN',
+  'the outcome is unknown, because the write began before the oldest outcome that the cluster keeps',
+);
+const resolvedKey: Answer = errorAnswer(
+  'IDEMPOTENCY_KEY_REUSED',
+  'the write with this Idempotency-Key was resolved as not applied; repeat it with a new key',
+);
+
+/** One global read, write or `resolve`, on a node that hosts the key's partition (docs/internals/global-calls.md). */
+export class GlobalCall {
+  readonly key: string;
+  readonly #replica: Replica;
+  readonly #voters: VotingRegions;
+  readonly #request: ClientRequest;
+  readonly #responder: Responder;
+  readonly #ticket: GlobalTicket | null;
+  #task: Task | null = null;
+  #isPromoted = false;
+  #isLogged = false;
+
+  constructor(
+    replica: Replica,
+    voters: VotingRegions,
+    { request, responder }: { request: ClientRequest; responder: Responder },
+  ) {
+    const { operation, timeoutMs } = request;
+    const { nodeContext, pending, pendingWriteBarriers } = replica;
+    this.#replica = replica;
+    this.#voters = voters;
+    this.#request = request;
+    this.#responder = responder;
+    this.#ticket = ticketOfRequest(request);
+    this.key = this.#ticket?.key ?? (operation as GlobalWrite).key;
+    pendingWriteBarriers.wait(pending.ofKey(this.key), () => (this.#isPromoted = true), responder.isOpen);
+    if (timeoutMs === null) return;
+    const onDeadline = (): void => responder.answer(globalTimeoutAnswer(request, this.#isLogged));
+    nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, onDeadline);
+  }
+
+  /** Continues the call, or starts it again under a new era. Returns false once it has ended. */
+  advance(): boolean {
+    const { isOpen } = this.#responder;
+    const { view } = this.#voters;
+    const { era } = view.set;
+    this.#task?.advance();
+    if (!isOpen() || this.#task?.isRunning === true) return isOpen();
+    if (era === undefined) this.#voters.requestEra();
+    else if (this.#isPromoted && isAtLeast(this.#replica.state.header.clusterVersion, 8)) {
+      const task = (this.#task = new Task(this.#replica, this.#voters, () => isOpen() && view.set.era === era));
+      task.start(this.#ticket === null ? this.#read(task, era) : this.#write(task, era, this.#ticket));
+    }
+    return isOpen();
+  }
+
+  *#read(task: Task, era: Era): Steps {
+    const replica = this.#replica;
+    const { key } = this;
+    const stored = (): Value | null => replica.state.read(key)?.value ?? null;
+    const sent = this.#prefixOf(era);
+    yield* task.exchange('globalRead');
+    for (let timeMs = expiryTimeMs(replica); ; timeMs = expiryTimeMs(replica)) {
+      const request = { kind: 'expire', key, timeMs } as const;
+      const isDecided = (): boolean => !isExpiredGlobalWrite(replica.state.values.global, stored(), request.timeMs);
+      if (!isDecided()) {
+        yield* this.#requestUntil(task, () => request, isDecided);
+        continue;
+      }
+      const value = stored();
+      const reflected = replica.state.values.global.lastReflectedIn(value, era);
+      if (reflected > sent) yield* this.#share(task, era, reflected);
+      return this.#responder.answer(readAnswer(valueAsOf(value, timeMs), null));
+    }
+  }
+
+  *#write(task: Task, era: Era, ticket: GlobalTicket): Steps {
+    const { operation } = this.#request;
+    const id = this.#idOf(ticket);
+    const find = (): DecidedOutcome | null => this.#replica.state.values.global.outcomes.find(this.key, id.name);
+    const isOver = (): boolean => find() !== null || this.#replica.state.values.global.outcomes.mayBeForgotten(id);
+    yield* this.#requestUntil(task, () => this.#requestOf(id), isOver);
+    const outcome = find();
+    if (outcome === null) return this.#responder.answer(operation.kind === 'resolve' ? tooOldTicket : tooOldWrite);
+    const regions = yield* this.#share(task, era, outcome.dot.replica === era ? outcome.dot.sequence : 0);
+    this.#responder.answer(this.#answerOf(outcome, regions));
+  }
+
+  /** Waits until a majority has the commits up to `sequence`, so that every later read finds them. */
+  *#share(task: Task, era: Era, sequence: number): Steps<readonly RegionId[]> {
+    for (;;) {
+      const sent = this.#prefixOf(era);
+      const regions = yield* task.exchange();
+      if (sent >= sequence) return regions;
+      if (this.#prefixOf(era) < sequence) yield* task.sleep(this.#replica.nodeContext.options.timing.linkHeartbeatMs);
+    }
+  }
+
+  /** Logs the request until `isOver`. It can be lost with a leader, in this region or in the holder's. */
+  *#requestUntil(task: Task, request: () => GlobalRequest, isOver: () => boolean): Steps {
+    const replica = this.#replica;
+    const { nodeContext } = replica;
+    const { view } = this.#voters;
+    let exchange: { readonly regions: unknown } | null = null;
+    for (let attempt = 0; ; attempt++) {
+      yield () => isOver() || (replica.canPropose && !isPartitionFull(replica) && hearsMajority(replica, view));
+      if (isOver()) return;
+      // The commit may exist only behind a held-back entry of a lost region, from where only an exchange brings it.
+      if (attempt > 0 && exchange?.regions !== null) exchange = task.beginExchange('exchange');
+      this.#log(request());
+      const retryMs = Math.max(...view.electorate.voters.map((region) => nodeContext.liveness.retryMs(region)));
+      const untilMs = nodeContext.now.monoMs + retryMs * 2 ** Math.min(attempt, doublingsMax);
+      const { currentTerm } = replica;
+      yield () => isOver() || replica.currentTerm !== currentTerm || nodeContext.now.monoMs >= untilMs;
+    }
+  }
+
+  #log(request: GlobalRequest): void {
+    const { id: partition, isLeader, leader, proposals, nodeContext } = this.#replica;
+    const command = commandBytes(messageCommand({ kind: 'requests', requests: [request] }));
+    this.#isLogged = true;
+    if (isLeader) proposals.add(command, null);
+    else
+      nodeContext.send(assertPresent(leader, 'a leader'), {
+        kind: 'forward',
+        partition,
+        number: 0,
+        commands: [command],
+      });
+  }
+
+  #prefixOf(era: Era): number {
+    return this.#replica.state.header.context.prefixEndOf(era);
+  }
+
+  #idOf(ticket: GlobalTicket): RequestId {
+    const timeMs = sessionCreatedMs(ticket.client);
+    const given = this.#request.id?.idempotency;
+    // A node whose clock is ahead must not make its request look fresh for that long.
+    const arrivedMs = Math.min(timeMs, majorityTimeMs(this.#replica, this.#voters.view) ?? timeMs);
+    const idempotency =
+      given === undefined ? null : { fingerprint: given.fingerprint, keepMs: given.keepMs, arrivedMs };
+    return { name: outcomeNameOf(ticket), timeMs, idempotency };
+  }
+
+  #requestOf(id: RequestId): GlobalRequest {
+    const request = this.#request;
+    const { key } = this;
+    if (request.operation.kind === 'resolve') return { kind: 'fence', key, id };
+    const operation = request.operation as GlobalWrite;
+    const { regionState, nodeContext } = this.#replica;
+    const writeId = assertPresent(request.id, 'a write has an ID');
+    return {
+      kind: 'write',
+      key,
+      id,
+      region: nodeContext.options.region,
+      timeMs: expiryTimeMs(this.#replica),
+      value: operation.kind === 'set' ? operation.value : operation.kind === 'swap' ? operation.newValue : null,
+      expiresAtMs: (operation.kind === 'delete' ? null : deadlineMsOf(operation.expiry)) ?? null,
+      expected: operation.kind === 'swap' ? { value: operation.oldValue } : null,
+      precondition: request.precondition ?? null,
+      note: (regionState.wantsHistory ? withNote(writeId, request).note : null) ?? null,
+    };
+  }
+
+  #answerOf({ result, fingerprint }: DecidedOutcome, replicatedTo: readonly RegionId[]): Answer {
+    const { operation, id } = this.#request;
+    if (operation.kind === 'resolve') return withSubject(writeAnswer('resolve', '', result), this.key);
+    const write = operation as GlobalWrite;
+    if (id?.idempotency !== undefined && fingerprint !== id.idempotency.fingerprint)
+      return result.kind === 'notApplied' ? resolvedKey : keyReusedError;
+    if (isResultOfOtherWrite(write, result)) return reusedIdError;
+    const answer = writeAnswer(write.kind, '', result);
+    if (result.kind === 'error')
+      return withTypeDetail(answer, write, (key) => this.#replica.state.read(key)?.value ?? null);
+    return result.kind === 'applied' ? ({ ...answer, replicatedTo } as Answer) : answer;
+  }
+}

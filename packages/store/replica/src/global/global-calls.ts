@@ -1,0 +1,119 @@
+import type { PartitionId } from '@skerry/base';
+import type { ClientRequest } from '@skerry/api';
+import type { Replica } from '../replica.ts';
+import type { AppliedBatch } from '../state/state-machine.ts';
+import type { NodeContext } from '../turn/node-context.ts';
+import type { Responder } from '../turn/responder.ts';
+import type { VotingRegions } from '../voters/voting-regions.ts';
+import { GlobalCall } from './call.ts';
+import { Proposer } from './proposer.ts';
+import { expireOutcomes } from './retention.ts';
+
+/** Commits and exchanges continue a call at once. Its timers and its other conditions are checked at this interval. */
+const checkEveryMs = 50;
+const expireEveryMs = 1_000;
+
+/** A node's entry point to global calls (I37): those of its clients, and the proposers of the partitions that it leads. */
+export class GlobalCalls {
+  readonly #nodeContext: NodeContext;
+  readonly #replicas: readonly Replica[];
+  readonly #voters: VotingRegions;
+  readonly #callsByKey: Map<string, Set<GlobalCall>> = new Map();
+  readonly #proposers: Map<PartitionId, Proposer> = new Map();
+  /** What applied entries have concerned. It continues in the next turn, because nothing may start inside a partition's flush. */
+  readonly #woken: { readonly keys: Set<string>; readonly proposers: Set<Proposer> } = {
+    keys: new Set(),
+    proposers: new Set(),
+  };
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  /** The applied index of each partition when it last proposed a removal of outcomes. */
+  readonly #expiring: Map<PartitionId, number> = new Map();
+  #expiredMs = Number.NEGATIVE_INFINITY;
+
+  constructor(nodeContext: NodeContext, replicas: readonly Replica[], voters: VotingRegions) {
+    this.#nodeContext = nodeContext;
+    this.#replicas = replicas;
+    this.#voters = voters;
+  }
+
+  get isBehind(): boolean {
+    return this.#woken.keys.size + this.#woken.proposers.size > 0;
+  }
+
+  /** True while a timer may be due soon. Open calls are in the router's table, which keeps the node awake for them. */
+  get hasWork(): boolean {
+    for (const { queue } of this.#proposers.values()) if (!queue.isEmpty) return true;
+    return this.#expiring.size > 0;
+  }
+
+  /** The request must be a valid global call of a key in this replica. */
+  serve(replica: Replica, request: ClientRequest, responder: Responder): void {
+    const call = new GlobalCall(replica, this.#voters, { request, responder });
+    if (!call.advance()) return;
+    const calls = this.#callsByKey.get(call.key) ?? new Set();
+    this.#callsByKey.set(call.key, calls.add(call));
+  }
+
+  onApplied(replica: Replica, { globalMessages }: AppliedBatch): void {
+    if (globalMessages.length === 0) return;
+    const proposer = replica.isLeader ? this.#proposerOf(replica) : null;
+    for (const message of globalMessages) {
+      if (message.kind === 'commit' && this.#callsByKey.has(message.key)) this.#woken.keys.add(message.key);
+      else if (message.kind === 'requests') for (const request of message.requests) proposer?.queue.add(request);
+    }
+    if (proposer === null) return;
+    this.#woken.proposers.add(proposer);
+    replica.links.hurry();
+  }
+
+  /** A ballot ends with its leadership, also if the node leads again in the same term. */
+  onTopology({ id, isLeader }: Replica): void {
+    if (isLeader) return;
+    this.#proposers.get(id)?.stop();
+    this.#proposers.delete(id);
+  }
+
+  /** Runs before the rounds and the partitions are flushed. */
+  beginTurn(): void {
+    if (!this.isBehind) return;
+    const { keys, proposers } = this.#woken;
+    for (const key of keys) this.#advanceCalls(key);
+    for (const proposer of proposers) proposer.step();
+    keys.clear();
+    proposers.clear();
+  }
+
+  tick(): void {
+    const { monoMs } = this.#nodeContext.now;
+    if (monoMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = monoMs;
+    for (const key of this.#callsByKey.keys()) this.#advanceCalls(key);
+    const isExpiryDue = monoMs - this.#expiredMs >= expireEveryMs;
+    if (isExpiryDue) {
+      this.#expiredMs = monoMs;
+      this.#expiring.clear();
+    }
+    for (const replica of this.#replicas) {
+      const { id, isLeader, state } = replica;
+      if (!isLeader || !(state.values.global.isUsed || this.#proposers.has(id))) continue;
+      this.#proposerOf(replica).step();
+      if (!isExpiryDue && (this.#expiring.get(id) ?? state.applied) === state.applied) continue;
+      if (expireOutcomes(replica, this.#voters.view)) this.#expiring.set(id, state.applied);
+      else this.#expiring.delete(id);
+    }
+  }
+
+  #proposerOf(replica: Replica): Proposer {
+    const known = this.#proposers.get(replica.id);
+    if (known?.isCurrent === true) return known;
+    const proposer = new Proposer(replica, this.#voters);
+    this.#proposers.set(replica.id, proposer);
+    return proposer;
+  }
+
+  #advanceCalls(key: string): void {
+    const calls = this.#callsByKey.get(key) ?? new Set();
+    for (const call of calls) if (!call.advance()) calls.delete(call);
+    if (calls.size === 0) this.#callsByKey.delete(key);
+  }
+}

@@ -1,0 +1,26 @@
+import type { Replica } from '../replica.ts';
+import { majorityOf } from '../voters/agreement.ts';
+import type { VoterView } from '../voters/voter-view.ts';
+
+/** True if the replica receives the heartbeats of enough voters to form a majority. */
+export function hearsMajority({ links, nodeContext }: Replica, { set }: VoterView): boolean {
+  let count = 0;
+  for (const { region } of set.voters)
+    if (region === nodeContext.options.region || links.heartbeats.isUp(region)) count++;
+  return count >= majorityOf(set);
+}
+
+/** The latest time that the clocks of a majority have reached, so that no minority can advance it. Null without recent beats of a majority. */
+export function majorityTimeMs({ links, nodeContext }: Replica, { set }: VoterView): number | null {
+  const times = set.voters.flatMap(({ region }) => {
+    if (region === nodeContext.options.region) return [Math.max(0, Math.floor(nodeContext.clocks.wallMs()))];
+    const copy = links.heartbeats.isUp(region) ? links.beats.copies.of(region) : null;
+    return copy === null ? [] : [copy.beat.wallMs];
+  });
+  return times.sort((a, b) => b - a)[majorityOf(set) - 1] ?? null;
+}
+
+/** The time by which this node finds a value expired. */
+export function expiryTimeMs({ state, nodeContext }: Replica): number {
+  return Math.max(Math.floor(nodeContext.clocks.wallMs()), state.values.expiry.timeMs);
+}

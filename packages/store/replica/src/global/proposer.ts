@@ -1,0 +1,192 @@
+import { randomFloat } from '@skerry/base';
+import { isPartitionFull } from '../group/space.ts';
+import { randomWriter } from '../node-records/restored.ts';
+import type { Replica } from '../replica.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import { commandBytes, type Command } from '../state/command.ts';
+import { commitCommand, messageCommand } from '../state/commands/global.ts';
+import { coversMark, openProposalOf, type GlobalState, type Mark } from '../state/global/global-state.ts';
+import {
+  compareBallots,
+  compareRanks,
+  type Ballot,
+  type Era,
+  type EvaluatedCall,
+  type Proposal,
+} from '../state/global/messages.ts';
+import { countsAsVoter } from '../voters/agreement.ts';
+import type { VotingRegions } from '../voters/voting-regions.ts';
+import { Batch } from './batch.ts';
+import { hearsMajority, majorityTimeMs } from './majority.ts';
+import { RequestQueue } from './request-queue.ts';
+import { Task, type Steps } from './task.ts';
+import { turnRetriesMax, Turns } from './turns.ts';
+
+/** A proposal that no request waits for is finished after this long, because its holder may be lost. */
+const openProposalMs = 10_000;
+/** Each ballot that decides nothing doubles the wait for the next one, up to this many times. */
+const doublingsMax = 5;
+
+/** The state that this leader has seen last, and since when work has waited on it. */
+interface Stall {
+  readonly mark: Mark;
+  readonly sinceMs: number;
+  /** Between 1 and 1.5, so that leaders do not take over together. */
+  readonly jitter: number;
+}
+
+/**
+ * Runs on a partition's leader, and decides global writes while it holds the ballot (docs/internals/global-calls.md). It lasts for one
+ * term and one hash range, so a new leader and both halves of a split take new ballots.
+ */
+export class Proposer {
+  readonly queue: RequestQueue;
+  readonly #replica: Replica;
+  readonly #voters: VotingRegions;
+  readonly #global: GlobalState;
+  readonly #turns: Turns;
+  /** Runs while this leader holds a ballot. */
+  #tenure: Task | null = null;
+  #stall: Stall | null = null;
+  #lastMark: Mark | null = null;
+  #doublings = 0;
+  #isStopped = false;
+  /** Counts the calls of {@link step}. */
+  #stepCount = 0;
+
+  constructor(replica: Replica, voters: VotingRegions) {
+    this.#replica = replica;
+    this.#voters = voters;
+    this.#global = replica.state.values.global;
+    this.queue = new RequestQueue(replica);
+    this.#turns = new Turns(replica.nodeContext);
+  }
+
+  /** False once the replica has resigned, split or replaced its state. */
+  get isCurrent(): boolean {
+    return !this.#isStopped && this.#replica.state.values.global === this.#global;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Call it after the partition has applied global messages, and in every tick. */
+  step(): void {
+    const { era } = this.#voters.view.set;
+    this.#stepCount++;
+    if (era !== undefined) this.#countBallots(this.#global.markOf(era));
+    this.#tenure?.advance();
+    if (era === undefined || this.#tenure?.isRunning === true || !this.#isTakeoverDue(this.#global.markOf(era))) return;
+    const { options } = this.#replica.nodeContext;
+    const round = (this.#global.markOf(era).promised?.round ?? 0) + 1;
+    const ballot = { round, id: randomWriter(options.random), region: options.region };
+    // A new log would carry the next proposal without the commits before it.
+    const { header } = this.#replica.state;
+    const { origin } = header;
+    const tenure = new Task(this.#replica, this.#voters, () => header.origin === origin && this.#holds(era, ballot));
+    this.#stall = null;
+    this.#tenure = tenure;
+    tenure.start(this.#lead(tenure, era, ballot));
+  }
+
+  *#lead(task: Task, era: Era, ballot: Ballot): Steps {
+    const mark = (): Mark => this.#global.markOf(era);
+    if (!this.#log(messageCommand({ kind: 'promise', era, ballot }))) return;
+    yield () => compareBallots(mark().promised, ballot) === 0;
+    // A majority has the commits up to this number, or they precede the next proposal in this region's log.
+    let shared = -1;
+    for (;;) {
+      const { prefix } = mark();
+      const open = openProposalOf(mark());
+      if (prefix !== shared || prefix + 1 < (open?.first ?? 0)) {
+        shared = prefix;
+        yield* task.exchange();
+        continue;
+      }
+      const first = open?.first ?? prefix + 1;
+      const calls = open === null ? this.#evaluate(era, ballot, first) : this.#global.callsOf(era);
+      if (calls.length === 0) {
+        // Requests that wait for a turn are evaluated again in the next step.
+        const stepCount = this.#stepCount;
+        yield () => this.#stepCount > stepCount && (this.queue.hasOpen() || openProposalOf(mark()) !== null);
+        continue;
+      }
+      const proposal: Proposal = { ballot, first, last: first + calls.length - 1 };
+      if (!this.#log(messageCommand({ kind: 'proposal', era, proposal, calls }))) return;
+      yield () => compareRanks(mark().proposal, proposal) === 0;
+      // The task continues only if the record still promises this ballot, which decides the proposal.
+      yield* task.exchange();
+      if (!calls.every((call, at) => this.#log(commitCommand(call, { replica: era, sequence: first + at })))) return;
+      shared = proposal.last;
+      yield () => mark().prefix >= proposal.last;
+    }
+  }
+
+  #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {
+    const majorityMs = this.queue.isEmpty ? null : majorityTimeMs(this.#replica, this.#voters.view);
+    if (majorityMs === null) return [];
+    const batch = new Batch(this.#replica, { era, ballot, first, majorityMs, turns: this.#turns });
+    for (const request of this.queue.open()) {
+      batch.add(request);
+      if (batch.isFull) break;
+    }
+    return batch.calls;
+  }
+
+  /** Returns false if the leader's queue is full. The ballot then ends, because its later entries must not overtake this one. */
+  #log(command: Command): boolean {
+    return this.#replica.proposals.add(commandBytes(command), null);
+  }
+
+  #holds(era: Era, ballot: Ballot): boolean {
+    if (this.#voters.view.set.era !== era || !this.#mayLead) return false;
+    return compareBallots(this.#global.markOf(era).promised, ballot) <= 0;
+  }
+
+  /** A leader that cannot decide anything leaves the ballot to others. */
+  get #mayLead(): boolean {
+    const replica = this.#replica;
+    const { view } = this.#voters;
+    const { header } = replica.state;
+    if (!this.isCurrent || header.term !== replica.currentTerm || !isAtLeast(header.clusterVersion, 8)) return false;
+    if (replica.proposals.isLogRestored || isPartitionFull(replica)) return false;
+    return countsAsVoter(replica.nodeContext.options.region, view.own) && hearsMajority(replica, view);
+  }
+
+  /** The doublings fall slowly, so that a link on which every batch takes long does not cause a duel for each. */
+  #countBallots(mark: Mark): void {
+    const last = this.#lastMark ?? mark;
+    this.#lastMark = mark;
+    if (mark.prefix > last.prefix) this.#doublings = Math.max(0, this.#doublings - 1);
+    else if (compareBallots(mark.promised, last.promised) > 0)
+      this.#doublings = Math.min(doublingsMax, this.#doublings + 1);
+  }
+
+  #isTakeoverDue(mark: Mark): boolean {
+    const { now, options } = this.#replica.nodeContext;
+    const hasRequests = this.queue.hasOpen();
+    if ((!hasRequests && openProposalOf(mark) === null) || !this.#mayLead) {
+      this.#stall = null;
+      return false;
+    }
+    if (this.#stall === null || !coversMark(this.#stall.mark, mark))
+      this.#stall = { mark, sinceMs: now.monoMs, jitter: 1 + randomFloat(options.random) / 2 };
+    const waitMs = hasRequests ? this.#patienceMs(mark.promised) : openProposalMs;
+    return now.monoMs - this.#stall.sinceMs >= waitMs * this.#stall.jitter;
+  }
+
+  /** How long the sequence may stand still under this ballot while requests wait. */
+  #patienceMs(promised: Ballot | null): number {
+    const { links, nodeContext } = this.#replica;
+    const { now, options, liveness } = nodeContext;
+    if (promised === null) return 0;
+    const { region } = promised;
+    // The ballot is that of an earlier leader, or this leader has given it up because its queue was full.
+    if (region === options.region) return this.#tenure === null ? 0 : options.timing.linkHeartbeatMs;
+    if (!this.#voters.view.electorate.voters.includes(region)) return 0;
+    const retryMs = liveness.retryMs(region);
+    const isHeard = liveness.isAlive(region, links.heartbeats.lastReceivedMs(region), retryMs);
+    return isHeard ? turnRetriesMax * retryMs * 2 ** this.#doublings : options.timing.linkHeartbeatMs;
+  }
+}

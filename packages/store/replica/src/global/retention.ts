@@ -1,0 +1,33 @@
+import type { Replica } from '../replica.ts';
+import { messageCommand } from '../state/commands/global.ts';
+import type { VoterView } from '../voters/voter-view.ts';
+import { majorityTimeMs } from './majority.ts';
+
+/** The horizon rises this many times in one retention, and lags by one such step. By default, that is an hour. */
+const stepsPerRetention = 24;
+/** One command drops this many outcomes in a few milliseconds. */
+const dropCountMax = 512;
+
+/**
+ * Proposes the next step that removes old outcomes (I26), if one is due. Call it on the leader, and not again until its command can
+ * have been applied. Returns true if it has proposed one.
+ */
+export function expireOutcomes(replica: Replica, view: VoterView): boolean {
+  const { state, proposals, nodeContext } = replica;
+  const { outcomes } = state.values.global;
+  const oldest = outcomes.oldest();
+  if (oldest === null) return false;
+  if (oldest.timeMs <= outcomes.horizon.outcomesMs) {
+    proposals.proposeOwn({ kind: 'dropOutcomes', limit: dropCountMax });
+    return true;
+  }
+  const { sessionIdleMs: keepMs } = nodeContext.options.timing;
+  const stepMs = Math.ceil(keepMs / stepsPerRetention);
+  // Cluster time follows no wall clock. So the horizon stays right even if all clocks jump, as those of a sole region can.
+  const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.storedMs;
+  const arrivalsMs = Math.floor(Math.min(majorityTimeMs(replica, view) ?? 0, elapsedToMs) - stepMs);
+  const outcomesMs = arrivalsMs - keepMs;
+  if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;
+  proposals.proposeOwn(messageCommand({ kind: 'horizon', horizon: { outcomesMs, arrivalsMs } }));
+  return true;
+}

@@ -1,0 +1,210 @@
+import { isExpired, partOf, valueType, type Dot, type Value } from '@skerry/crdt';
+import { hex } from '../../store/keys.ts';
+import type { MachineParts } from '../machine-parts.ts';
+import { count, decoded, encoded, list, map, optional, record, replica, type Field } from '../record.ts';
+import {
+  ballotLayout,
+  callsLayout,
+  compareBallots,
+  compareRanks,
+  horizonLayout,
+  proposalLayout,
+  type Ballot,
+  type Era,
+  type EvaluatedCall,
+  type GlobalMessage,
+  type Horizon,
+  type Proposal,
+} from './messages.ts';
+import { Outcomes } from './outcomes.ts';
+
+/** A region's Paxos state for one era. Records merge by the maximum of each field. */
+interface Acceptor {
+  readonly promised: Ballot | null;
+  readonly proposal: Proposal | null;
+}
+
+interface EraRecord extends Acceptor {
+  /** Any key may reflect the calls up to this sequence number, whose tombstones were collected here or elsewhere. */
+  readonly untraced: number;
+}
+
+/** What an exchange sends and reports. */
+export interface Mark extends Acceptor {
+  readonly era: Era;
+  /** The region has applied the commits of all sequence numbers up to this one. */
+  readonly prefix: number;
+}
+
+/** What anti-entropy adopts together with the causal context. */
+export interface GlobalSummary {
+  readonly records: readonly (Acceptor & { readonly era: Era; readonly calls: readonly EvaluatedCall[] })[];
+  readonly horizon: Horizon;
+}
+
+/** For each era that a state knows, its `untraced`. */
+export type Untraced = Map<Era, number>;
+
+const acceptorFields = { promised: optional(ballotLayout), proposal: optional(proposalLayout) };
+const recordsLayout = map(replica, record<EraRecord>({ ...acceptorFields, untraced: count }));
+export const markLayout: Field<Mark> = record<Mark>({ era: replica, ...acceptorFields, prefix: count });
+export const untracedLayout: Field<Untraced> = map(replica, count);
+export const summaryLayout: Field<GlobalSummary> = record<GlobalSummary>({
+  records: list(record<GlobalSummary['records'][number]>({ era: replica, ...acceptorFields, calls: callsLayout })),
+  horizon: horizonLayout,
+});
+
+const noRecord: EraRecord = { promised: null, proposal: null, untraced: 0 };
+const noMessages: readonly GlobalMessage[] = [];
+
+export function coversMark(mark: Mark, wanted: Mark): boolean {
+  return (
+    mark.era === wanted.era &&
+    mark.prefix >= wanted.prefix &&
+    compareBallots(mark.promised, wanted.promised) >= 0 &&
+    compareRanks(mark.proposal, wanted.proposal) >= 0
+  );
+}
+
+/** The mark's proposal, unless the region has applied all of its commits. */
+export function openProposalOf({ proposal, prefix }: Mark): Proposal | null {
+  return proposal !== null && proposal.last > prefix ? proposal : null;
+}
+
+/** True for a value that only a decided deletion may remove. */
+export function isExpiredGlobalWrite(global: GlobalState, value: Value | null, timeMs: number): boolean {
+  return isExpired(value, timeMs) && valueType(value) === 'register' && global.writerOf(value) !== null;
+}
+
+/**
+ * A partition's replicated state of global calls (docs/internals/global-calls.md): the record of each era (`Ge/`), the calls of its
+ * open proposal (`Gp/ERA`), and the outcomes.
+ */
+export class GlobalState {
+  readonly outcomes: Outcomes;
+  readonly #parts: MachineParts;
+  readonly #records: Map<Era, EraRecord>;
+  /** The messages that the current batch has applied. */
+  #applied: GlobalMessage[] = [];
+
+  constructor(parts: MachineParts) {
+    this.#parts = parts;
+    this.outcomes = new Outcomes(parts);
+    this.#records = decoded(recordsLayout, parts.store.get(parts.keys.range('Ge').from)) ?? new Map();
+  }
+
+  /** False in a partition that has never known of a global write. */
+  get isUsed(): boolean {
+    return this.#records.size > 0 || this.outcomes.bytes > 0;
+  }
+
+  markOf(era: Era): Mark {
+    const { promised, proposal } = this.#recordOf(era);
+    return { era, promised, proposal, prefix: this.#parts.header.context.prefixEndOf(era) };
+  }
+
+  /** The calls of the era's open proposal. */
+  callsOf(era: Era): readonly EvaluatedCall[] {
+    return decoded(callsLayout, this.#parts.store.get(this.#callsKey(era))) ?? [];
+  }
+
+  /** The dot of the global call that wrote or deleted the value, or null if none did. */
+  writerOf(value: Value | null): Dot | null {
+    const register = this.#records.size === 0 ? null : partOf(value, 'register');
+    return register !== null && this.#records.has(register.dot.replica) ? register.dot : null;
+  }
+
+  /** The last sequence number of the era that a key with this stored value may reflect. */
+  lastReflectedIn(value: Value | null, era: Era): number {
+    const dot = this.writerOf(value);
+    // A write that arrives after its collected successor leaves a tombstone with its own, lower dot.
+    return Math.max(dot?.replica === era ? dot.sequence : 0, this.#recordOf(era).untraced);
+  }
+
+  /** Applies a message of any region's log. For a commit, call it before the write, and {@link releaseCalls} afterwards. */
+  apply(message: GlobalMessage): void {
+    this.#applied.push(message);
+    switch (message.kind) {
+      case 'promise':
+        return this.#merge(message.era, { promised: message.ballot });
+      case 'proposal':
+        return this.#merge(message.era, { promised: message.proposal.ballot, ...message });
+      case 'commit': {
+        const { key, dot, outcome } = message;
+        const { header, owns } = this.#parts;
+        this.#merge(dot.replica, {});
+        if (outcome !== null && owns(key) && !header.context.has(dot)) this.outcomes.add({ ...outcome, key, dot });
+        return;
+      }
+      case 'horizon':
+        return this.outcomes.raiseHorizon(message.horizon);
+      case 'requests':
+        return;
+    }
+  }
+
+  /** Deletes the calls of a proposal that is no longer open, so that they keep no value beyond a purge. */
+  releaseCalls(era: Era): void {
+    const { store } = this.#parts;
+    const key = this.#callsKey(era);
+    if (openProposalOf(this.markOf(era)) === null && store.get(key) !== undefined) store.deferDelete(key);
+  }
+
+  takeApplied(): readonly GlobalMessage[] {
+    return this.#applied.length === 0 ? noMessages : this.#applied.splice(0);
+  }
+
+  onCollected(tombstone: Value): void {
+    const dot = this.writerOf(tombstone);
+    if (dot !== null) this.#merge(dot.replica, { untraced: dot.sequence });
+  }
+
+  untraced(): Untraced {
+    return new Map(Array.from(this.#records, ([era, { untraced }]) => [era, untraced]));
+  }
+
+  /** Call it before values are merged from a state with these numbers. */
+  mergeUntraced(all: Untraced): void {
+    for (const [era, untraced] of all) this.#merge(era, { untraced });
+  }
+
+  summary(): GlobalSummary {
+    const records = Array.from(this.#records, ([era, one]) => ({ ...one, era, calls: this.callsOf(era) }));
+    return { records, horizon: this.outcomes.horizon };
+  }
+
+  /** Call it after the other region's causal context was merged. Any of its dots may be a delete that left no trace here. */
+  adopt({ records, horizon }: GlobalSummary): void {
+    for (const one of records) {
+      this.#merge(one.era, { ...one, untraced: this.#parts.header.context.lastOf(one.era) });
+      this.releaseCalls(one.era);
+    }
+    this.outcomes.raiseHorizon(horizon);
+  }
+
+  #recordOf(era: Era): EraRecord {
+    return this.#records.get(era) ?? noRecord;
+  }
+
+  #merge(era: Era, other: Partial<EraRecord> & { readonly calls?: readonly EvaluatedCall[] }): void {
+    const { store, keys } = this.#parts;
+    const { promised = null, proposal = null, untraced = 0, calls = [] } = other;
+    const known = this.#recordOf(era);
+    const isPromised = compareBallots(promised, known.promised) > 0;
+    const isProposed = compareRanks(proposal, known.proposal) > 0;
+    if (known !== noRecord && !isPromised && !isProposed && untraced <= known.untraced) return;
+    this.#records.set(era, {
+      promised: isPromised ? promised : known.promised,
+      proposal: isProposed ? proposal : known.proposal,
+      untraced: Math.max(untraced, known.untraced),
+    });
+    store.defer(keys.range('Ge').from, encoded(recordsLayout, this.#records));
+    if (!isProposed) return;
+    store.defer(this.#callsKey(era), encoded(callsLayout, calls, 1_024));
+    this.releaseCalls(era);
+  }
+
+  #callsKey(era: Era): string {
+    return this.#parts.keys.range('Gp').from + hex(era, 12);
+  }
+}

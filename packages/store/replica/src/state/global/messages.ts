@@ -1,0 +1,180 @@
+import type { RegionId, ReplicaId } from '@skerry/base';
+import type { VersionCondition } from '@skerry/api';
+import { decodeOperation, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
+import { noteLayout, type Note } from '../history/note.ts';
+import {
+  bytes,
+  count,
+  dot,
+  list,
+  oneOf,
+  optional,
+  record,
+  region,
+  replica,
+  text,
+  uint48,
+  union,
+  type Field,
+} from '../record.ts';
+import { resultLayout, type CommandResult } from '../result.ts';
+
+/* What regions write to their logs to decide global calls (docs/internals/global-calls.md). All of it needs cluster version 0.8. */
+
+/** A random ID in the voter set. It is also the writer in the dots of the calls that are decided under it. */
+export type Era = ReplicaId;
+
+export interface Ballot {
+  readonly round: number;
+  /** Drawn at random by one Raft leader, so that no other leader, and no restored copy of its region, uses this ballot. */
+  readonly id: ReplicaId;
+  readonly region: RegionId;
+}
+
+/** Orders proposals: by their ballot, and then by the sequence number of their first dot. */
+export interface Rank {
+  readonly ballot: Ballot;
+  readonly first: number;
+}
+
+/** A batch of calls for the sequence numbers `first` to `last`. */
+export interface Proposal extends Rank {
+  readonly last: number;
+}
+
+export interface Outcome {
+  /** Identifies the write among those of its key. */
+  readonly name: string;
+  /** The outcome is kept until the horizon reaches this time. */
+  readonly timeMs: number;
+  /** The fingerprint of the request, if it had an idempotency key. */
+  readonly fingerprint: string | null;
+  readonly result: CommandResult;
+}
+
+/** An outcome with the call that it belongs to, as it is stored and sent by anti-entropy. */
+export interface DecidedOutcome extends Outcome {
+  readonly key: string;
+  readonly dot: Dot;
+}
+
+export interface EvaluatedCall {
+  readonly key: string;
+  /** Null if the call writes nothing. */
+  readonly op: Operation | null;
+  readonly note: Note | null;
+  /** Null for the deletion of an expired value, which has no caller. */
+  readonly outcome: Outcome | null;
+}
+
+export interface RequestId {
+  readonly name: string;
+  /** The time in the write's ID. */
+  readonly timeMs: number;
+  /** Present for a write with an idempotency key, whose earlier attempts had earlier times. */
+  readonly idempotency: { readonly fingerprint: string; readonly keepMs: number; readonly arrivedMs: number } | null;
+}
+
+export interface WriteRequest {
+  readonly kind: 'write';
+  readonly key: string;
+  readonly id: RequestId;
+  readonly region: RegionId;
+  /** The clock of the node that logged the request. */
+  readonly timeMs: number;
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
+  readonly expiresAtMs: number | null;
+  /** The value that a swap expects. */
+  readonly expected: { readonly value: Uint8Array | null } | null;
+  readonly precondition: VersionCondition | null;
+  readonly note: Note | null;
+}
+
+export type GlobalRequest =
+  | WriteRequest
+  /** Asks for the outcome `notApplied`. */
+  | { readonly kind: 'fence'; readonly key: string; readonly id: RequestId }
+  /** Asks for the deletion of a globally written value that has expired by `timeMs`. */
+  | { readonly kind: 'expire'; readonly key: string; readonly timeMs: number };
+
+/** Both times only rise. */
+export interface Horizon {
+  /** Outcomes up to this time are dropped, so no ID up to this time is evaluated. */
+  readonly outcomesMs: number;
+  /** A write with an idempotency key that arrived up to this time may have had an earlier attempt whose outcome was dropped since. */
+  readonly arrivalsMs: number;
+}
+
+export type GlobalMessage =
+  | { readonly kind: 'requests'; readonly requests: readonly GlobalRequest[] }
+  | { readonly kind: 'promise'; readonly era: Era; readonly ballot: Ballot }
+  | {
+      readonly kind: 'proposal';
+      readonly era: Era;
+      readonly proposal: Proposal;
+      readonly calls: readonly EvaluatedCall[];
+    }
+  /** The entry's effect, if it has one, is the call's write. */
+  | { readonly kind: 'commit'; readonly key: string; readonly dot: Dot; readonly outcome: Outcome | null }
+  | { readonly kind: 'horizon'; readonly horizon: Horizon };
+
+export function compareBallots(a: Ballot | null, b: Ballot | null): number {
+  return (a?.round ?? 0) - (b?.round ?? 0) || (a?.id ?? 0) - (b?.id ?? 0);
+}
+
+export function compareRanks(a: Rank | null, b: Rank | null): number {
+  return compareBallots(a?.ballot ?? null, b?.ballot ?? null) || (a?.first ?? 0) - (b?.first ?? 0);
+}
+
+export const ballotLayout: Field<Ballot> = record<Ballot>({ round: count, id: replica, region });
+export const proposalLayout: Field<Proposal> = record<Proposal>({ ballot: ballotLayout, first: count, last: count });
+export const horizonLayout: Field<Horizon> = record<Horizon>({ outcomesMs: uint48, arrivalsMs: uint48 });
+
+const outcomeFields = { name: text, timeMs: uint48, fingerprint: optional(text), result: resultLayout };
+const outcome = optional(record<Outcome>(outcomeFields));
+export const decidedOutcomeLayout: Field<DecidedOutcome> = record<DecidedOutcome>({ key: text, dot, ...outcomeFields });
+
+export const callsLayout: Field<readonly EvaluatedCall[]> = list(
+  record<EvaluatedCall>({
+    key: text,
+    op: optional({ write: encodeOperation, read: decodeOperation }),
+    note: optional(noteLayout),
+    outcome,
+  }),
+);
+
+const id = record<RequestId>({
+  name: text,
+  timeMs: uint48,
+  idempotency: optional(record({ fingerprint: text, keepMs: count, arrivedMs: uint48 })),
+});
+
+const requestLayout = union<GlobalRequest>('kind of global request', {
+  write: [
+    0,
+    {
+      key: text,
+      id,
+      region,
+      timeMs: uint48,
+      value: optional(bytes),
+      expiresAtMs: optional(uint48),
+      expected: optional(record({ value: optional(bytes) })),
+      precondition: optional(
+        record<VersionCondition>({ relation: oneOf('relation', ['<', '=', '>']), version: optional(text) }),
+      ),
+      note: optional(noteLayout),
+    },
+  ],
+  fence: [1, { key: text, id }],
+  expire: [2, { key: text, timeMs: uint48 }],
+});
+
+export const globalMessageLayout: Field<GlobalMessage> = union<GlobalMessage>('kind of global message', {
+  requests: [0, { requests: list(requestLayout) }],
+  promise: [1, { era: replica, ballot: ballotLayout }],
+  proposal: [2, { era: replica, proposal: proposalLayout, calls: callsLayout }],
+  commit: [3, { key: text, dot, outcome }],
+  horizon: [4, { horizon: horizonLayout }],
+});
