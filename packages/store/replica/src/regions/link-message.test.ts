@@ -37,6 +37,25 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
       accepted: { ballot: 4, voters: [] },
     },
   },
+  eraAsk: { kind: 'eraAsk' },
+  outcomesAsk: { kind: 'outcomesAsk', exchange, after: 'n/k' },
+  outcomes: {
+    kind: 'outcomes',
+    exchange,
+    after: 'n/k',
+    outcomes: [
+      {
+        key: 'l',
+        dot: { replica: replicaId(21), sequence: 4 },
+        name: 'o',
+        timeMs: 7,
+        fingerprint: null,
+        result: { kind: 'notApplied' },
+      },
+    ],
+    horizon: { outcomesMs: 5, arrivalsMs: 6 },
+    positions,
+  },
   announcement: {
     kind: 'announcement',
     fields: {
@@ -131,6 +150,22 @@ describe('a link frame', () => {
     const decoded = decodeLinkFrame(frame);
     expect(shown(decoded)).toEqual(shown(message));
     expect(encodeLinkFrame(partitionId(258), decoded)).toEqual(frame);
+  });
+
+  it('round-trips with the fields that global calls add', () => {
+    const [era, ballot] = [replicaId(42), { round: 2, id: replicaId(41), region: r2 }];
+    const acceptor = { era, promised: ballot, proposal: { ballot, first: 3, last: 4 } };
+    const proof = { mark: { ...acceptor, prefix: 2 }, source: { region: r3, positions: [logPosition] } };
+    const { record } = messages.voters;
+    const extended: LinkMessage[] = [
+      { kind: 'voters', record: { ...record, set: { ...record.set, era }, accepted: { ballot: 4, voters: [], era } } },
+      { ...messages.positionsAsk, purpose: 'exchange', proof },
+      { ...messages.positions, purpose: 'globalRead', proof },
+      { ...messages.outcomes, fields: { untraced: new Map([[era, 3]]) } },
+      { ...messages.digests, global: { records: [{ ...acceptor, calls: [] }], horizon: messages.outcomes.horizon } },
+    ];
+    for (const message of extended)
+      expect(shown(decodeLinkFrame(encodeLinkFrame(partitionId(0), message)))).toEqual(shown(message));
   });
 
   it('round-trips with empty lists and optional fields', () => {

@@ -381,7 +381,17 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   pagePart: [37, { transfer: replica, attempt: count, ...partFields }],
   pageAck: [38, { transfer: replica, length: count, gapIn: optional(count) }],
   outcomesAsk: [39, { exchange, after: text }],
-  outcomes: [40, { exchange, after: text, outcomes: list(decidedOutcomeLayout), horizon: horizonLayout, positions: positionListLayout, fields: pageFields }],
+  outcomes: [
+    40,
+    {
+      exchange,
+      after: text,
+      outcomes: list(decidedOutcomeLayout),
+      horizon: horizonLayout,
+      positions: positionListLayout,
+      fields: pageFields,
+    },
+  ],
   voters: [voterCodes.first, { record: voterRecordLayout }],
   positionsAsk: [17, { ...roundFields, after: logPositions, proof }],
   positions: [18, { ...roundFields, counts: bool, positions: logPositions, proof }],

@@ -2,6 +2,8 @@ import { clientId, nodeId, partitionId, regionId, replicaId, toHex, utf8Encode, 
 import { CausalContext, prepareOperation, type Operation, type Stamp, type WriteRequest } from '@skerry/crdt';
 import { expect, it } from 'vitest';
 import { commandBytes, decodeCommand, type Command } from './command.ts';
+import { commitCommand, messageCommand } from './commands/global.ts';
+import type { GlobalMessage } from './global/messages.ts';
 import { decodeResult, encodeResult, type CommandResult } from './result.ts';
 import { UnseenRemovals } from './values/unseen-removals.ts';
 import { noVoterRecord } from './regions/voter-record.ts';
@@ -35,6 +37,37 @@ function written(request: WriteRequest): Operation {
 const condition = { interval: { key: 'k' }, relation: '>', operand: { kind: 'modRevision', number: -1 } } as const;
 const entry = { key: 'k', value: text('v'), createRevision: 2, modRevision: 3, changeCount: 2, lease: 'l' };
 
+const ballot = { round: 2, id: replicaId(41), region: r2 };
+const horizon = { outcomesMs: 5, arrivalsMs: 6 };
+const note = { author: 'a', message: null };
+const outcome = { name: 'n', timeMs: 7, fingerprint: 'f', result: { kind: 'applied', stamp: stamp(1) } } as const;
+const call = { key: 'k', op: written({ type: 'register', value: text('v') }), note, outcome };
+const requestId = { name: 'n', timeMs: 7, idempotency: { fingerprint: 'f', keepMs: 8, arrivedMs: 6 } };
+const globalMessages: GlobalMessage[] = [
+  {
+    kind: 'requests',
+    requests: [
+      {
+        kind: 'write',
+        key: 'k',
+        id: requestId,
+        region: r2,
+        timeMs: 8,
+        value: text('v'),
+        expiresAtMs: 9,
+        expected: { value: null },
+        precondition: { relation: '>', version: null },
+        note,
+      },
+      { kind: 'fence', key: 'k', id: { ...requestId, idempotency: null } },
+      { kind: 'expire', key: 'k', timeMs: 8 },
+    ],
+  },
+  { kind: 'promise', era: replicaId(42), ballot },
+  { kind: 'proposal', era: replicaId(42), proposal: { ballot, first: 3, last: 3 }, calls: [call] },
+  { kind: 'horizon', horizon },
+];
+
 const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { readonly kind: K }>[] } = {
   set: [
     { kind: 'set', id, key: 'k', value: text('v'), lease: null },
@@ -54,6 +87,9 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       requests: [{ type: 'set', action: 'add', element: text('e') }],
     },
   ],
+  globalEntry: [...globalMessages.map(messageCommand), commitCommand(call, dot(3))],
+  adoptOutcomes: [{ kind: 'adoptOutcomes', outcomes: [{ ...outcome, key: 'k', dot: dot(3) }], horizon }],
+  dropOutcomes: [{ kind: 'dropOutcomes', limit: 2 }],
   deleteHidden: [{ kind: 'deleteHidden', id, keys: ['k'] }],
   publishExpiries: [{ kind: 'publishExpiries', limits: { countMax: 2, bytesMax: 3 } }],
   correctTime: [{ kind: 'correctTime' }],

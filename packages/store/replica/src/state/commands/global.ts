@@ -20,11 +20,13 @@ export type GlobalCommand =
   /** Deletes up to `limit` outcomes that are behind the horizon. */
   | { readonly kind: 'dropOutcomes'; readonly limit: number };
 
-export function messageCommand(global: GlobalMessage): GlobalCommand {
+type EntryCommand = Extract<GlobalCommand, { readonly kind: 'globalEntry' }>;
+
+export function messageCommand(global: GlobalMessage): EntryCommand {
   return { kind: 'globalEntry', entry: { effects: [], settled: [], fields: { global } } };
 }
 
-export function commitCommand({ key, op, note, outcome }: EvaluatedCall, dot: Dot): GlobalCommand {
+export function commitCommand({ key, op, note, outcome }: EvaluatedCall, dot: Dot): EntryCommand {
   const fields = { global: { kind: 'commit', key, dot, outcome }, note: note ?? undefined } as const;
   const write = op === null ? { effects: [], settled: [dot] } : { effects: [{ key, op }], settled: [] };
   return { kind: 'globalEntry', entry: { ...write, fields } };
