@@ -165,6 +165,21 @@ const needs: Record<Rule, Need> = {
       readTwice(world, () => repair(world, { from: a, to: b, steps: 3 }));
     },
   },
+  'a commit does not pass a running anti-entropy': {
+    breaks: 'linearizability',
+    script(world) {
+      // A has the reports that decide its write, but commits it only after anti-entropy has passed the key.
+      world.write(a, { value: 'first' });
+      world.takeOver(a);
+      world.connect([a, b, c], () => world.chosenCount > 0);
+      for (const voter of [a, b, c]) world.report(voter, a);
+      complete(world, [b, c, d], { value: null });
+      world.region(b).collect('a');
+      repair(world, { from: b, to: a, steps: 4 });
+      world.connect([a]);
+      repair(world, { from: b, to: a, steps: 1 });
+    },
+  },
 };
 
 test(

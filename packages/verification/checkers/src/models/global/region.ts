@@ -29,6 +29,7 @@ export const rules = [
   'anti-entropy fetches the outcomes',
   'pages of outcomes carry the horizon',
   'pages of values carry the collected deletes',
+  'a commit does not pass a running anti-entropy',
 ] as const;
 export type Rule = (typeof rules)[number];
 
@@ -164,7 +165,7 @@ export class Region {
     this.#noteCollected(cell);
   }
 
-  /** Runs anti-entropy. The source goes on between two steps, and the run may be abandoned after each. */
+  /** Runs anti-entropy. The source continues between two steps, and the run may be abandoned after each. */
   *repairFrom(source: Region, keys: readonly string[]): Generator<void, void> {
     const { promise, proposal, horizon, collected } = source;
     const [context, positions] = [new Set(source.context), [...source.positions]];

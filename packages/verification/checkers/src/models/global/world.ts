@@ -28,7 +28,7 @@ export class Violation extends Error {
   }
 }
 
-/** The work of a node. It yields the condition under which it can go on. */
+/** The work of a node. It yields the condition under which it can continue. */
 type Work<Result = void> = Generator<() => boolean, Result>;
 const always = (): boolean => true;
 
@@ -194,7 +194,7 @@ export class World {
     this.#repairs.delete(at);
   }
 
-  /** Lets a voter answer the open exchanges of a region. */
+  /** Lets a voter respond to the open exchanges of a region. */
   report(voter: number, to: number): void {
     const { mark: current, deposedMark } = this.region(voter);
     for (const { at, sent, reports } of this.#exchanges) {
@@ -239,7 +239,7 @@ export class World {
         ({ completion, ...call }, id): Operation<RegisterInput, RegisterOutput>[] =>
           call.key === key && completion !== 'notApplied' ? [{ ...call, id, process: `${id}`, completion }] : [],
       );
-      // The checker gives up on a few histories with many unanswered writes. Those prove nothing either way.
+      // The checker gives up on a few histories with many writes of unknown outcome. Those prove nothing either way.
       const { verdict } = checkLinearizability(registerModel, operations, { stepsMax: 200_000 });
       if (verdict === 'violated') throw new Violation('linearizability', `no order explains the calls of key ${key}`);
     }
@@ -404,8 +404,9 @@ export class World {
 
   #log(at: number, entry: Entry): void {
     this.#logs[at]?.push(entry);
-    // A commit could add a write that the source of a running anti-entropy has removed, so the product fetches its key again.
-    if (entry.kind === 'commit') this.#repairs.delete(at);
+    // A commit could add a write that the source of a running anti-entropy has removed since.
+    if (entry.kind === 'commit' && this.#follows('a commit does not pass a running anti-entropy'))
+      this.#repairs.delete(at);
     this.#apply(at, at);
   }
 
