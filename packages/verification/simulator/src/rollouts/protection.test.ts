@@ -16,7 +16,7 @@ import {
   type Stage,
 } from '@skerry/delivery';
 import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
-import { proxyOf, startWallMs } from '@skerry/testing/internal';
+import { proxyOf, startVirtualCluster, startWallMs } from '@skerry/testing/internal';
 import { describe, expect, it } from 'vitest';
 import { txnOverride } from '../fleet/fleet.ts';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
@@ -129,6 +129,21 @@ it('under a global protection, neither an apply nor the node starts a rollout wi
   expect((await site.cluster.finish(rolloutStatus(site.db, prefix))).summaries).toEqual([]);
   site.hidesRules = false;
   expect(await pipeline.apply('2', {}, { bypass: 'incident' })).toMatchObject({ state: 'promoted' });
+});
+
+it('in every region, a global protection lets only global calls and a bypass change a name', async () => {
+  const cluster = await startVirtualCluster({ regions: { a: 1, b: 1, c: 1 } });
+  const [a, b] = [await cluster.connect('a'), await cluster.connect('b')];
+  await cluster.finish(a.setChangeRule({ kind: 'global', name: 'names', keys: ['name/**'] }, { regions: 'all' }));
+  await cluster.advance(100);
+  const global = { regions: 'global' } as const;
+  expect(await cluster.finish(a.swap('name/ana', '1', null, global))).toMatchObject({ outcome: 'applied' });
+  expect(await cluster.finish(b.swap('name/ana', '2', null, global))).toMatchObject({ valid: false, value: '1' });
+  const refusal = { code: 'PROTECTED', definite: true, details: { reason: 'not-global' } };
+  await expect(cluster.finish(b.swap('name/ana', '2', '1', { regions: 'all' }))).rejects.toMatchObject(refusal);
+  await expect(cluster.finish(b.delete('name/ana'))).rejects.toMatchObject(refusal);
+  expect(await cluster.finish(b.set('name/ana', '3', { bypass: 'ticket 7' }))).toMatchObject({ outcome: 'applied' });
+  expect(await cluster.finish(b.delete('name/ana', global))).toMatchObject({ outcome: 'applied' });
 });
 
 it('a global protection that is set during a rollout refuses its promotion', async () => {

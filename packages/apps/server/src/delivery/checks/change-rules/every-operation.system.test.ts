@@ -275,6 +275,23 @@ test('exceptions, purges and the end of a lease pass, and a bypass needs no toke
   expect([await socket.value('frozen/switch'), await socket.value('protected/leased')]).toEqual(['on', null]);
 });
 
+test('a global write satisfies a global protection, and no other rule', async () => {
+  const put = (under: string) => call(`PUT /v1/kv/${under}new?regions=global`, { body: {} });
+  expect(await Promise.all(Object.keys(prefixes).map(put))).toEqual([
+    expect.stringMatching(/^403 .*"reason":"direct"/),
+    expect.stringMatching(/^200 /),
+    expect.stringMatching(/^403 .*"code":"FROZEN"/),
+  ]);
+  expect(await call('DELETE /v1/kv/global/new?regions=global')).toMatch(/^200 /);
+});
+
+test('the HTTP API lists a global protection, and refuses the options of a rollout for one', async () => {
+  expect(await call('GET /v1/rules')).toContain(
+    '{"kind":"global","name":"rule","keys":["global/**"],"except":["*/switch"],"message":null}',
+  );
+  expect(await call('PUT /v1/rules/global/staged', { body: { keys: ['a'], stages: ['1'] } })).toMatch(/^400 .*stages/);
+});
+
 describe.each(['with', 'without'])('%s a quorum', (mode) => {
   beforeAll(async () => {
     if (mode === 'without') await Promise.all(['a', 'b'].map((name) => region.kill(name)));
