@@ -1,0 +1,215 @@
+import { clientId, type ClientId } from '@skerry/base';
+import { globalTicketText, type Answer, type Idempotency, type Operation } from '@skerry/api';
+import type { LinkMessage } from '../regions/link-message.ts';
+import type { GlobalState, Mark } from '../state/global/global-state.ts';
+import type { GlobalMessage } from '../state/global/messages.ts';
+import { decodeRegionEntry } from '../state/regions/region-entry.ts';
+import type { StateMachine } from '../state/state-machine.ts';
+import { hex } from '../store/keys.ts';
+import { stateOf } from './aging.ts';
+import { started } from './evictions.ts';
+import type { RegionsOptions, RegionsWorld } from './regions-world.ts';
+import { get, set, valueOf, type Call } from './world.ts';
+
+/* Helpers for tests of global calls (I37). They look at the node n1 and the partition 0 unless they are told otherwise. */
+
+interface CallOptions {
+  readonly node?: string;
+  readonly timeoutMs?: number;
+}
+
+interface WriteOptions extends CallOptions {
+  /** Moves the time in the write's ID, as a client's wrong clock does. */
+  readonly clockOffsetMs?: number;
+  /** Any text. The attempts of all writes with this key are one write. */
+  readonly idempotencyKey?: string;
+  readonly author?: string;
+}
+
+const writeCounts: WeakMap<RegionsWorld, number> = new WeakMap();
+
+/** One global write. Creating it makes the first attempt. */
+export class GlobalWrite {
+  /** The latest attempt. */
+  call: Call;
+  readonly #world: RegionsWorld;
+  readonly #operation: Operation;
+  readonly #client: ClientId;
+  readonly #idempotency: Idempotency | undefined;
+  readonly #author: string | undefined;
+
+  constructor(world: RegionsWorld, operation: Operation, options: WriteOptions & { readonly region: string }) {
+    const { region, node, clockOffsetMs = 0, idempotencyKey } = options;
+    const count = (writeCounts.get(world) ?? 0) + 1;
+    writeCounts.set(world, count);
+    this.#world = world;
+    this.#operation = operation;
+    this.#client = clientId(hex(wallMsOf(world, region, node) + clockOffsetMs, 12) + hex(count, 20));
+    this.#author = options.author;
+    this.#idempotency = idempotencyKey === undefined ? undefined : idempotencyOf(idempotencyKey);
+    this.call = this.#attempt(region, { ...options, retry: false });
+  }
+
+  get answer(): Answer | undefined {
+    return this.call.answer;
+  }
+
+  /** Runs until the latest attempt has a response, and returns its {@link outcomeOf}. */
+  settle(limitMs?: number): string {
+    return outcomeOf(this.#world.settle(this.call, limitMs));
+  }
+
+  /** Makes another attempt with the same ID. */
+  retry(region: string, options: CallOptions = {}): this {
+    this.call = this.#attempt(region, { ...options, retry: true });
+    return this;
+  }
+
+  /** Runs a `resolve` of this write, and returns its {@link outcomeOf}. */
+  resolve(region: string, options: CallOptions = {}): string {
+    const { key } = this.#operation as { key: string };
+    const idempotencyName = this.#idempotency?.name;
+    const ticket = globalTicketText({ key, client: this.#client, sequence: 1, idempotencyName });
+    return outcomeOf(this.#world.ask(region, { kind: 'resolve', ticket }, options));
+  }
+
+  #attempt(region: string, { node, timeoutMs, retry }: CallOptions & { retry: boolean }): Call {
+    return this.#world.call(region, this.#operation, {
+      node: node ?? 'n1',
+      timeoutMs: timeoutMs ?? null,
+      regions: 'global',
+      clientId: this.#client,
+      sequence: 1,
+      answeredBelow: 1,
+      retry,
+      ...(this.#idempotency && { idempotency: this.#idempotency }),
+      ...(this.#author !== undefined && { author: this.#author }),
+    });
+  }
+}
+
+/** Such a write keeps its outcome for the usual retention. */
+function idempotencyOf(key: string): Idempotency {
+  const name = Buffer.from(key).toString('hex').padStart(32, '0').slice(-32);
+  return { name, fingerprint: name, keepMs: 0, mode: 'write' };
+}
+
+/** Starts a global write, without running the world. */
+export function beginWrite(
+  world: RegionsWorld,
+  region: string,
+  operation: Operation & { readonly with?: WriteOptions },
+): GlobalWrite {
+  const { with: options, ...rest } = operation;
+  return new GlobalWrite(world, rest, { ...options, region });
+}
+
+/** Runs a global write, and returns its {@link outcomeOf}. */
+export function writeGlobally(...parameters: Parameters<typeof beginWrite>): string {
+  return beginWrite(...parameters).settle();
+}
+
+export function beginRead(world: RegionsWorld, region: string, key = 'k'): Call {
+  return world.call(region, get(key), { regions: 'global' });
+}
+
+export function readGlobally(world: RegionsWorld, region: string, key = 'k'): string | null {
+  return valueOf(world.settle(beginRead(world, region, key)));
+}
+
+/** The value that the region stores, without a wait for any other. */
+export function readLocally(world: RegionsWorld, region: string, key = 'k'): string | null {
+  return valueOf(world.ask(region, get(key)));
+}
+
+/** `applied`, `refused`, `notApplied`, `undecided`, or the code of an error. */
+export function outcomeOf(answer: Answer): string {
+  return answer.kind === 'error' ? answer.code : answer.kind === 'key' ? (answer.outcome ?? 'none') : answer.kind;
+}
+
+export function wallMsOf(world: RegionsWorld, region: string, node = 'n1'): number {
+  let wallMs = 0;
+  world.world(region).linkEvent(node, (_, now) => (wallMs = now.wallMs));
+  return wallMs;
+}
+
+export function partitionOf(world: RegionsWorld, region: string, partition = 0): StateMachine {
+  return stateOf(world.world(region), partition);
+}
+
+export function globalStateOf(world: RegionsWorld, region: string, partition = 0): GlobalState {
+  return partitionOf(world, region, partition).values.global;
+}
+
+/** The mark under the era that the region knows. */
+export function markOf(world: RegionsWorld, region: string, partition = 0): Mark {
+  const era = partitionOf(world, region).header.voters?.set.era;
+  if (era === undefined) throw new Error(`${region} knows no era`);
+  return globalStateOf(world, region, partition).markOf(era);
+}
+
+/** Starts single-node regions as {@link started} does. r1 holds the ballot of the key `first`, and every region has that commit. */
+export function startedWithHolder(count: number, options: RegionsOptions = {}): RegionsWorld {
+  const world = started(count, options);
+  readGlobally(world, 'r1');
+  world.until(() => world.regions.every((region) => partitionOf(world, region).header.voters?.set.era !== undefined));
+  // The other leaders would race for the first ballot if they saw the request without the promise.
+  world.passes = (_from, _to, message) => message.kind !== 'entries';
+  const first = beginWrite(world, 'r1', set('first', '1'));
+  world.run(30);
+  world.passes = () => true;
+  first.settle();
+  world.until(() => world.isConverged());
+  return world;
+}
+
+/** Cuts all links between these regions and the others. Frames in flight are lost. */
+export function isolate(world: RegionsWorld, ...regions: string[]): void {
+  for (const region of regions)
+    for (const other of world.regions) if (!regions.includes(other)) world.cut(region, other);
+}
+
+/**
+ * The steps of a write in the holder's region, by what exists when that region stops:
+ * - `requested`: the request, which the other regions have too
+ * - `proposed`: the proposal, only in the holder's region
+ * - `accepted`: the proposal, in a majority
+ * - `committed`: the commit, only in the holder's region
+ * - `shared`: the commit, in a majority, but no response yet
+ */
+export const writeSteps = ['requested', 'proposed', 'accepted', 'committed', 'shared'] as const;
+export type WriteStep = (typeof writeSteps)[number];
+
+/** The messages of global calls that a link message carries in whole entries. */
+export function globalMessagesIn(message: LinkMessage): GlobalMessage[] {
+  if (message.kind !== 'entries') return [];
+  return message.entries.flatMap((entry) => decodeRegionEntry(entry).fields?.global ?? []);
+}
+
+/** Runs until the write that has just begun in the holder's region is at that step. Call {@link isolate} or stop the region next. */
+export function runToStep(world: RegionsWorld, holder: string, step: WriteStep, partition = 0): void {
+  const mark = (region: string): Mark => markOf(world, region, partition);
+  const { prefix } = mark(holder);
+  const others = world.regions.filter((region) => region !== holder && world.world(region).isUp('n1'));
+  const inMajority = (has: (region: string) => boolean): boolean =>
+    2 * (others.filter(has).length + 1) > world.regions.length;
+  const hasProposal = (region: string): boolean => (mark(region).proposal?.last ?? 0) > prefix;
+  const hasCommit = (region: string): boolean => mark(region).prefix > prefix;
+  const { passes } = world;
+  const withheld = { requested: 'proposal', proposed: 'requests', accepted: 'commit', committed: 'commit', shared: '' }[
+    step
+  ];
+  world.passes = (from, to, message, at) =>
+    passes(from, to, message, at) &&
+    !(at === partition && globalMessagesIn(message).some(({ kind }) => kind === withheld));
+  const isReached = {
+    requested: () => hasProposal(holder),
+    proposed: () => hasProposal(holder),
+    accepted: () => inMajority(hasProposal),
+    committed: () => hasCommit(holder),
+    shared: () => inMajority(hasCommit),
+  }[step];
+  world.until(isReached, 20_000, `the step ${step}`);
+  if (step === 'requested') world.run(30);
+  world.passes = passes;
+}
