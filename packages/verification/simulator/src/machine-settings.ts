@@ -8,7 +8,7 @@ export function machineSettingsOf(plan: Plan, machine: Machine, regions: readonl
     cluster: 'sim',
     regions,
     partitionCount: plan.partitionCount,
-    ...(plan.topologies?.nonVoters.includes(homeOf(machine.number)) === true && { voting: false }),
+    ...((plan.topologies ?? plan.global)?.nonVoters.includes(homeOf(machine.number)) === true && { voting: false }),
     history: plan.history?.enableAtMs === null,
     // A rebuilt region learns the version from the regions in its settings, if there are any.
     ...(plan.finalizeShare !== undefined && (machine.incarnation === 1 || regions.length === 0)

@@ -62,6 +62,8 @@ export class Observer {
   readonly violations: RunViolation[] = [];
   /** Every committed change that any node applied, by partition and index. */
   readonly committed: Committed[] = [];
+  /** Called for each batch of commands that a node writes to its Raft log, committed or not. */
+  onBatch: (partition: number, batch: Uint8Array) => void = () => {};
   readonly #plan: Plan;
   readonly #position: () => number;
   /** For each partition and index, the position in the client events at which an entry was first written there. */
@@ -103,6 +105,7 @@ export class Observer {
       (plan.accounts ?? 0) > 0 ||
       plan.splits !== undefined ||
       plan.deadlines !== undefined ||
+      plan.global !== undefined ||
       plan.instances !== undefined ||
       plan.sessions !== undefined;
     this.#clamps = new ClampChecker({ promises: this.#reservesStamps });
@@ -291,6 +294,7 @@ export class Observer {
     if (!this.#writtenAt.has(place)) this.#writtenAt.set(place, this.#position());
     this.#entryData.set(`${machine.name}/${place}`, data);
     this.#noteClamp({ partition, index }, kind, data);
+    if (kind === 0 && data.length > 0) this.onBatch(partition, data);
     this.#judge(this.#logs.entry({ partition, index, term, hash: crc32(body), node: machine.label }));
   }
 

@@ -10,6 +10,7 @@ import { upgrade } from './disturbances/upgrade.ts';
 import type { Option } from './framework/option.ts';
 import { planFrom } from './framework/planner.ts';
 import { frontEnds } from './front-ends/option.ts';
+import { globalCalls } from './global/option.ts';
 import { guards } from './guards/option.ts';
 import { history } from './history/option.ts';
 import { identity } from './identity/option.ts';
@@ -42,6 +43,7 @@ export const options: readonly Option[] = [
   load,
   voters,
   frontEnds,
+  globalCalls,
   sessions,
   // Delivery of configuration.
   instances,

@@ -78,7 +78,7 @@ export interface TopologiesPlan {
   readonly events: readonly RegionEvent[];
 }
 
-/** The work of the operator that `--voters` and `--front-ends` share. */
+/** The work of the operator that `--voters`, `--front-ends` and `--global` share. */
 export interface RegionChanges {
   /**
    * The number of regions, counted from the first, that are in every region's settings. An operator adds the others

@@ -23,6 +23,8 @@ export class System {
   carrier: Pick<Links, 'carry'> | null;
   /** Regions that were evicted at some time. */
   readonly evicted: Set<RegionId> = new Set();
+  /** True once an operator has forced the voters, which voids the guarantees that rest on a majority of them. */
+  hasForcedVoters = false;
   /** The client ports of all machines, which real clients dial. */
   readonly listeners: ClientListeners;
 
@@ -94,8 +96,8 @@ export class System {
 }
 
 /** True if the settings of region `index` name region `other`. */
-function isConfigured({ returns, voters, frontEnds }: Plan, index: number, other: number): boolean {
-  const founders = (voters ?? frontEnds)?.founders ?? Infinity;
+function isConfigured({ returns, voters, frontEnds, global }: Plan, index: number, other: number): boolean {
+  const founders = (voters ?? frontEnds ?? global)?.founders ?? Infinity;
   return returns?.knows[index]?.includes(other) ?? (other !== index && other < founders);
 }
 

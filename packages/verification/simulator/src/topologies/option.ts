@@ -22,7 +22,7 @@ const linkFaults = [
 const shapes: readonly TopologyShape[] = ['mesh', 'hub', 'hub', 'chain', 'chain', 'ring', 'random', 'random'];
 const events: readonly RegionEvent[] = ['outage', 'rebuild', 'replace', 'changeRole', 'remove', 'reuseName'];
 /** These options need no particular region, so the cluster may be large and may lose a region for good. */
-const regionFreeOptions: ReadonlySet<string> = new Set(['topologies', 'voters', 'upgrade']);
+const regionFreeOptions: ReadonlySet<string> = new Set(['topologies', 'voters', 'global', 'upgrade']);
 /** These options evict or lose regions at any time. A further loss could then take the last majority of the voters. */
 const evictingOptions: ReadonlySet<string> = new Set(['evictions', 'returns', 'survivors']);
 

@@ -6,7 +6,7 @@ import { isFinalized } from '../upgrade.ts';
 import type { World } from '../world.ts';
 
 interface TopologyOptions {
-  readonly plan: TopologiesPlan;
+  readonly plan: Pick<TopologiesPlan, 'shapes' | 'oneWayChance' | 'silentChance'>;
   readonly links: Links;
   readonly random: SeededRandom;
 }

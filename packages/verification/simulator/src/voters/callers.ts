@@ -1,6 +1,6 @@
 import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
-import { Road, UserProcess, type ClientListeners } from '@skerry/testing/internal';
+import { proxyOf, Road, UserProcess, type ClientListeners } from '@skerry/testing/internal';
 import { until } from '../framework/time.ts';
 import { waitingForSpace } from '../shared-fate/patient-client.ts';
 import type { System } from '../system.ts';
@@ -31,7 +31,8 @@ export class Callers {
     this.doors = system.listeners;
   }
 
-  async connect(world: World, random: SeededRandom): Promise<Caller> {
+  /** The client's wall clock is `aheadMs` ahead of true time. */
+  async connect(world: World, random: SeededRandom, aheadMs = 0): Promise<Caller> {
     const { queue } = this.#system;
     const shape = { delayMs: { min: 0.1, max: 0.5 }, bytesPerMs: 125_000 };
     const roads = { to: new Road(queue, random.fork(), shape), from: new Road(queue, random.fork(), shape) };
@@ -42,7 +43,8 @@ export class Callers {
       onRun: () => this.#system.owePromises(),
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
-    const db = await connectWith(process, { endpoints, connectTimeoutMs: 120_000 });
+    const host = proxyOf(process, { stampMs: () => process.stampMs() + aheadMs });
+    const db = await connectWith(host, { endpoints, connectTimeoutMs: 120_000 });
     const caller = { world, db: waitingForSpace(this.#system, db), process };
     this.all.push(caller);
     return caller;

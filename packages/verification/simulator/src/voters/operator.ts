@@ -61,6 +61,7 @@ export class Operator {
   }
 
   force(world: World): void {
+    this.#system.hasForcedVoters = true;
     this.#order(world, { kind: 'forceVoters', region: world.region, voting: true });
   }
 

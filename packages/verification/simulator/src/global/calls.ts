@@ -1,0 +1,249 @@
+import {
+  randomChance,
+  randomHex,
+  randomInt,
+  randomPick,
+  utf8Decode,
+  utf8Encode,
+  type SeededRandom,
+} from '@skerry/base';
+import { SkerryError, type Response } from '@skerry/client';
+import { defaultTiming, type Answer, type ClientRequest } from '@skerry/replica';
+import { startWallMs } from '@skerry/testing/internal';
+import { newClientId } from '../clients/client.ts';
+import { sleep } from '../framework/time.ts';
+import type { System } from '../system.ts';
+import type { Caller, Callers } from '../voters/callers.ts';
+import type { Clocks } from './clocks.ts';
+import { describe, valueOf, type History, type Result, type Write, type WriteInput } from './history.ts';
+import type { GlobalPlan } from './plan.ts';
+
+/** The errors with which a healthy product may refuse a call in some run. */
+const refusals: ReadonlySet<string> = new Set(['UPGRADE_FIRST', 'OVERLOADED', 'STORAGE_FULL', 'NO_LEADER']);
+/** How long after its deadline a value may still be read (I34). */
+const lateMsMax = 1_000;
+
+type Outcome = Pick<Response<string | Uint8Array>, 'outcome' | 'value' | 'version' | 'expiresAtMs'>;
+
+interface CallsOptions {
+  readonly plan: GlobalPlan;
+  readonly history: History;
+  readonly callers: Callers;
+  readonly clocks: Clocks;
+}
+
+/** One call's caller and key. */
+export interface Turn {
+  readonly caller: Caller;
+  readonly key: string;
+  readonly random: SeededRandom;
+  /** True if the call waits for a definite outcome. */
+  readonly isBlocking: boolean;
+}
+
+/** Makes global calls, follows the undecided ones up, and records everything in the history. */
+export class Calls {
+  readonly #system: System;
+  readonly #options: CallsOptions;
+  /** The undecided writes that are resolved only after the faults. */
+  readonly #postponed: { readonly write: Write; readonly ticket: string }[] = [];
+
+  constructor(system: System, options: CallsOptions) {
+    this.#system = system;
+    this.#options = options;
+  }
+
+  /** Returns the value, or undefined if the read failed. */
+  async read(kind: 'global' | 'majority' | 'local', turn: Turn): Promise<string | null | undefined> {
+    const { history, clocks, callers } = this.#options;
+    const { caller, key } = turn;
+    const callAt = history.now();
+    const strength = kind === 'local' ? { consistent: false } : { regions: kind };
+    const response = await caller.db
+      .get(key, { ...this.#waiting(turn), ...strength, ...(kind !== 'global' && { catchUpMs: 0 }) })
+      .catch((error: unknown) => void this.#expected(error, `a ${kind} read of ${key}`));
+    if (response === undefined || response.timeout) return undefined;
+    const { value, version, expiresAtMs = Infinity } = response;
+    history.read(kind, { key, process: response.region ?? caller.world.region, callAt, value, version });
+    if (kind === 'global' && expiresAtMs + lateMsMax < clocks.earliestSince(callAt))
+      callers.violations.push({ invariant: 'I34', message: `a global read returned ${value} long after its deadline` });
+    return value;
+  }
+
+  /** Returns the outcome, or null if it is not known yet. */
+  async write(input: WriteInput, turn: Turn): Promise<Result | null> {
+    const { plan, history } = this.#options;
+    const { caller, key, random } = turn;
+    const { db, world } = caller;
+    const value = valueOf({ input });
+    const expiry = value !== null && randomChance(random, plan.deadlineChance) ? this.#drawExpiry(random) : null;
+    const deadlineMs = expiry === null ? null : 'expiresAtMs' in expiry ? expiry.expiresAtMs : 0;
+    const write = history.begin({ key, process: world.region, input, deadlineMs });
+    const options = { ...this.#waiting(turn), ...expiry, regions: 'global' } as const;
+    let ticket: string | null;
+    try {
+      const response = await (input.op === 'cas'
+        ? db.swap(key, input.newValue, input.oldValue, options)
+        : value === null
+          ? db.delete(key, options)
+          : db.set(key, value, options));
+      ticket = response.ticket ?? null;
+      const isDefinite = this.#record(write, response);
+      if (isDefinite && response.region !== world.region) this.#system.sometimes.saw('global write failed over');
+      if (!isDefinite && (turn.isBlocking || ticket === null))
+        this.#fail(`${describe(write)} has no outcome to wait for`);
+    } catch (error) {
+      const failure = this.#expected(error, describe(write), write);
+      ticket = failure.ticket;
+      if (failure.definite) history.end(write, { outcome: 'notApplied' });
+    }
+    if (write.end === null && ticket !== null) this.#followUp({ write, ticket }, random.fork());
+    return write.end;
+  }
+
+  /**
+   * Repeats a write with an idempotency key in random regions, as an HTTP caller does whose responses get lost. Only the server
+   * sets such keys, so the attempts go to the nodes directly.
+   */
+  async writeIdempotently(input: WriteInput, { caller, key, random }: Turn): Promise<void> {
+    const { queue, worlds, sometimes } = this.#system;
+    const write = this.#options.history.begin({
+      key,
+      process: `${caller.world.region} over HTTP`,
+      input,
+      deadlineMs: null,
+    });
+    const name = randomHex(random, 16);
+    const idempotency = { name, fingerprint: name, keepMs: this.#retentionMs, mode: 'write' } as const;
+    const lastMs = queue.nowMs + Math.min(this.#retentionMs / 2, 6_000);
+    for (let left = randomInt(random, 2, 4); left > 0 && queue.nowMs < lastMs; left--) {
+      const world = randomPick(random, worlds);
+      const machine = world.machine(randomPick(random, [...world.members]));
+      const client = newClientId({ sessionStartMs: () => machine.clock.wallMs }, random);
+      const id = { client, sequence: 1, answeredBelow: 1, retry: false, idempotency };
+      const onAnswer = (answer: Answer): void => {
+        if (answer.kind === 'key' && write.end !== null && answer.outcome !== 'undecided')
+          sometimes.saw('global write repeated with its idempotency key');
+        if (answer.kind === 'key') this.#record(write, answer);
+        else if (
+          answer.kind !== 'error' ||
+          !(refusals.has(answer.code) || (answer.code === 'OUTCOME_UNKNOWN' && this.#hasShortRetention))
+        )
+          this.#fail(`${describe(write)} got ${JSON.stringify(answer)}`);
+      };
+      const request = { operation: operationOf(write), id, regions: 'global', timeoutMs: 3_000 } as const;
+      if (!world.isGone) world.request(machine.name, request, { onAnswer, onLost: () => {} });
+      await sleep(this.#system, randomInt(random, 1, randomPick(random, [50, 500, 2_000])));
+    }
+  }
+
+  /**
+   * False if a retry could reach a node after the retention has ended, which makes it a new write. A pause delays the retry, and
+   * wrong clocks shorten the retention.
+   */
+  get keepsIdempotencyKeys(): boolean {
+    const { faults } = this.#system.plan;
+    const isPunctual = !faults.has('pause') && !faults.has('clockJump') && !faults.has('clockDrift');
+    return !this.#hasShortRetention || (isPunctual && this.#options.plan.skewMsMax === 0);
+  }
+
+  /** Resolves the writes that were left undecided. Call it when the faults have ended. */
+  resolvePostponed(random: SeededRandom): void {
+    for (const open of this.#postponed.splice(0)) this.#options.callers.spawn(this.#resolve(open, random.fork()));
+  }
+
+  /** A caller may resolve a ticket at once, later or never, and several callers may do so at the same time. */
+  #followUp(open: { readonly write: Write; readonly ticket: string }, random: SeededRandom): void {
+    this.#system.sometimes.saw('global write undecided');
+    if (randomChance(random, 0.3)) this.#postponed.push(open);
+    for (let left = randomPick(random, [0, 1, 1, 1, 2]); left > 0; left--)
+      this.#options.callers.spawn(this.#resolve(open, random.fork()));
+  }
+
+  async #resolve(
+    { write, ticket }: { readonly write: Write; readonly ticket: string },
+    random: SeededRandom,
+  ): Promise<void> {
+    const { sometimes } = this.#system;
+    await sleep(this.#system, randomInt(random, 1, randomPick(random, [10, 300, 2_000])));
+    const { db } = randomPick(
+      random,
+      this.#options.callers.all.filter(({ world }) => !world.isGone),
+    );
+    const call = `the resolve of ${describe(write)} in ${db.home}`;
+    const response = await db
+      .resolve(ticket, { blocking: true })
+      .catch((error: unknown) => void this.#expected(error, call, write));
+    if (response === undefined) return;
+    if (!this.#record(write, response)) return this.#fail(`${call} has no outcome`);
+    sometimes.saw(
+      response.outcome === 'notApplied' ? 'global write resolved as not applied' : 'global write resolved as decided',
+    );
+    if (response.region !== write.process) sometimes.saw('global write resolved in another region');
+  }
+
+  /** Returns false if the outcome is not definite. */
+  #record(write: Write, { outcome, value, version, expiresAtMs }: Outcome): boolean {
+    const { history } = this.#options;
+    if (outcome === 'applied') {
+      history.end(write, { outcome, version: valueOf(write) === null ? null : version });
+      if (write.deadlineMs === 0 && expiresAtMs !== undefined) write.deadlineMs = expiresAtMs;
+    } else if (outcome === 'refused')
+      history.end(write, { outcome, current: value instanceof Uint8Array ? utf8Decode(value) : value });
+    else if (outcome === 'notApplied') history.end(write, { outcome });
+    else return false;
+    return true;
+  }
+
+  #waiting({ isBlocking, random }: Turn): { blocking: boolean; failover: boolean; timeoutMs?: number } {
+    // `--topologies` removes regions for good, and a call would wait for its home forever.
+    const failover = randomChance(random, 0.7) || this.#system.plan.topologies !== undefined;
+    return isBlocking
+      ? { blocking: true, failover }
+      : { blocking: false, failover, timeoutMs: randomPick(random, [20, 100, 300, 1_000, 3_000]) };
+  }
+
+  #drawExpiry(random: SeededRandom): { readonly expiresAtMs: number } | { readonly expiresInMs: number } {
+    const ms = randomInt(random, 1, randomPick(random, [100, 500, 2_000]));
+    const expiresAtMs = Math.ceil(startWallMs + this.#system.queue.nowMs + ms);
+    return randomChance(random, 0.3) ? { expiresAtMs } : { expiresInMs: ms };
+  }
+
+  #expected(error: unknown, call: string, write?: Write): SkerryError {
+    if (!(error instanceof SkerryError)) throw error;
+    const { trace, sometimes } = this.#system;
+    trace.line(`global ${call} fails with ${error.message}`);
+    const isForgotten = error.code === 'OUTCOME_UNKNOWN' || error.code === 'TICKET_UNKNOWN';
+    if (isForgotten && write !== undefined && this.#mayBeForgotten(write))
+      sometimes.saw('global write older than the horizon');
+    else if (!refusals.has(error.code)) this.#fail(`${call} failed with ${error.message}`);
+    return error;
+  }
+
+  /** True if the retention of the write's outcome has ended by some node's clock. */
+  #mayBeForgotten({ callAt }: Write): boolean {
+    const endMs = Math.floor(startWallMs + callAt) + this.#retentionMs;
+    return this.#hasShortRetention && this.#options.clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs;
+  }
+
+  get #retentionMs(): number {
+    return this.#system.plan.timing.sessionIdleMs ?? defaultTiming.sessionIdleMs;
+  }
+
+  get #hasShortRetention(): boolean {
+    return this.#retentionMs < defaultTiming.sessionIdleMs;
+  }
+
+  #fail(message: string): void {
+    this.#options.callers.violations.push({ invariant: 'I37', message });
+  }
+}
+
+function operationOf({ key, input }: Write): ClientRequest['operation'] {
+  const bytesOf = (text: string | null): Uint8Array | null => (text === null ? null : utf8Encode(text));
+  if (input.op === 'cas')
+    return { kind: 'swap', key, oldValue: bytesOf(input.oldValue), newValue: bytesOf(input.newValue) };
+  return input.value === null
+    ? { kind: 'delete', key, consistent: true }
+    : { kind: 'set', key, value: utf8Encode(input.value), consistent: true };
+}
