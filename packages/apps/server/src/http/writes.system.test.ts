@@ -1,6 +1,6 @@
 import { httpTxnResponseSchema } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { HttpRegion } from '../testing/http-region.ts';
+import { HttpRegion, type CallOptions, type HttpResult } from '../testing/http-region.ts';
 import { until } from '../testing/until.ts';
 
 let region: HttpRegion;
@@ -212,5 +212,77 @@ describe('Idempotency-Key', () => {
     await put('h/k', 'later');
     expect((await region.call(clear, { at: 'b', ...once('undo') })).status).toBe(200);
     expect(await valueOf('h/k')).toBe('later');
+  });
+});
+
+describe('regions=global', () => {
+  /** Returns the responses to a series of requests, without the parts that name a key or depend on the time. */
+  async function transcriptOf(key: string, query: string): Promise<unknown[]> {
+    const responses: unknown[] = [];
+    const send = async (method: string, options: CallOptions = {}): Promise<string> => {
+      const path = `/v1/kv/${key}${method === 'POST' ? '/swap' : ''}?${query}`;
+      const { status, headers, text } = await region.call(`${method} ${path}`, options);
+      const tag = headers.get('etag');
+      const shown = `${method} ${status} ${tag} ${text}`;
+      responses.push(shown.replaceAll(key, 'KEY').replaceAll(/[0-9a-f]{28}/g, 'VERSION'));
+      return tag ?? '';
+    };
+    const [absent, present] = [{ 'if-none-match': '*' }, { 'if-match': '*' }];
+    await send('GET');
+    await send('PUT', { body: '0', headers: present });
+    const first = { 'if-match': await send('PUT', { body: '1', headers: absent }) };
+    await send('PUT', { body: '2', headers: absent });
+    const second = { 'if-match': await send('PUT', { body: '2', headers: first }) };
+    await send('PUT', { body: '3', headers: first });
+    await send('POST', { body: { newValue: '3', oldValue: '0' }, headers: first });
+    await send('POST', { body: { newValue: '3', oldValue: '0' }, headers: second });
+    await send('POST', { body: { newValue: '3', oldValue: '2' }, headers: second });
+    await send('POST', { body: { newValue: '4', oldValue: '2' } });
+    await send('POST', { body: { newValue: '4', oldValue: '3' } });
+    await send('GET', { headers: { 'if-none-match': await send('GET') } });
+    await send('DELETE', { headers: first });
+    await send('DELETE', { headers: present });
+    await send('DELETE', { headers: present });
+    await send('PUT', { body: '5' });
+    await send('DELETE');
+    return responses;
+  }
+
+  test('responds like the regional routes, also with preconditions', async () => {
+    expect(await transcriptOf('g/global', 'regions=global')).toEqual(
+      await transcriptOf('g/regional', 'regions=majority'),
+    );
+  });
+
+  test('applies a write once for an Idempotency-Key, and remembers a failed precondition', async () => {
+    const create = (name: string, options: CallOptions = {}): Promise<HttpResult> =>
+      region.call('PUT /v1/kv/g/once?regions=global', {
+        body: 'v',
+        headers: { 'if-none-match': '*', 'idempotency-key': name },
+        ...options,
+      });
+    const [won, lost] = [await create('won'), await create('lost')];
+    expect([won.status, lost.status]).toEqual([200, 412]);
+    await region.call('DELETE /v1/kv/g/once?regions=global');
+    expect((await create('won', { at: 'b' })).body).toEqual(won.body);
+    expect((await create('lost', { at: 'c' })).body).toEqual(lost.body);
+    expect((await create('won', { body: 'other' })).body).toMatchObject({ code: 'IDEMPOTENCY_KEY_REUSED' });
+    expect(await valueOf('g/once')).toBeNull();
+  });
+
+  test('gives a retry that a freeze refuses a ticket, which a writer of the longest key can resolve', async () => {
+    const key = `frozen/${'k'.repeat(1_024 - 'frozen/'.length)}`;
+    const write = (): Promise<HttpResult> =>
+      region.call(`PUT /v1/kv/${key}?regions=global`, { body: 'v', headers: { 'idempotency-key': 'frozen' } });
+    const { version } = (await write()).body;
+    const body = { keys: ['frozen/**'], untilMs: Date.now() + 3_600_000 };
+    expect((await region.call('PUT /v1/rules/freeze/g', { body })).status).toBe(200);
+    const refused = (await write()).body;
+    expect(refused).toMatchObject({ code: 'FROZEN', definite: false });
+    const resolve = `GET ${String(refused['ticket'])}`;
+    const token = await region.secure.token('frozen-reader', [{ prefix: 'frozen/', allow: ['read'] }]);
+    expect((await region.call(resolve, { token })).body).toMatchObject({ code: 'FORBIDDEN' });
+    expect((await region.call(resolve, { at: 'b' })).body).toMatchObject({ outcome: 'applied', version });
+    await region.call('DELETE /v1/rules/freeze/g');
   });
 });
