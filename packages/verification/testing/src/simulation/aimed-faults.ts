@@ -2,7 +2,8 @@
  * Chooses the faults of one call of `withFaults`.
  *
  * An application's bugs need a fault within the few milliseconds between a local commit and its replication, which faults at
- * random times would rarely hit. So most faults begin when a region sends a new write of the application.
+ * random times would rarely hit. So most faults begin when a region sends a new write of the application, or a step of a
+ * global write.
  */
 import { randomChance, randomFloat, randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
 import { decodeLinkFrame, decodeRegionEntry } from '@skerry/replica';
@@ -30,8 +31,8 @@ type OutageKind = Exclude<FaultKind, 'skew'>;
 interface Outage {
   readonly kind: OutageKind;
   readonly region: Region;
-  /** The key that the region has just written, if the outage is aimed at that. */
-  readonly key: string | null;
+  /** What the region has just done, such as `committed "mode"`, if the outage is aimed at that. */
+  readonly step: string | null;
 }
 
 /** How often each kind is chosen after a commit. A cut is what separates the regions' views of a write. */
@@ -76,7 +77,7 @@ export class AimedFaults {
     }
     const injectAnywhere = (kind: OutageKind): void => {
       this.#left.random--;
-      this.#inject({ kind, region: randomPick(random, options.regions), key: null });
+      this.#inject({ kind, region: randomPick(random, options.regions), step: null });
     };
     // Local calls take so little time that they would otherwise never meet a fault.
     if (outageKinds.length > 0 && this.#left.random > 0 && randomChance(random, 0.3))
@@ -135,51 +136,50 @@ export class AimedFaults {
   #onFrame(frame: Uint8Array, from: RegionId): void {
     if (this.#left.aimed === 0) return;
     const { regions, kinds, latencyMs, random } = this.#options;
-    const key = this.#newKeyIn(frame, from);
+    const step = this.#newStepIn(frame, from);
     const possible = aimedKinds.filter((kind) => kinds.includes(kind));
-    if (key === null || possible.length === 0 || this.#writesToSkip-- > 0) return;
+    if (step === null || possible.length === 0 || this.#writesToSkip-- > 0) return;
     this.#left.aimed--;
     this.#writesToSkip = this.#drawWritesToSkip();
     const outage = {
       kind: randomPick(random, possible),
       region: regions.find(({ region }) => region === from) as Region,
-      key,
+      step,
     };
     // A slightly later outage lets the write reach some regions, and loses their confirmations.
     if (randomChance(random, 0.2)) this.#outages.later(randomInt(random, 0, 2 * latencyMs), () => this.#inject(outage));
     else this.#inject(outage);
   }
 
-  /** Returns a key of the application, if this frame is the first to carry a write of it by its sender. */
-  #newKeyIn(frame: Uint8Array, from: RegionId): string | null {
+  /** Describes a step of one of the application's writes, if this frame is the first to carry that step of its sender. */
+  #newStepIn(frame: Uint8Array, from: RegionId): string | null {
     const message = decodeLinkFrame(frame);
     if (message.kind !== 'entries' || message.region !== from) return null;
     const log = `${frame[1]} ${frame[2]} ${message.origin}`;
     const head = this.#heads.get(log) ?? 0;
     const news = message.entries.slice(Math.max(0, head + 1 - message.first));
     this.#heads.set(log, Math.max(head, message.first + message.entries.length - 1));
-    const effects = news.flatMap((entry) => decodeRegionEntry(entry).effects);
-    return effects.find(({ key }) => !ownKey.test(key))?.key ?? null;
+    return news.map(stepOf).find((step) => step !== null) ?? null;
   }
 
   #inject(outage: Outage): void {
     const { random, report } = this.#options;
-    const { kind, region, key } = outage;
+    const { kind, region, step } = outage;
     if (region.isGone) return;
     const { short, medium, long } = durationsMs;
     const { min, max } = randomPick(
       random,
-      key === null ? [short, short, medium, medium, long] : [short, medium, long, long, long],
+      step === null ? [short, short, medium, medium, long] : [short, medium, long, long, long],
     );
     const forMs = randomInt(random, min, max);
     const what = kind === 'restart' ? this.#crash(region, forMs) : this.#disturbLinks(outage, forMs);
-    const when = key === null ? '' : `, just after ${region.region} had committed ${JSON.stringify(key)}`;
+    const when = step === null ? '' : `, just after ${region.region} had ${step}`;
     if (what !== null) report(`${what} for up to ${timeText(forMs)}${when}.`);
-    if (key !== null && this.#aimsSkew) this.#skewAgainst(region);
+    if (step !== null && this.#aimsSkew) this.#skewAgainst(region);
   }
 
   /** Returns what has happened, or null if the links were already disturbed. */
-  #disturbLinks({ kind, region: { region }, key }: Outage, forMs: number): string | null {
+  #disturbLinks({ kind, region: { region }, step }: Outage, forMs: number): string | null {
     const { links, regions, random } = this.#options;
     const isOpen = (other: Region): boolean =>
       other.region !== region &&
@@ -188,7 +188,7 @@ export class AimedFaults {
     const open = regions.filter(isOpen).map((other) => other.region);
     if (open.length === 0) return null;
     // A third region relays around one broken link, so an aimed outage affects all links of their region.
-    const others = key === null && randomChance(random, 0.3) ? [randomPick(random, open)] : open;
+    const others = step === null && randomChance(random, 0.3) ? [randomPick(random, open)] : open;
     const outgoing = others.map((other): LinkEnds => [region, other]);
     if (kind === 'delay') {
       this.#outages.stall(links, outgoing, forMs);
@@ -211,6 +211,29 @@ export class AimedFaults {
     }
     const names = machines.map(({ name }) => name).join(' and ');
     return `The node${machines.length > 1 ? 's' : ''} ${names} ${reset ? 'crashed' : 'lost power'}, and stayed down`;
+  }
+}
+
+/** Describes what a region has done by logging the entry. Returns null if that concerns no write of the application. */
+function stepOf(entry: Uint8Array): string | null {
+  const { effects, fields } = decodeRegionEntry(entry);
+  const about = (action: string, writes: readonly { readonly key: string }[]): string | null => {
+    const write = writes.find(({ key }) => !ownKey.test(key));
+    return write === undefined ? null : `${action} ${JSON.stringify(write.key)}`;
+  };
+  const message = fields?.global;
+  if (message === undefined) return about('committed', effects);
+  switch (message.kind) {
+    case 'requests':
+      return about('requested a global write of', message.requests);
+    case 'promise':
+      return 'begun to coordinate global writes';
+    case 'proposal':
+      return about('proposed a global write of', message.calls);
+    case 'commit':
+      return about('decided a global write of', [message]);
+    case 'horizon':
+      return null;
   }
 }
 

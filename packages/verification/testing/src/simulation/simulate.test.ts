@@ -28,6 +28,25 @@ test('a failure names its faults and a seed, which replays it', async () => {
   expect((await failureOf({ regions, seed: error.seed, faults: ['cut'] }, impatient)).faults).toEqual(error.faults);
 });
 
+test('faults are aimed at each step of a global write', async () => {
+  const steps = new Set<string>();
+  for (let seed = 1; seed <= 30; seed++) {
+    const { faults } = await failureOf({ regions, seed, faults: ['delay'] }, async (cluster) => {
+      const db = await cluster.connect('eu');
+      await cluster.withFaults(() => db.set('mode', 'fast', { regions: 'global' }));
+      throw new Error('passed');
+    });
+    for (const fault of faults) steps.add(/just after \w+ had (.*)\.$/.exec(fault)?.[1] ?? 'not aimed');
+  }
+  expect([...steps].sort()).toEqual([
+    'begun to coordinate global writes',
+    'decided a global write of "mode"',
+    'not aimed',
+    'proposed a global write of "mode"',
+    'requested a global write of "mode"',
+  ]);
+});
+
 test('without faults, the same test passes', async () => {
   await expect(simulate({ regions, seed: 3, runs: 10, faults: [] }, impatient)).resolves.toBeUndefined();
 });
