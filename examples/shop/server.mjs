@@ -1,4 +1,4 @@
-// Usage: node server.mjs [--port PORT] [--names-region REGION] [ENDPOINT...]
+// Usage: node server.mjs [--port PORT] [ENDPOINT...]
 // In production, each region runs its own server. This process stands in for all of them, so that one page can show them.
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -10,10 +10,7 @@ const devEndpoints = ['ws://127.0.0.1:7110', 'ws://127.0.0.1:7210', 'ws://127.0.
 const clients = [];
 
 try {
-  const options = {
-    port: { type: 'string', default: '8080' },
-    'names-region': { type: 'string', default: 'region-2' },
-  };
+  const options = { port: { type: 'string', default: '8080' } };
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
   const endpoints = positionals.length > 0 ? positionals : devEndpoints;
   const open = async (region) => {
@@ -22,12 +19,11 @@ try {
     return db;
   };
 
-  const settings = { namesRegion: values['names-region'] };
   const nearest = await open();
-  await new Shop(nearest, settings).fillShelves();
+  await new Shop(nearest).fillShelves();
   const shops = new Map();
   for (const region of (await nearest.regions()).map((each) => each.region).sort((a, b) => a.localeCompare(b)))
-    shops.set(region, new Shop(await open(region), settings));
+    shops.set(region, new Shop(await open(region)));
 
   const server = createShopServer(shops).listen(Number(values.port), '127.0.0.1');
   await once(server, 'listening');

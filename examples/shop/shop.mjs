@@ -24,16 +24,11 @@ export class ShopError extends Error {
 
 export class Shop {
   #db;
-  #names;
   #now;
 
-  /**
-   * Connect `db` with `timeoutMs`, so that a call which times out throws.
-   * `namesRegion` decides who gets a user name, so it must be the same for every Shop.
-   */
-  constructor(db, { namesRegion, now = Date.now }) {
+  /** Connect `db` with `timeoutMs`, so that a call which times out throws. */
+  constructor(db, { now = Date.now } = {}) {
     this.#db = db;
-    this.#names = db.inRegion(namesRegion);
     this.#now = now;
   }
 
@@ -51,8 +46,8 @@ export class Shop {
     await this.#limitRate(`address/${address}`);
     checkCredentials(name, password);
     const hash = await hashPassword(password);
-    // Two regions can both win a swap, even with a majority or under a global lock, so one region decides all names.
-    const { outcome } = await this.#names.swap(`shop/user/${name}`, hash, null, majority);
+    // Two regions can both win a majority swap, but only one can win a global swap.
+    const { outcome } = await this.#db.swap(`shop/user/${name}`, hash, null, { regions: 'global' });
     if (outcome === 'refused') throw new ShopError(409, `The name ${name} is taken.`);
     return this.#startSession(name);
   }

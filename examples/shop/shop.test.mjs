@@ -8,7 +8,7 @@ const ana = { name: 'ana', password: 'correct horse', address: '192.0.2.1' };
 const regions = { eu: 1, us: 1, asia: 1 };
 
 async function openShop(cluster, region, now) {
-  return new Shop(await cluster.connect(region, { timeoutMs: 5_000 }), { namesRegion: 'us', now });
+  return new Shop(await cluster.connect(region, { timeoutMs: 5_000 }), { now });
 }
 
 /** Opens the shop in three regions, with one user who is signed in. */
@@ -38,6 +38,18 @@ await test('a name belongs to one user, even if two regions request it concurren
     assert.notEqual(failures.length, 0, 'both users got the name');
     for (const failure of failures) if (failure.status !== 409 && failure.code !== 'TIMEOUT') throw failure;
   }));
+
+await test('users can sign up after the loss of any one region, and its names stay taken', async () => {
+  for (const lost of Object.keys(regions))
+    await simulate({ regions, runs: 1 }, async (cluster) => {
+      await (await openShop(cluster, lost, cluster.now)).signUp(ana);
+      cluster.destroy(lost);
+      await cluster.sleep(5_000);
+      const survivor = await openShop(cluster, lost === 'eu' ? 'us' : 'eu', cluster.now);
+      await assert.rejects(survivor.signUp(ana), { status: 409 });
+      await survivor.signUp({ ...ana, name: 'bob' });
+    });
+});
 
 await test('a session needs the password, and ends with a sign-out or after an idle hour', async (t) => {
   const { cluster, eu, us, token } = await openShops(t);
