@@ -92,7 +92,7 @@ test('simulate from the tarballs finds each known race from nine of ten seeds, a
   onTestFinished(() => project.remove(), 30_000);
   await project.installPacked();
   await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', 'express-session@1');
-  for (const file of ['scenarios.mjs', 'search.mjs'])
+  for (const file of ['recipes.mjs', 'scenarios.mjs', 'search.mjs'])
     cpSync(join(repository, 'test', 'integration', 'races', file), join(project.folder, file));
   const search: Search = (...args) => project.run(process.execPath, 'search.mjs', ...args);
   await Promise.all([expectRacesFound(search, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]), expectNoRaces(search, 1_000)]);

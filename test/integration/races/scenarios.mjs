@@ -72,7 +72,6 @@ const logouts = (storeOf) => async (cluster) => {
 };
 
 export const wrong = {
-  'a sign-up by a majority swap': signUps((db, userId) => swapName(db, userId, majority)),
   'a sign-up by a majority swap under a global lock': signUps((db, userId) =>
     underGlobalLock(db, 'name/ana', (options) => swapName(db, userId, options)),
   ),
@@ -100,16 +99,6 @@ export const wrong = {
 };
 
 export const right = {
-  'one deciding region': signUps(async (db, userId) => {
-    const decider = db.inRegion('eu');
-    const isOwn = await swapName(decider, userId, majority);
-    await decider.replicated();
-    return isOwn;
-  }),
-  'one key for each event': payments(
-    (db) => db.set('credit/ana/pay-81', '25', majority),
-    async (db) => (await db.list('credit/ana/')).entries.reduce((sum, { value }) => sum + Number(value), 0),
-  ),
   'the session store of @skerry/express': logouts((db) => {
     const store = sessionStore(session, db);
     return Object.fromEntries(['get', 'set', 'destroy'].map((name) => [name, promisify(store[name].bind(store))]));

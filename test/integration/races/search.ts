@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { blocksOf } from '../packages/readme.ts';
 
 /** Runs `search.mjs` in a new process, and resolves to its output. */
 export type Search = (...args: string[]) => Promise<string>;
@@ -13,8 +14,12 @@ interface Result {
   } | null;
 }
 
+const recipes = blocksOf('js', 'docs/recipes.md')
+  .filter((block) => !block.startsWith('import '))
+  .join('\n');
+
 async function resultsOf(search: Search, ...args: (string | number)[]): Promise<Result[]> {
-  const lines = (await search(...args.map(String))).trim().split('\n');
+  const lines = (await search(...args.map(String), '--recipes', recipes)).trim().split('\n');
   return lines.map((line) => JSON.parse(line) as Result);
 }
 
@@ -22,7 +27,7 @@ async function resultsOf(search: Search, ...args: (string | number)[]): Promise<
 export async function expectRacesFound(search: Search, seeds: readonly number[]): Promise<void> {
   const results = await resultsOf(search, 'wrong', 200, ...seeds);
   const names = new Set(results.map(({ name }) => name));
-  expect(names.size).toBe(4);
+  expect(names.size).toBe(8);
   for (const name of names) {
     const failures = results.flatMap((result) => (result.name === name ? (result.failure ?? []) : []));
     expect(failures.length, name).toBeGreaterThanOrEqual(0.9 * seeds.length);
@@ -34,5 +39,7 @@ export async function expectRacesFound(search: Search, seeds: readonly number[])
 }
 
 export async function expectNoRaces(search: Search, runs: number): Promise<void> {
-  expect((await resultsOf(search, 'right', runs, 1)).map(({ failure }) => failure)).toEqual([null, null, null]);
+  const results = await resultsOf(search, 'right', runs, 1);
+  expect(results).toHaveLength(5);
+  for (const { name, failure } of results) expect(failure, name).toBeNull();
 }
