@@ -51,6 +51,8 @@ export class GlobalCall {
   readonly #request: ClientRequest;
   readonly #responder: Responder;
   readonly #ticket: GlobalTicket | null;
+  /** On the monotonic clock. */
+  readonly #arrivedMs: number;
   #task: Task | null = null;
   #isPromoted = false;
   #isLogged = false;
@@ -67,6 +69,7 @@ export class GlobalCall {
     this.#request = request;
     this.#responder = responder;
     this.#ticket = ticketOfRequest(request);
+    this.#arrivedMs = nodeContext.now.monoMs;
     this.key = this.#ticket?.key ?? (operation as GlobalWrite).key;
     pendingWriteBarriers.wait(pending.ofKey(this.key), () => (this.#isPromoted = true), responder.isOpen);
     if (timeoutMs === null) return;
@@ -111,8 +114,11 @@ export class GlobalCall {
 
   *#write(task: Task, era: Era, ticket: GlobalTicket): Steps {
     const { operation } = this.#request;
+    const name = outcomeNameOf(ticket);
+    const find = (): DecidedOutcome | null => this.#replica.state.values.global.outcomes.find(this.key, name);
+    // Only a majority's clocks can date the arrival of a write with an idempotency key.
+    if (ticket.idempotencyName !== undefined) yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
     const id = this.#idOf(ticket);
-    const find = (): DecidedOutcome | null => this.#replica.state.values.global.outcomes.find(this.key, id.name);
     const isOver = (): boolean => find() !== null || this.#replica.state.values.global.outcomes.mayBeForgotten(id);
     yield* this.#requestUntil(task, () => this.#requestOf(id), isOver);
     const outcome = find();
@@ -170,12 +176,15 @@ export class GlobalCall {
 
   #idOf(ticket: GlobalTicket): RequestId {
     const timeMs = sessionCreatedMs(ticket.client);
-    const given = this.#request.id?.idempotency;
+    const name = outcomeNameOf(ticket);
+    if (ticket.idempotencyName === undefined) return { name, timeMs, idempotency: null };
     // A node whose clock is ahead must not make its request look fresh for that long.
-    const arrivedMs = Math.min(timeMs, majorityTimeMs(this.#replica, this.#voters.view) ?? timeMs);
-    const idempotency =
-      given === undefined ? null : { fingerprint: given.fingerprint, keepMs: given.keepMs, arrivedMs };
-    return { name: outcomeNameOf(ticket), timeMs, idempotency };
+    const waitedMs = this.#replica.nodeContext.now.monoMs - this.#arrivedMs;
+    const byMajorityMs = (majorityTimeMs(this.#replica, this.#voters.view) ?? timeMs) - waitedMs;
+    const arrivedMs = Math.max(0, Math.floor(Math.min(timeMs, byMajorityMs)));
+    // The fence of such a write has no fingerprint, and so matches no later request.
+    const { fingerprint = '', keepMs = 0 } = this.#request.id?.idempotency ?? {};
+    return { name, timeMs, idempotency: { fingerprint, keepMs, arrivedMs } };
   }
 
   #requestOf(id: RequestId): GlobalRequest {

@@ -24,6 +24,8 @@ import { turnRetriesMax, Turns } from './turns.ts';
 
 /** A proposal that no request waits for is finished after this long, because its holder may be lost. */
 const openProposalMs = 10_000;
+/** A request that the holder has not decided for this long may not reach it, although the holder's own do. */
+const starvedMs = 10_000;
 /** Each ballot that decides nothing doubles the wait for the next one, up to this many times. */
 const doublingsMax = 5;
 
@@ -49,6 +51,8 @@ export class Proposer {
   #tenure: Task | null = null;
   #stall: Stall | null = null;
   #lastMark: Mark | null = null;
+  /** When this leader last saw a new ballot. */
+  #ballotMs = Number.NEGATIVE_INFINITY;
   #doublings = 0;
   #isStopped = false;
   /** Counts the calls of {@link step}. */
@@ -81,10 +85,7 @@ export class Proposer {
     const { options } = this.#replica.nodeContext;
     const round = (this.#global.markOf(era).promised?.round ?? 0) + 1;
     const ballot = { round, id: randomWriter(options.random), region: options.region };
-    // A new log would carry the next proposal without the commits before it.
-    const { header } = this.#replica.state;
-    const { origin } = header;
-    const tenure = new Task(this.#replica, this.#voters, () => header.origin === origin && this.#holds(era, ballot));
+    const tenure = new Task(this.#replica, this.#voters, () => this.#holds(era, ballot));
     this.#stall = null;
     this.#tenure = tenure;
     tenure.start(this.#lead(tenure, era, ballot));
@@ -94,22 +95,16 @@ export class Proposer {
     const mark = (): Mark => this.#global.markOf(era);
     if (!this.#log(messageCommand({ kind: 'promise', era, ballot }))) return;
     yield () => compareBallots(mark().promised, ballot) === 0;
-    // A majority has the commits up to this number, or they precede the next proposal in this region's log.
-    let shared = -1;
+    yield* task.exchange();
     for (;;) {
       const { prefix } = mark();
       const open = openProposalOf(mark());
-      if (prefix !== shared || prefix + 1 < (open?.first ?? 0)) {
-        shared = prefix;
-        yield* task.exchange();
-        continue;
-      }
       const first = open?.first ?? prefix + 1;
       const calls = open === null ? this.#evaluate(era, ballot, first) : this.#global.callsOf(era);
       if (calls.length === 0) {
         // Requests that wait for a turn are evaluated again in the next step.
         const stepCount = this.#stepCount;
-        yield () => this.#stepCount > stepCount && (this.queue.hasOpen() || openProposalOf(mark()) !== null);
+        yield () => this.#stepCount > stepCount && (this.queue.oldestMs() !== null || openProposalOf(mark()) !== null);
         continue;
       }
       const proposal: Proposal = { ballot, first, last: first + calls.length - 1 };
@@ -118,7 +113,6 @@ export class Proposer {
       // The task continues only if the record still promises this ballot, which decides the proposal.
       yield* task.exchange();
       if (!calls.every((call, at) => this.#log(commitCommand(call, { replica: era, sequence: first + at })))) return;
-      shared = proposal.last;
       yield () => mark().prefix >= proposal.last;
     }
   }
@@ -127,15 +121,16 @@ export class Proposer {
     const majorityMs = this.queue.isEmpty ? null : majorityTimeMs(this.#replica, this.#voters.view);
     if (majorityMs === null) return [];
     const batch = new Batch(this.#replica, { era, ballot, first, majorityMs, turns: this.#turns });
-    for (const request of this.queue.open()) {
+    for (const { request } of this.queue.open()) {
       batch.add(request);
       if (batch.isFull) break;
     }
     return batch.calls;
   }
 
-  /** Returns false if the leader's queue is full. The ballot then ends, because its later entries must not overtake this one. */
+  /** Returns false if the leader's queue is full. The ballot then ends, and the next one finishes its proposal. */
   #log(command: Command): boolean {
+    this.#replica.links.antiEntropy.onOwnCommand(command);
     return this.#replica.proposals.add(commandBytes(command), null);
   }
 
@@ -158,25 +153,29 @@ export class Proposer {
   #countBallots(mark: Mark): void {
     const last = this.#lastMark ?? mark;
     this.#lastMark = mark;
+    const isNewBallot = compareBallots(mark.promised, last.promised) > 0;
+    if (isNewBallot) this.#ballotMs = this.#replica.nodeContext.now.monoMs;
     if (mark.prefix > last.prefix) this.#doublings = Math.max(0, this.#doublings - 1);
-    else if (compareBallots(mark.promised, last.promised) > 0)
-      this.#doublings = Math.min(doublingsMax, this.#doublings + 1);
+    else if (isNewBallot) this.#doublings = Math.min(doublingsMax, this.#doublings + 1);
   }
 
   #isTakeoverDue(mark: Mark): boolean {
     const { now, options } = this.#replica.nodeContext;
-    const hasRequests = this.queue.hasOpen();
-    if ((!hasRequests && openProposalOf(mark) === null) || !this.#mayLead) {
+    const oldestMs = this.queue.oldestMs();
+    if ((oldestMs === null && openProposalOf(mark) === null) || !this.#mayLead) {
       this.#stall = null;
       return false;
     }
     if (this.#stall === null || !coversMark(this.#stall.mark, mark))
       this.#stall = { mark, sinceMs: now.monoMs, jitter: 1 + randomFloat(options.random) / 2 };
-    const waitMs = hasRequests ? this.#patienceMs(mark.promised) : openProposalMs;
-    return now.monoMs - this.#stall.sinceMs >= waitMs * this.#stall.jitter;
+    const { sinceMs, jitter } = this.#stall;
+    if (oldestMs === null) return now.monoMs - sinceMs >= openProposalMs * jitter;
+    const patienceMs = this.#patienceMs(mark.promised);
+    const isStarved = now.monoMs - Math.max(oldestMs, this.#ballotMs) >= starvedMs + 2 * patienceMs;
+    return isStarved || now.monoMs - sinceMs >= patienceMs * jitter;
   }
 
-  /** How long the sequence may stand still under this ballot while requests wait. */
+  /** How long the sequence may be stalled under this ballot while requests wait. */
   #patienceMs(promised: Ballot | null): number {
     const { links, nodeContext } = this.#replica;
     const { now, options, liveness } = nodeContext;

@@ -8,10 +8,17 @@ const ageMsMax = 60_000;
 /** What a request costs in memory, apart from its key and values. */
 const requestBytes = 512;
 
+interface QueuedRequest {
+  readonly request: GlobalRequest;
+  /** When the request appeared first, and when it was last repeated. */
+  readonly sinceMs: number;
+  seenMs: number;
+}
+
 /** The requests that a leader has seen in the logs and that have no outcome yet, oldest first. */
 export class RequestQueue {
   readonly #replica: Replica;
-  readonly #byName: Map<string, { readonly request: GlobalRequest; seenMs: number }> = new Map();
+  readonly #byName: Map<string, QueuedRequest> = new Map();
   #bytes = 0;
 
   constructor(replica: Replica) {
@@ -29,15 +36,16 @@ export class RequestQueue {
     const known = this.#byName.get(name);
     if (known !== undefined) return void (known.seenMs = now.monoMs);
     if (this.#bytes >= options.limits.queuedBytesMax || this.#isSettled(request)) return;
-    this.#byName.set(name, { request, seenMs: now.monoMs });
+    this.#byName.set(name, { request, sinceMs: now.monoMs, seenMs: now.monoMs });
     this.#bytes += bytesOf(request);
   }
 
   /** Yields the requests that still need a decision, and drops the others on the way. */
-  *open(): Generator<GlobalRequest, void, undefined> {
+  *open(): Generator<QueuedRequest, void, undefined> {
     const { monoMs } = this.#replica.nodeContext.now;
-    for (const [name, { request, seenMs }] of this.#byName) {
-      if (monoMs - seenMs <= ageMsMax && !this.#isSettled(request)) yield request;
+    for (const [name, queued] of this.#byName) {
+      const { request, seenMs } = queued;
+      if (monoMs - seenMs <= ageMsMax && !this.#isSettled(request)) yield queued;
       else {
         this.#byName.delete(name);
         this.#bytes -= bytesOf(request);
@@ -45,8 +53,9 @@ export class RequestQueue {
     }
   }
 
-  hasOpen(): boolean {
-    return !this.isEmpty && this.open().next().done !== true;
+  /** Since when the oldest request that needs a decision has waited, or null if there is none. */
+  oldestMs(): number | null {
+    return this.open().next().value?.sinceMs ?? null;
   }
 
   #isSettled(request: GlobalRequest): boolean {

@@ -5,7 +5,7 @@ import { uncheckedBytesMax } from '../group/space.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
 import type { Untraced } from '../state/global/global-state.ts';
-import { outcomeName } from '../state/global/outcomes.ts';
+import type { Era } from '../state/global/messages.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { decodeAttributedValue } from '../state/values/attributes.ts';
@@ -96,8 +96,8 @@ export class Exchange {
   #buckets: ReadonlySet<number> | null = null;
   /** The other region's purges were fetched up to this key. Null if all were fetched, or none are needed. */
   #purgesAfter: string | null = null;
-  /** The same for the outcomes of global writes. */
-  #outcomesAfter: string | null = null;
+  /** The eras whose outcomes of global writes must still be fetched, each from after this sequence number. */
+  #outcomesToFetch: { readonly era: Era; readonly after: number }[] = [];
   /** Keys were compared up to this key. Null if all were compared. */
   #after: string | null = '';
   /** The keys after `#after`, if they have arrived and were not compared yet. */
@@ -178,8 +178,8 @@ export class Exchange {
     if (this.#keysPage !== null && isSettled) this.#compareKeys(this.#keysPage, buckets);
     if (this.#keysPage !== null || !this.proposeQueued()) return;
     if (this.#purgesAfter !== null) return this.request.open({ kind: 'purgesAsk', exchange, after: this.#purgesAfter });
-    if (this.#outcomesAfter !== null)
-      return this.request.open({ kind: 'outcomesAsk', exchange, after: this.#outcomesAfter });
+    const [outcomes] = this.#outcomesToFetch;
+    if (outcomes !== undefined) return this.request.open({ kind: 'outcomesAsk', exchange, ...outcomes });
     if (this.#toFetch.length === 0 && this.#after !== null)
       return this.request.open({ kind: 'keysAsk', exchange, after: this.#after, buckets: [...buckets] });
     if (this.#toFetch.length === 0) {
@@ -235,11 +235,11 @@ export class Exchange {
     this.#buckets = new Set(buckets);
     // Purges are fetched after the digests, so they include the purges of every log entry that the exchange skips.
     if (this.comparison === null) this.#purgesAfter = '';
+    if (this.comparison !== null || this.#options.isRemovalsOnly) return;
     // The same holds for outcomes, without which a holder in this region would evaluate a retry again.
-    const lacksCommits = digests.global?.records.some(
-      ({ era }) => header.context.prefixEndOf(era) < digests.context.lastOf(era),
-    );
-    if (this.comparison === null && !this.#options.isRemovalsOnly && lacksCommits === true) this.#outcomesAfter = '';
+    this.#outcomesToFetch = (digests.global?.records ?? [])
+      .map(({ era }) => ({ era, after: header.context.prefixEndOf(era) }))
+      .filter(({ era, after }) => after < digests.context.lastOf(era));
   }
 
   #acceptPurges({ after, purges }: Extract<LinkMessage, { kind: 'purges' }>): boolean {
@@ -253,16 +253,15 @@ export class Exchange {
   }
 
   #acceptOutcomes(page: OutcomesPage): boolean {
-    const { after, outcomes, horizon } = page;
-    const last = outcomes.at(-1);
-    const next = last === undefined ? null : outcomeName(last.key, last.name);
-    if (after !== this.#outcomesAfter || (next !== null && compareText(next, after) <= 0)) return false;
-    if (!this.#acceptPage(page)) return false;
-    this.#outcomesAfter = next;
-    const own = this.#replica.state.values.global.outcomes;
-    const missing = outcomes.filter(({ key, name, timeMs }) => own.find(key, name)?.timeMs !== timeMs);
+    const { era, after, outcomes, horizon } = page;
+    const [wanted, ...others] = this.#outcomesToFetch;
+    const next = outcomes.at(-1)?.dot.sequence ?? Number.POSITIVE_INFINITY;
+    if (era !== wanted?.era || after !== wanted.after || next <= after || !this.#acceptPage(page)) return false;
+    // The logs bring the commits that follow the digests.
+    const isLast = next >= (this.#digests?.context.lastOf(era) ?? 0);
+    this.#outcomesToFetch = isLast ? others : [{ era, after: next }, ...others];
     // The other region may have dropped outcomes since its digests, so the page's horizon counts.
-    this.#queued.push({ bytes: commandBytes({ kind: 'adoptOutcomes', outcomes: missing, horizon }), values: null });
+    this.#queued.push({ bytes: commandBytes({ kind: 'adoptOutcomes', outcomes, horizon }), values: null });
     return true;
   }
 

@@ -71,10 +71,10 @@ export class AntiEntropyResponder {
         return this.#send(from, { kind: 'purges', exchange, after: message.after, purges });
       }
       case 'outcomesAsk': {
-        const { after } = message;
+        const { era, after } = message;
         const stored = state.values.global.outcomes;
-        const outcomes = stored.listAfter(after, outcomeBytesMax);
-        const page = { after, outcomes, horizon: stored.horizon, ...this.#pageHeader(from, exchange) };
+        const outcomes = stored.listAfter({ replica: era, sequence: after }, outcomeBytesMax);
+        const page = { era, after, outcomes, horizon: stored.horizon, ...this.#pageHeader(from, exchange) };
         return this.#send(from, { kind: 'outcomes', exchange, ...page });
       }
       case 'keysAsk': {

@@ -153,8 +153,19 @@ export class AntiEntropy {
 
   /** Call it with the commands of each applied entry. */
   onApplied(commands: readonly Command[]): void {
+    if (this.#slots.size > 0) for (const command of commands) this.onOwnCommand(command);
     if (this.#unapplied.length === 0 || this.#replica.state.header.term !== this.#replica.currentTerm) return;
     for (const { kind } of commands) if (kind === 'joinValues') this.#unapplied.shift();
+  }
+
+  /**
+   * This region's commit of a global write is like a late entry of a log: the other region may have committed the same write, deleted
+   * it and collected the tombstone. Call it when the command is proposed. It also counts when it is applied, in case an exchange began meanwhile.
+   */
+  onOwnCommand(command: Command): void {
+    if (command.kind !== 'globalEntry') return;
+    for (const { exchange } of this.#slots.values())
+      if (isAdopting(exchange)) for (const { key } of command.entry.effects) exchange.markStale(key);
   }
 
   tick(): void {

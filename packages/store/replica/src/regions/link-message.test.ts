@@ -38,11 +38,12 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
     },
   },
   eraAsk: { kind: 'eraAsk' },
-  outcomesAsk: { kind: 'outcomesAsk', exchange, after: 'n/k' },
+  outcomesAsk: { kind: 'outcomesAsk', exchange, era: replicaId(21), after: 3 },
   outcomes: {
     kind: 'outcomes',
     exchange,
-    after: 'n/k',
+    era: replicaId(21),
+    after: 3,
     outcomes: [
       {
         key: 'l',

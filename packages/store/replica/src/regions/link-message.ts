@@ -19,7 +19,13 @@ import {
   type Mark,
   type Untraced,
 } from '../state/global/global-state.ts';
-import { decidedOutcomeLayout, horizonLayout, type DecidedOutcome, type Horizon } from '../state/global/messages.ts';
+import {
+  decidedOutcomeLayout,
+  horizonLayout,
+  type DecidedOutcome,
+  type Era,
+  type Horizon,
+} from '../state/global/messages.ts';
 import { purgedKeysLayout, type PurgedKey } from '../state/history/purged-key.ts';
 import { stageLayout } from '../state/legacy/records.ts';
 import {
@@ -189,12 +195,13 @@ export type LinkMessage =
       /** Present once the partition knows of a global write. */
       readonly global?: GlobalSummary | undefined;
     }
-  /** An empty page of outcomes is the last. Both messages need cluster version 0.8. */
-  | { readonly kind: 'outcomesAsk'; readonly exchange: number; readonly after: string }
+  /** Requests the outcomes of one era after its sequence number `after`. An empty page is the last. Both messages need cluster version 0.8. */
+  | { readonly kind: 'outcomesAsk'; readonly exchange: number; readonly era: Era; readonly after: number }
   | {
       readonly kind: 'outcomes';
       readonly exchange: number;
-      readonly after: string;
+      readonly era: Era;
+      readonly after: number;
       readonly outcomes: readonly DecidedOutcome[];
       readonly horizon: Horizon;
       readonly positions: readonly OriginPosition[];
@@ -380,12 +387,13 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   entryPart: [36, { origin: replica, sequence: count, checksum: count, ...partFields }],
   pagePart: [37, { transfer: replica, attempt: count, ...partFields }],
   pageAck: [38, { transfer: replica, length: count, gapIn: optional(count) }],
-  outcomesAsk: [39, { exchange, after: text }],
+  outcomesAsk: [39, { exchange, era: replica, after: count }],
   outcomes: [
     40,
     {
       exchange,
-      after: text,
+      era: replica,
+      after: count,
       outcomes: list(decidedOutcomeLayout),
       horizon: horizonLayout,
       positions: positionListLayout,

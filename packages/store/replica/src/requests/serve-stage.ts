@@ -1,6 +1,13 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
-import { ticketText, type Answer, type ClientRequest, type Idempotency, type WriteOperation } from '@skerry/api';
+import {
+  globalTicketText,
+  ticketText,
+  type Answer,
+  type ClientRequest,
+  type Idempotency,
+  type WriteOperation,
+} from '@skerry/api';
 import type { Admin } from '../admin/admin.ts';
 import type { SplitPolicy } from '../admin/split-policy.ts';
 import { switchHistory } from '../admin/history-switch.ts';
@@ -184,9 +191,13 @@ export class ServeStage {
     if (ticket !== null && replica.state.values.global.outcomes.find(ticket.key, outcomeNameOf(ticket)) === null) {
       // Even a global delete needs space, because a full region cannot take part in deciding it.
       const noSpace = spaceRefusalOf(replica, { needsSpace: true });
-      if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
-      const refusal = refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewResult();
-      if (refusal !== null) return refusal;
+      const refusal: Refusal | null =
+        noSpace === null
+          ? (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewResult())
+          : { code: 'STORAGE_FULL', detail: noSpace };
+      // Another region may know an earlier attempt with this idempotency key. The ticket makes the error indefinite.
+      const earlier = ticket.idempotencyName !== undefined && { ticket: globalTicketText(ticket) };
+      if (refusal !== null) return { ...refusal, ...earlier };
     }
     this.#parts.global.serve(replica, request, open.responder());
     return null;

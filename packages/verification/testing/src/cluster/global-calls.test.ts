@@ -50,7 +50,7 @@ describe('global calls', () => {
       expect(shown).toEqual(racers.slice(1).map(() => winners[0]));
     }
     await cluster.converged();
-    for (const db of clients) expect(await cluster.finish(db.conflicts(''))).toEqual([]);
+    for (const db of clients) expect((await cluster.finish(db.conflicts(''))).entries).toEqual([]);
   });
 
   it('take two round trips for a write in the region of the holder, three elsewhere, and one for a read', async () => {

@@ -27,7 +27,15 @@ interface Acceptor {
 interface EraRecord extends Acceptor {
   /** Any key may reflect the calls up to this sequence number, whose tombstones were collected here or elsewhere. */
   readonly untraced: number;
+  /**
+   * A higher proposal that waits for the commits before it. Until they arrive, `proposal` may be the last copy of a decided batch,
+   * whose commits only lost regions have.
+   */
+  readonly deferred: Proposal | null;
 }
+
+/** What a message or another region adds to a record. `calls` belong to `proposal`. */
+type RecordChange = Partial<Omit<EraRecord, 'deferred'>> & { readonly calls?: readonly EvaluatedCall[] };
 
 /** What an exchange sends and reports. */
 export interface Mark extends Acceptor {
@@ -46,7 +54,10 @@ export interface GlobalSummary {
 export type Untraced = Map<Era, number>;
 
 const acceptorFields = { promised: optional(ballotLayout), proposal: optional(proposalLayout) };
-const recordsLayout = map(replica, record<EraRecord>({ ...acceptorFields, untraced: count }));
+const recordsLayout = map(
+  replica,
+  record<EraRecord>({ ...acceptorFields, untraced: count, deferred: optional(proposalLayout) }),
+);
 export const markLayout: Field<Mark> = record<Mark>({ era: replica, ...acceptorFields, prefix: count });
 export const untracedLayout: Field<Untraced> = map(replica, count);
 export const summaryLayout: Field<GlobalSummary> = record<GlobalSummary>({
@@ -54,7 +65,7 @@ export const summaryLayout: Field<GlobalSummary> = record<GlobalSummary>({
   horizon: horizonLayout,
 });
 
-const noRecord: EraRecord = { promised: null, proposal: null, untraced: 0 };
+const noRecord: EraRecord = { promised: null, proposal: null, untraced: 0, deferred: null };
 const noMessages: readonly GlobalMessage[] = [];
 
 export function coversMark(mark: Mark, wanted: Mark): boolean {
@@ -78,7 +89,7 @@ export function isExpiredGlobalWrite(global: GlobalState, value: Value | null, t
 
 /**
  * A partition's replicated state of global calls (docs/internals/global-calls.md): the record of each era (`Ge/`), the calls of its
- * open proposal (`Gp/ERA`), and the outcomes.
+ * open and its deferred proposal (`Gp/ERA`, `Gq/ERA`), and the outcomes.
  */
 export class GlobalState {
   readonly outcomes: Outcomes;
@@ -105,7 +116,7 @@ export class GlobalState {
 
   /** The calls of the era's open proposal. */
   callsOf(era: Era): readonly EvaluatedCall[] {
-    return decoded(callsLayout, this.#parts.store.get(this.#callsKey(era))) ?? [];
+    return decoded(callsLayout, this.#parts.store.get(this.#callsKey('Gp', era))) ?? [];
   }
 
   /** The dot of the global call that wrote or deleted the value, or null if none did. */
@@ -121,7 +132,7 @@ export class GlobalState {
     return Math.max(dot?.replica === era ? dot.sequence : 0, this.#recordOf(era).untraced);
   }
 
-  /** Applies a message of any region's log. For a commit, call it before the write, and {@link releaseCalls} afterwards. */
+  /** Applies a message of any region's log. For a commit, call it before the write, and {@link onPrefixAdvanced} afterwards. */
   apply(message: GlobalMessage): void {
     this.#applied.push(message);
     switch (message.kind) {
@@ -143,10 +154,19 @@ export class GlobalState {
     }
   }
 
-  /** Deletes the calls of a proposal that is no longer open, so that they keep no value beyond a purge. */
-  releaseCalls(era: Era): void {
+  /** Accepts a deferred proposal that no longer leaves a gap, and deletes the calls of one that is no longer open. */
+  onPrefixAdvanced(era: Era): void {
     const { store } = this.#parts;
-    const key = this.#callsKey(era);
+    const known = this.#recordOf(era);
+    const { deferred } = known;
+    if (deferred !== null && !this.#leavesGap(era, deferred, known)) {
+      const calls = decoded(callsLayout, store.get(this.#callsKey('Gq', era))) ?? [];
+      store.deferDelete(this.#callsKey('Gq', era));
+      this.#put(era, { ...known, deferred: null });
+      this.#merge(era, { proposal: deferred, calls });
+    }
+    // They would otherwise keep a value beyond its purge.
+    const key = this.#callsKey('Gp', era);
     if (openProposalOf(this.markOf(era)) === null && store.get(key) !== undefined) store.deferDelete(key);
   }
 
@@ -177,7 +197,7 @@ export class GlobalState {
   adopt({ records, horizon }: GlobalSummary): void {
     for (const one of records) {
       this.#merge(one.era, { ...one, untraced: this.#parts.header.context.lastOf(one.era) });
-      this.releaseCalls(one.era);
+      this.onPrefixAdvanced(one.era);
     }
     this.outcomes.raiseHorizon(horizon);
   }
@@ -186,25 +206,37 @@ export class GlobalState {
     return this.#records.get(era) ?? noRecord;
   }
 
-  #merge(era: Era, other: Partial<EraRecord> & { readonly calls?: readonly EvaluatedCall[] }): void {
-    const { store, keys } = this.#parts;
-    const { promised = null, proposal = null, untraced = 0, calls = [] } = other;
-    const known = this.#recordOf(era);
-    const isPromised = compareBallots(promised, known.promised) > 0;
-    const isProposed = compareRanks(proposal, known.proposal) > 0;
-    if (known !== noRecord && !isPromised && !isProposed && untraced <= known.untraced) return;
-    this.#records.set(era, {
-      promised: isPromised ? promised : known.promised,
-      proposal: isProposed ? proposal : known.proposal,
-      untraced: Math.max(untraced, known.untraced),
-    });
-    store.defer(keys.range('Ge').from, encoded(recordsLayout, this.#records));
-    if (!isProposed) return;
-    store.defer(this.#callsKey(era), encoded(callsLayout, calls, 1_024));
-    this.releaseCalls(era);
+  /** True for a proposal above the record's that must wait for earlier commits. */
+  #leavesGap(era: Era, proposal: Proposal, known: EraRecord): boolean {
+    return compareRanks(proposal, known.proposal) > 0 && proposal.first > this.markOf(era).prefix + 1;
   }
 
-  #callsKey(era: Era): string {
-    return this.#parts.keys.range('Gp').from + hex(era, 12);
+  #merge(era: Era, { promised = null, proposal = null, untraced = 0, calls = [] }: RecordChange): void {
+    const known = this.#recordOf(era);
+    const isPromised = compareBallots(promised, known.promised) > 0;
+    const field = proposal !== null && this.#leavesGap(era, proposal, known) ? 'deferred' : 'proposal';
+    const isProposed = compareRanks(proposal, known[field]) > 0;
+    if (known !== noRecord && !isPromised && !isProposed && untraced <= known.untraced) return;
+    this.#put(era, {
+      ...known,
+      ...(isPromised && { promised }),
+      ...(isProposed && { [field]: proposal }),
+      untraced: Math.max(untraced, known.untraced),
+    });
+    if (!isProposed) return;
+    this.#parts.store.defer(
+      this.#callsKey(field === 'proposal' ? 'Gp' : 'Gq', era),
+      encoded(callsLayout, calls, 1_024),
+    );
+    this.onPrefixAdvanced(era);
+  }
+
+  #put(era: Era, next: EraRecord): void {
+    const { store, keys } = this.#parts;
+    store.defer(keys.range('Ge').from, encoded(recordsLayout, this.#records.set(era, next)));
+  }
+
+  #callsKey(kind: 'Gp' | 'Gq', era: Era): string {
+    return this.#parts.keys.range(kind).from + hex(era, 12);
   }
 }

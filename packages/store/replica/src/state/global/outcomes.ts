@@ -1,16 +1,19 @@
+import { assertPresent } from '@skerry/base';
+import type { Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, record, uint48 } from '../record.ts';
+import { count, decoded, dot, encoded, record, uint48 } from '../record.ts';
 import { decidedOutcomeLayout, horizonLayout, type DecidedOutcome, type Horizon, type RequestId } from './messages.ts';
 
 /** An outcome's record in the index by time. */
 interface Usage {
+  readonly dot: Dot;
   readonly bytes: number;
   /** The cluster time at which this region stored the outcome. */
   readonly storedMs: number;
 }
 
-const usageLayout = record<Usage>({ bytes: count, storedMs: uint48 });
+const usageLayout = record<Usage>({ dot, bytes: count, storedMs: uint48 });
 const timeDigits = 12;
 
 /** Identifies an outcome within its partition. */
@@ -19,15 +22,16 @@ export function outcomeName(key: string, name: string): string {
 }
 
 /**
- * The outcomes of global writes, by name (`Go/NAME/KEY`) and by time (`Gt/TIME/NAME/KEY`). Both halves of a split keep all of them
- * until the horizon passes.
+ * The outcomes of global writes by dot (`Gd/ERA/SEQ`), with indexes by name (`Go/NAME/KEY`) and by time (`Gt/TIME/NAME/KEY`). Both
+ * halves of a split keep all of them until the horizon passes.
  */
 export class Outcomes {
   horizon: Horizon;
   /** The size of the records. */
   bytes: number;
   readonly #parts: MachineParts;
-  readonly #byName: { readonly from: string; readonly to: string };
+  readonly #byDot: string;
+  readonly #byName: string;
   readonly #byTime: { readonly from: string; readonly to: string };
   readonly #horizonKey: string;
   readonly #bytesKey: string;
@@ -35,7 +39,8 @@ export class Outcomes {
   constructor(parts: MachineParts) {
     const { keys, store } = parts;
     this.#parts = parts;
-    this.#byName = keys.range('Go');
+    this.#byDot = keys.range('Gd').from;
+    this.#byName = keys.range('Go').from;
     this.#byTime = keys.range('Gt');
     this.#horizonKey = keys.range('Gh').from;
     this.#bytesKey = keys.range('Gb').from;
@@ -62,11 +67,13 @@ export class Outcomes {
     const earlier = this.#stored(name);
     if (earlier !== null && earlier.timeMs >= outcome.timeMs) return;
     if (earlier !== null) this.#delete(this.#timeKey(earlier.timeMs) + name);
-    const [key, timeKey] = [this.#byName.from + name, this.#timeKey(outcome.timeMs) + name];
+    const [dotKey, nameKey] = [this.#dotKey(outcome.dot), this.#byName + name];
+    const timeKey = this.#timeKey(outcome.timeMs) + name;
     const stored = encoded(decidedOutcomeLayout, outcome, 256);
-    const bytes = key.length + stored.length + timeKey.length;
-    store.defer(key, stored);
-    store.defer(timeKey, encoded(usageLayout, { bytes, storedMs: header.clusterMs }));
+    const bytes = dotKey.length + stored.length + nameKey.length + timeKey.length;
+    store.defer(dotKey, stored);
+    store.defer(nameKey, encoded(dot, outcome.dot));
+    store.defer(timeKey, encoded(usageLayout, { dot: outcome.dot, bytes, storedMs: header.clusterMs }));
     this.#addBytes(bytes);
   }
 
@@ -94,11 +101,12 @@ export class Outcomes {
     for (const { key } of this.#parts.store.scanQueue(range)) this.#delete(key);
   }
 
-  /** The outcomes that follow the one with the {@link outcomeName} `after`, up to about `bytesMax`. */
-  listAfter(after: string, bytesMax: number): DecidedOutcome[] {
+  /** The outcomes of the era that follow the dot `after`, up to about `bytesMax`. */
+  listAfter({ replica, sequence }: Dot, bytesMax: number): DecidedOutcome[] {
     const outcomes: DecidedOutcome[] = [];
+    const range = { from: this.#dotKey({ replica, sequence: sequence + 1 }), to: `${this.#byDot}${hex(replica, 12)}0` };
     let bytes = 0;
-    for (const { value } of this.#parts.store.scan({ from: `${this.#byName.from}${after}\0`, to: this.#byName.to })) {
+    for (const { value } of this.#parts.store.scan(range)) {
       outcomes.push(decoded(decidedOutcomeLayout, value));
       if ((bytes += value.length) >= bytesMax) break;
     }
@@ -106,14 +114,22 @@ export class Outcomes {
   }
 
   #stored(name: string): DecidedOutcome | null {
-    return this.bytes === 0 ? null : decoded(decidedOutcomeLayout, this.#parts.store.get(this.#byName.from + name));
+    const { store } = this.#parts;
+    const found = this.bytes === 0 ? null : decoded(dot, store.get(this.#byName + name));
+    return found && decoded(decidedOutcomeLayout, store.get(this.#dotKey(found)));
   }
 
   #delete(timeKey: string): void {
     const { store } = this.#parts;
-    this.#addBytes(-(decoded(usageLayout, store.get(timeKey))?.bytes ?? 0));
+    const usage = assertPresent(decoded(usageLayout, store.get(timeKey)), 'an outcome is in the index by time');
+    this.#addBytes(-usage.bytes);
     store.deferDelete(timeKey);
-    store.deferDelete(this.#byName.from + timeKey.slice(this.#timeKey(0).length));
+    store.deferDelete(this.#dotKey(usage.dot));
+    store.deferDelete(this.#byName + timeKey.slice(this.#timeKey(0).length));
+  }
+
+  #dotKey({ replica, sequence }: Dot): string {
+    return `${this.#byDot}${hex(replica, 12)}/${hex(sequence, 12)}`;
   }
 
   #addBytes(addedBytes: number): void {

@@ -504,7 +504,7 @@ export class Values {
     if (entry.effects.length > 1 && isAtLeast(header.clusterVersion, 7)) dropIntermediate(this.#changes, firstChange);
     this.history.endRevision();
     for (const dot of entry.settled) header.context.add(dot);
-    if (entry.fields?.global?.kind === 'commit') this.global.releaseCalls(entry.fields.global.dot.replica);
+    if (entry.fields?.global?.kind === 'commit') this.global.onPrefixAdvanced(entry.fields.global.dot.replica);
     return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
   }
 
