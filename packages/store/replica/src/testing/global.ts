@@ -1,13 +1,14 @@
-import { clientId, type ClientId } from '@skerry/base';
-import { globalTicketText, type Answer, type Idempotency, type Operation } from '@skerry/api';
-import type { LinkMessage } from '../regions/link-message.ts';
+import { clientId, partitionId, regionId, type ClientId } from '@skerry/base';
+import { globalTicketText, type Answer, type ConflictEntry, type Idempotency, type Operation } from '@skerry/api';
+import { encodeLinkFrame, type LinkMessage } from '../regions/link-message.ts';
 import type { GlobalState, Mark } from '../state/global/global-state.ts';
 import type { GlobalMessage } from '../state/global/messages.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { hex } from '../store/keys.ts';
 import { stateOf } from './aging.ts';
-import { started } from './evictions.ts';
+import { connectOnly, evict, healed, started } from './evictions.ts';
+import { answerOf } from './history.ts';
 import type { RegionsOptions, RegionsWorld } from './regions-world.ts';
 import { get, set, valueOf, type Call } from './world.ts';
 
@@ -153,14 +154,82 @@ export function startedWithHolder(count: number, options: RegionsOptions = {}): 
   const world = started(count, options);
   readGlobally(world, 'r1');
   world.until(() => world.regions.every((region) => partitionOf(world, region).header.voters?.set.era !== undefined));
-  // The other leaders would race for the first ballot if they saw the request without the promise.
-  world.passes = (_from, _to, message) => message.kind !== 'entries';
-  const first = beginWrite(world, 'r1', set('first', '1'));
-  world.run(30);
-  world.passes = () => true;
-  first.settle();
+  writeAsHolder(world, 'r1', set('first', '1'));
   world.until(() => world.isConverged());
   return world;
+}
+
+/** Begins a write, and hides it from the other leaders until this region has taken the ballot, so that none races for it. */
+export function beginAsHolder(
+  world: RegionsWorld,
+  region: string,
+  operation: Parameters<typeof beginWrite>[2],
+): GlobalWrite {
+  const { key } = operation as { key: string };
+  const partition = world.world(region).core('n1').replicasForTests[0]?.nodeContext.slices.partitionOf(key);
+  const promised = (): Mark['promised'] => markOf(world, region, partition).promised;
+  const [{ passes }, round] = [world, promised()?.round ?? 0];
+  world.passes = (from, to, message, at) => passes(from, to, message, at) && !isLogOf(region, message);
+  const write = beginWrite(world, region, operation);
+  world.until(() => promised()?.region === region && promised()?.round !== round, 20_000, `a ballot of ${region}`);
+  world.passes = passes;
+  return write;
+}
+
+export function writeAsHolder(...parameters: Parameters<typeof beginAsHolder>): string {
+  return beginAsHolder(...parameters).settle();
+}
+
+/** True if the message carries entries that this region wrote, whichever region sends them. */
+export function isLogOf(region: string, message: LinkMessage): boolean {
+  return message.kind === 'entries' && message.region === region;
+}
+
+export function carriesCommit(message: LinkMessage): boolean {
+  return globalMessagesIn(message).some(({ kind }) => kind === 'commit');
+}
+
+/** The prefix of each region. */
+export function prefixes(world: RegionsWorld): number[] {
+  return world.regions.map((region) => markOf(world, region).prefix);
+}
+
+/** Cuts r2 off, and evicts it. After `write`, r1 no longer has the entries that r2 lacks, so r2 will need anti-entropy. */
+export function leaveR2Behind(world: RegionsWorld, write: () => void): void {
+  isolate(world, 'r2');
+  evict(world, 'r1', 'r2');
+  write();
+  world.run(2_000);
+}
+
+/** Connects only r1 and r2, and runs until r2 has r1's prefix by anti-entropy. r1 gets no reports, and so decides nothing. */
+export function catchUpR2(world: RegionsWorld): void {
+  let hasDigests = false;
+  connectOnly(world, 'r1r2');
+  world.passes = (_, to, { kind }) => {
+    hasDigests ||= to === 'r2' && kind === 'digests';
+    return kind !== 'positions';
+  };
+  world.until(() => hasDigests && markOf(world, 'r2').prefix === markOf(world, 'r1').prefix, 20_000, 'anti-entropy');
+  world.passes = () => true;
+}
+
+/** Hands a region a message of the partition 0 that a test has kept back or changed. */
+export function deliver(world: RegionsWorld, message: LinkMessage, { from, to }: { from: string; to: string }): void {
+  const frame = encodeLinkFrame(partitionId(0), message);
+  world.world(to).linkEvent('n1', (core, now) => core.receiveFrame(regionId(from), frame, now));
+}
+
+export function conflictsOf(world: RegionsWorld, region: string): readonly ConflictEntry[] {
+  return answerOf(world.ask(region, { kind: 'conflicts', prefix: '', limit: 100 }), 'conflicts').entries;
+}
+
+/** Heals all faults, and returns the value on which the regions converge. Throws if one of them has recorded a conflict. */
+export function finalValue(world: RegionsWorld, key = 'k'): string | null {
+  healed(world);
+  const conflicts = world.regions.flatMap((region) => conflictsOf(world, region));
+  if (conflicts.length > 0) throw new Error(`the ledgers have ${JSON.stringify(conflicts)}`);
+  return readGlobally(world, 'r1', key);
 }
 
 /** Cuts all links between these regions and the others. Frames in flight are lost. */

@@ -1,0 +1,227 @@
+import { describe, expect, it } from 'vitest';
+import { nodeId } from '@skerry/base';
+import { dayMs } from '../testing/aging.ts';
+import { connectOnly, del, evict } from '../testing/evictions.ts';
+import {
+  beginWrite,
+  finalValue,
+  globalStateOf,
+  isolate,
+  markOf,
+  outcomeOf,
+  prefixes,
+  readGlobally,
+  runToStep,
+  startedWithHolder,
+  wallMsOf,
+  writeGlobally,
+  writeSteps,
+} from '../testing/global.ts';
+import { positionsOf, type RegionsWorld } from '../testing/regions-world.ts';
+import { set, swap, versionIn } from '../testing/world.ts';
+import { regionDownAfterMs } from '../traffic/region-timing.ts';
+
+const retentionMs = 4_800;
+const timing = { sessionIdleMs: retentionMs, tombstoneKeepMs: 100 };
+const create = swap('k', 'a', null);
+const yearMs = 365 * dayMs;
+
+function runUntilOutcomesAreDropped(world: RegionsWorld, ...regions: string[]): void {
+  world.until(() => regions.every((region) => globalStateOf(world, region).outcomes.bytes === 0));
+}
+
+describe('history 9: a create succeeds unheard, and its caller retries', () => {
+  it('after a delete, and learns of the success without a second write', () => {
+    const world = startedWithHolder(3);
+    isolate(world, 'r3');
+    const write = beginWrite(world, 'r1', create);
+    write.settle();
+    const version = versionIn(write.answer!);
+    writeGlobally(world, 'r2', del('k'));
+    expect(write.retry('r2').settle()).toBe('applied');
+    // r3 lacks the outcome, so its request reaches the holder.
+    write.retry('r3');
+    world.run(50);
+    world.heal();
+    expect([write.settle(), versionIn(write.answer!)]).toEqual(['applied', version]);
+    expect([finalValue(world), prefixes(world)]).toEqual([null, [3, 3, 3]]);
+  });
+
+  it.each([
+    ['its ID', {}],
+    ['an idempotency key', { idempotencyKey: 'once' }],
+  ])('with %s in a cut-off region, which never says that it was not applied', (_, options) => {
+    const world = startedWithHolder(3);
+    isolate(world, 'r3');
+    const first = beginWrite(world, 'r1', { ...create, with: options });
+    expect(first.settle()).toBe('applied');
+    world.run(regionDownAfterMs + 500);
+    const retry = (timeoutMs: number) =>
+      'idempotencyKey' in options
+        ? beginWrite(world, 'r3', { ...create, with: { ...options, timeoutMs } })
+        : first.retry('r3', { timeoutMs });
+    expect([retry(200).settle(), first.resolve('r3', { timeoutMs: 200 })]).toEqual(['undecided', 'undecided']);
+    world.heal();
+    expect([retry(10_000).settle(), finalValue(world), prefixes(world)]).toEqual(['applied', 'a', [2, 2, 2]]);
+  });
+
+  it('in a region that refuses new writes and lacks the outcome, which gives no definite refusal', () => {
+    const world = startedWithHolder(3);
+    isolate(world, 'r3');
+    const write = beginWrite(world, 'r1', create);
+    write.settle();
+    world.world('r3').setStorageFull('n1', true);
+    expect(writeGlobally(world, 'r3', set('other', 'v'))).toBe('STORAGE_FULL');
+    expect(write.retry('r3', { timeoutMs: 200 }).settle()).toBe('undecided');
+    // An attempt with an idempotency key may be a retry too, so its error has a ticket.
+    const keyed = beginWrite(world, 'r3', { ...create, with: { idempotencyKey: 'once' } });
+    expect(world.settle(keyed.call)).toMatchObject({ code: 'STORAGE_FULL', ticket: expect.any(String) });
+  });
+});
+
+describe('history 10: resolve says notApplied, and the first region returns', () => {
+  const returns = ['at once', 'after an eviction', 'from a restored disk'] as const;
+
+  it.each(returns.flatMap((how) => [['request', how] as const, ['proposal', how] as const]))(
+    'its %s has no effect, %s',
+    (kind, how) => {
+      const world = startedWithHolder(3);
+      const [first, other] = kind === 'proposal' ? ['r1', 'r3'] : ['r3', 'r1'];
+      isolate(world, first);
+      const logged = positionsOf(world.world(first), nodeId('n1'));
+      const write = beginWrite(world, first, { ...create, with: { timeoutMs: 200 } });
+      expect(write.settle()).toBe('undecided');
+      expect(positionsOf(world.world(first), nodeId('n1'))).not.toBe(logged);
+      expect(markOf(world, first).proposal?.last).toBe(kind === 'proposal' ? 2 : 1);
+      const backup = world.world(first).backup('n1');
+
+      expect(write.resolve('r2')).toBe('notApplied');
+      if (how === 'after an eviction') evict(world, 'r2', first);
+      if (how === 'from a restored disk') {
+        world.stopRegion(first);
+        world.world(first).restore('n1', backup);
+        world.world(first).start('n1', { restoredAs: 9_001 });
+      }
+      // A restored region counts as a voter only after it has caught up with both others.
+      if (how === 'from a restored disk') world.heal();
+      else connectOnly(world, 'r1r3');
+      expect([write.retry(first).settle(), write.resolve(other)]).toEqual(['notApplied', 'notApplied']);
+      expect([finalValue(world), prefixes(world)]).toEqual([null, [2, 2, 2]]);
+    },
+  );
+
+  it('resolve says applied if a majority had the proposal', () => {
+    const world = startedWithHolder(3);
+    const write = beginWrite(world, 'r1', create);
+    runToStep(world, 'r1', 'accepted');
+    isolate(world, 'r1');
+    expect([write.resolve('r2'), finalValue(world)]).toEqual(['applied', 'a']);
+  });
+
+  it('a write and its resolve that meet in one batch have one outcome', () => {
+    const world = startedWithHolder(3);
+    // The holder waits for the reports on another write, so both requests queue up.
+    const untilMs = world.nowMs + 200;
+    world.passes = (_from, _to, { kind }) => kind !== 'positions' || world.nowMs > untilMs;
+    beginWrite(world, 'r1', set('other', 'v'));
+    isolate(world, 'r2');
+    const write = beginWrite(world, 'r2', create);
+    expect(write.resolve('r1', { timeoutMs: 50 })).toBe('undecided');
+    write.retry('r1');
+    expect([write.settle(), write.resolve('r3')]).toEqual(['notApplied', 'notApplied']);
+    expect([finalValue(world), prefixes(world)]).toEqual([null, [3, 3, 3]]);
+  });
+});
+
+describe('history 11: an attempt waits for longer than the retention', () => {
+  it.each(writeSteps)('a node that pauses at the step %s does not write again', (step) => {
+    const world = startedWithHolder(3, { timing });
+    const write = beginWrite(world, 'r1', create);
+    const first = write.call;
+    runToStep(world, 'r1', step);
+    world.world('r1').pause('n1');
+    isolate(world, 'r1');
+    expect([write.retry('r2').settle(), writeGlobally(world, 'r2', del('k'))]).toEqual(['applied', 'applied']);
+    runUntilOutcomesAreDropped(world, 'r2', 'r3');
+
+    world.world('r1').resume('n1');
+    expect([finalValue(world), prefixes(world)]).toEqual([null, [3, 3, 3]]);
+    expect(['applied', 'OUTCOME_UNKNOWN']).toContain(outcomeOf(world.settle(first)));
+    expect([write.retry('r3').settle(), write.resolve('r1')]).toEqual(['OUTCOME_UNKNOWN', 'TICKET_UNKNOWN']);
+  });
+
+  it.each([0, 3_000])(
+    'a cut-off retry with an idempotency key does not write again, with a clock %i ms ahead',
+    (aheadMs) => {
+      const world = startedWithHolder(3, { timing });
+      world.world('r3').setClock('n1', aheadMs);
+      const attempt = { ...create, with: { idempotencyKey: 'once' } };
+      isolate(world, 'r3');
+      expect([writeGlobally(world, 'r1', attempt), writeGlobally(world, 'r1', del('k'))]).toEqual([
+        'applied',
+        'applied',
+      ]);
+      world.run(retentionMs - 1_000);
+      const [retry, retriedMs] = [beginWrite(world, 'r3', attempt), wallMsOf(world, 'r3')];
+      runUntilOutcomesAreDropped(world, 'r1', 'r2');
+      // The time of the retry alone would let it pass.
+      expect(globalStateOf(world, 'r1').outcomes.horizon.outcomesMs).toBeLessThan(retriedMs);
+      expect([finalValue(world), retry.settle()]).toEqual([null, 'OUTCOME_UNKNOWN']);
+      expect(writeGlobally(world, 'r3', attempt)).toBe('applied');
+    },
+  );
+
+  it('resolve of a late attempt with an idempotency key does not say notApplied after the outcome was dropped', () => {
+    const world = startedWithHolder(3, { timing });
+    isolate(world, 'r3');
+    writeGlobally(world, 'r1', { ...create, with: { idempotencyKey: 'once' } });
+    world.run(retentionMs - 1_000);
+    const retry = beginWrite(world, 'r3', { ...create, with: { idempotencyKey: 'once', timeoutMs: 100 } });
+    expect(retry.settle()).toBe('undecided');
+    runUntilOutcomesAreDropped(world, 'r1', 'r2');
+    expect(retry.resolve('r2')).toBe('TICKET_UNKNOWN');
+  });
+});
+
+describe('history 12: a clock is wrong', () => {
+  it('a holder that is a year ahead neither drops an outcome early nor refuses later writes', () => {
+    const world = startedWithHolder(3, { timing });
+    world.world('r1').setClock('n1', yearMs);
+    const write = beginWrite(world, 'r2', create);
+    expect([write.settle(), writeGlobally(world, 'r2', del('k'))]).toEqual(['applied', 'applied']);
+    expect(markOf(world, 'r2').promised?.region).toBe('r1');
+    world.run(retentionMs - 1_000);
+    expect(write.retry('r3').settle()).toBe('applied');
+    runUntilOutcomesAreDropped(world, ...world.regions);
+    expect([write.retry('r3').settle(), readGlobally(world, 'r3')]).toEqual(['OUTCOME_UNKNOWN', null]);
+    expect(writeGlobally(world, 'r3', create)).toBe('applied');
+  });
+
+  it('a client that is a year ahead finds its outcome after the retention', () => {
+    const world = startedWithHolder(3, { timing });
+    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: yearMs } });
+    const removal = beginWrite(world, 'r2', del('k'));
+    expect([write.settle(), removal.settle()]).toEqual(['applied', 'applied']);
+    world.run(2 * retentionMs);
+    expect([removal.retry('r3').settle(), write.retry('r3').settle()]).toEqual(['OUTCOME_UNKNOWN', 'applied']);
+    expect([readGlobally(world, 'r3'), writeGlobally(world, 'r3', create)]).toEqual([null, 'applied']);
+  });
+
+  it('a client that is behind finds its outcome for the whole retention', () => {
+    const world = startedWithHolder(3, { timing });
+    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 500 - retentionMs } });
+    write.settle();
+    world.run(retentionMs - 500);
+    expect(write.retry('r3').settle()).toBe('applied');
+  });
+
+  it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
+    const world = startedWithHolder(1, { timing });
+    const write = beginWrite(world, 'r1', create);
+    write.settle();
+    world.world('r1').setClock('n1', yearMs);
+    world.run(2_000);
+    world.world('r1').setClock('n1', 0);
+    expect([write.retry('r1').settle(), writeGlobally(world, 'r1', del('k'))]).toEqual(['applied', 'applied']);
+  });
+});
