@@ -9,6 +9,7 @@ import { Region } from '../../support/harness/region.ts';
 import { recordDocuments } from './documents.ts';
 import { recordExpiry } from './expiry.ts';
 import { readJson, settings, unpack } from './folders.ts';
+import { recordGlobalCalls } from './global-calls.ts';
 import { recordMaps } from './maps.ts';
 import { recordFrames } from './record-frames.ts';
 import { recordRelease } from './releases.ts';
@@ -32,6 +33,7 @@ afterEach(async () => {
  *
  * For a new format between releases, give a name such as `format-9-NAME` instead, which records linked regions of this version.
  * A name that ends in `-expiry` records values with deadlines, and `-maps` or `-documents` records values of that type.
+ * `-global` records the state of global calls.
  * Never record an existing fixture again to make a test pass.
  */
 const wanted = process.env['SKERRY_RECORD_FIXTURE'];
@@ -41,6 +43,7 @@ function record(name: string): Promise<void> {
   if (name.startsWith('frames-')) return recordFrames(name.slice('frames-'.length) as Release);
   if (name.endsWith('-expiry')) return recordExpiry(name, thisVersion);
   if (name.endsWith('-documents')) return recordDocuments(name, thisVersion);
+  if (name.endsWith('-global')) return recordGlobalCalls(name, thisVersion);
   if (name.endsWith('-maps')) return recordMaps(name, thisVersion);
   return name.startsWith('format-') ? recordLinkedRegions(name, null) : recordRelease(name as Release);
 }

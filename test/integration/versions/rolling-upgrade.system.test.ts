@@ -38,6 +38,6 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.7 (skippe
     region.requireNoCrash();
   });
 
-  test('at cluster version 0.3 relays for new regions over direct links, is rejected after they finalize until it is upgraded, and its client and agent then follow an expiry', () =>
+  test('at cluster version 0.3 relays for new regions over direct links, is rejected after they finalize until it is upgraded, and its client and agent then follow an expiry and global writes', () =>
     upgradeLastRegion('direct', '0.3'));
 });

@@ -10,6 +10,7 @@ import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { Callers } from './callers.ts';
 import { expectDeadlinesRefused, expectExpiryFollowed } from './expiry-beside-release.ts';
+import { expectGlobalCallsRefused, expectGlobalKeysFollowed } from './global-calls.ts';
 import { expectMapsRefused } from './maps-beside-release.ts';
 import { readJson, runCli, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
@@ -51,6 +52,7 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   await expect(upgrade(region, 'finalize')).rejects.toThrow(
     new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.7`),
   );
+  await expectGlobalCallsRefused(region);
   if (!hasValueFeatures) {
     await expectDeadlinesRefused(region);
     await expectMapsRefused(region);
@@ -115,6 +117,7 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
     .poll(async () => (await inOld.history('new')).entries, eventually)
     .toMatchObject([{ message: 'finalized' }]);
   await expectExpiryFollowed(cluster, previousRelease);
+  await expectGlobalKeysFollowed(cluster, previousRelease);
   for (const region of cluster.regions) region.requireNoCrash();
 }
 
