@@ -55,6 +55,17 @@ function readTwice(world: World, arrive: () => void): void {
   world.connect([c, d, e]);
 }
 
+/** B takes over, and proposes the second write. Only A and B have the commit of the first. */
+function proposeAfterUnsharedCommit(world: World): void {
+  decide(world, [a, b, c, d, e], { value: 'first' });
+  world.write(b, { value: 'second' });
+  world.takeOver(b);
+  for (const to of [c, d]) sendLog(world, b, to);
+  for (const voter of [b, c, d]) world.report(voter, b);
+  sendLog(world, a, b);
+  world.connect([b]);
+}
+
 interface Need {
   /** The guarantee that breaks without the rule. */
   readonly breaks: Violation['kind'];
@@ -66,17 +77,11 @@ const needs: Record<Rule, Need> = {
   'a voter reports only once it covers the mark': { breaks: 'undecided' },
   'a quorum confirms each report': { breaks: 'linearizability' },
   'a holder prepares': { breaks: 'agreement' },
-  'a holder prepares until a majority has its prefix': {
+  'a region defers a proposal that leaves a gap': {
     breaks: 'stall',
     script(world) {
-      decide(world, [a, b, c, d, e], { value: 'first' });
-      world.write(b, { value: 'second' });
-      world.takeOver(b);
-      for (const to of [c, d]) sendLog(world, b, to);
-      for (const voter of [b, c, d]) world.report(voter, b);
-      // B now has the only other copy of A's commit, and its next proposal would replace A's in all remaining regions.
-      sendLog(world, a, b);
-      world.connect([b]);
+      proposeAfterUnsharedCommit(world);
+      // B's proposal would replace A's in all remaining regions.
       for (const to of [c, d, e]) sendLog(world, b, to);
       world.lose(a);
       world.lose(b);
@@ -140,6 +145,15 @@ const needs: Record<Rule, Need> = {
   'a retry with an idempotency key must not wait for long': { breaks: 'twice' },
   'a refusal deletes an expired value': { breaks: 'linearizability' },
   'a read requests the deletion of an expired value': { breaks: 'linearizability' },
+  'a region fetches a mark that the logs do not deliver': {
+    breaks: 'stall',
+    script(world) {
+      proposeAfterUnsharedCommit(world);
+      // C defers B's proposal, and D adopts C's position in B's log without it.
+      sendLog(world, b, c);
+      repair(world, { from: c, to: d, steps: 5 });
+    },
+  },
   'anti-entropy adopts the record': { breaks: 'stall' },
   'anti-entropy fetches the outcomes': { breaks: 'twice' },
   'pages of outcomes carry the horizon': {
@@ -185,12 +199,18 @@ const needs: Record<Rule, Need> = {
 test(
   'in random runs of the model, global calls agree, take effect once, are linearizable and complete',
   () => {
-    let chosenCount = 0;
+    let [chosenCount, uncheckedCount] = [0, 0];
     for (let seed = first; seed < first + seedCount; seed++) {
-      const violation = violationOf(() => (chosenCount += runSeed(seed, null).chosenCount));
+      const violation = violationOf(() => {
+        const world = runSeed(seed, null);
+        chosenCount += world.chosenCount;
+        uncheckedCount += world.uncheckedCount;
+      });
       expect(violation?.message, `rerun: GLOBAL_FIRST=${seed} GLOBAL_SEEDS=1`).toBeUndefined();
     }
     if (seedCount >= 100) expect(chosenCount / seedCount).toBeGreaterThan(5);
+    // The checker can give up on a history with many writes of unknown outcome.
+    expect(uncheckedCount).toBeLessThanOrEqual(seedCount / 1_000);
   },
   Math.max(60_000, 10 * seedCount),
 );
@@ -207,6 +227,7 @@ test.each(rules)('the model breaks a guarantee without the rule "%s"', (rule) =>
       const world = new World([0, 0, 0, 0, 0], without);
       script(world);
       world.finish();
+      expect(world.uncheckedCount).toBe(0);
     }),
   );
   expect(outcomes.map((violation) => violation?.kind)).toEqual([undefined, breaks]);

@@ -8,7 +8,7 @@ export const rules = [
   'a voter reports only once it covers the mark',
   'a quorum confirms each report',
   'a holder prepares',
-  'a holder prepares until a majority has its prefix',
+  'a region defers a proposal that leaves a gap',
   'a holder proposes an open proposal again',
   'a leader finishes an open proposal without a request',
   'a proposal is decided only under its promise',
@@ -25,6 +25,7 @@ export const rules = [
   'a retry with an idempotency key must not wait for long',
   'a refusal deletes an expired value',
   'a read requests the deletion of an expired value',
+  'a region fetches a mark that the logs do not deliver',
   'anti-entropy adopts the record',
   'anti-entropy fetches the outcomes',
   'pages of outcomes carry the horizon',
@@ -118,6 +119,8 @@ export class Region {
   queue: Request[] = [];
   /** The mark that the previous leader would still report. */
   deposedMark: Mark | null = null;
+  /** The highest proposal that waits for the commits before it. */
+  #deferred: Proposal | null = null;
   readonly #follows: (rule: Rule) => boolean;
 
   constructor(regionCount: number, follows: (rule: Rule) => boolean) {
@@ -150,7 +153,7 @@ export class Region {
         if (this.context.has(dot) && this.#follows('a known dot writes nothing')) return;
         if (write !== null) this.#write(request.key, write);
         this.#store(entry.decision);
-        return this.#see(dot);
+        return this.#see([dot]);
       }
     }
   }
@@ -182,21 +185,27 @@ export class Region {
     }
     yield;
     this.#noteCollected(collected);
+    this.#see(context);
     if (this.#follows('anti-entropy adopts the record')) this.#mergeRecord(promise, proposal);
-    for (const dot of context) this.#see(dot);
     for (const [origin, own] of this.positions.entries())
       this.positions[origin] = Math.max(own, positions[origin] ?? 0);
   }
 
   #mergeRecord(promise: number, proposal: Proposal | null): void {
     this.promise = Math.max(this.promise, promise);
-    if (isBelow(this.proposal, proposal)) this.proposal = proposal;
+    const leavesGap = proposal !== null && proposal.first > this.prefix + 1;
+    if (leavesGap && this.#follows('a region defers a proposal that leaves a gap')) {
+      if (isBelow(this.#deferred, proposal)) this.#deferred = proposal;
+    } else if (isBelow(this.proposal, proposal)) this.proposal = proposal;
     if (this.proposal?.ballot === this.promise) this.proposal.acceptors.add(this);
   }
 
-  #see(dot: number): void {
-    this.context.add(dot);
+  #see(dots: Iterable<number>): void {
+    for (const dot of dots) this.context.add(dot);
     while (this.context.has(this.prefix + 1)) this.prefix++;
+    const deferred = this.#deferred;
+    this.#deferred = null;
+    this.#mergeRecord(this.promise, deferred);
   }
 
   #write(key: string, cell: Cell): void {

@@ -69,6 +69,8 @@ export class World {
   alive: number[];
   now = 0;
   tasks: Task[] = [];
+  /** The number of keys on whose history the checker gave up, which proves nothing either way. */
+  uncheckedCount = 0;
   readonly writes: WriteCall[] = [];
   readonly #skews: readonly number[];
   readonly #without: Rule | null;
@@ -239,9 +241,9 @@ export class World {
         ({ completion, ...call }, id): Operation<RegisterInput, RegisterOutput>[] =>
           call.key === key && completion !== 'notApplied' ? [{ ...call, id, process: `${id}`, completion }] : [],
       );
-      // The checker gives up on a few histories with many writes of unknown outcome. Those prove nothing either way.
       const { verdict } = checkLinearizability(registerModel, operations, { stepsMax: 200_000 });
       if (verdict === 'violated') throw new Violation('linearizability', `no order explains the calls of key ${key}`);
+      if (verdict === 'unknown') this.uncheckedCount++;
     }
   }
 
@@ -249,11 +251,22 @@ export class World {
     for (let round = 0; round < 2 * this.alive.length; round++) {
       this.connect(this.alive);
       if (!this.tasks.some(({ role }) => role === 'call')) return;
+      if (this.#follows('a region fetches a mark that the logs do not deliver')) this.#fetchMarks();
       for (const at of this.alive) this.repeatRequests(at);
       this.connect(this.alive);
       this.takeOver(this.alive[round % this.alive.length] as number);
     }
     throw new Violation('stall', 'calls do not complete although a majority is connected');
+  }
+
+  /** Call it when the logs have nothing more. A proposal is missing if a region has skipped it, or deferred a higher one in its place. */
+  #fetchMarks(): void {
+    for (const to of this.alive)
+      for (const from of this.alive) {
+        if (covers(this.region(to).mark, this.region(from).mark)) continue;
+        do this.repair(from, to);
+        while (this.#repairs.has(to));
+      }
   }
 
   *#exchange(at: number): Work<Mark> {
@@ -275,15 +288,9 @@ export class World {
     const region = this.region(at);
     const ballot = (Math.floor(region.promise / this.regions.length) + 1) * this.regions.length + at;
     this.#log(at, { kind: 'promise', ballot });
-    /** Every dot up to this one is in the prefix of a majority, or has a commit in this region's log. */
-    let prepared = this.#follows('a holder prepares') ? -1 : Infinity;
+    if (this.#follows('a holder prepares')) yield* this.#exchange(at);
     while (region.promise === ballot) {
       const open = this.#follows('a holder proposes an open proposal again') ? region.openProposal : null;
-      if (prepared < region.prefix || (open?.first ?? 0) > region.prefix + 1) {
-        const { prefix } = yield* this.#exchange(at);
-        prepared = this.#follows('a holder prepares until a majority has its prefix') ? prefix : Infinity;
-        continue;
-      }
       const decisions = open?.decisions ?? this.#evaluate(at);
       const first = decisions[0]?.dot;
       if (first === undefined) {
@@ -295,9 +302,9 @@ export class World {
       if (region.promise !== ballot && this.#follows('a proposal is decided only under its promise')) return;
       for (const decision of decisions) {
         this.#log(at, { kind: 'commit', decision });
-        prepared = Math.max(prepared, decision.dot);
         yield always;
       }
+      yield () => region.prefix >= first + decisions.length - 1;
     }
   }
 
@@ -416,7 +423,7 @@ export class World {
     const entry = assertPresent(this.#logs[origin]?.[position], 'a log has every applied entry', { origin, position });
     region.positions[origin] = position + 1;
     region.apply(entry);
-    if (entry.kind === 'proposal') this.#noteChosen(entry.proposal);
+    this.#noteChosen(region.proposal);
     if (entry.kind === 'commit' && this.#chosen.get(entry.decision.dot) !== entry.decision)
       throw new Violation('undecided', `region ${at} shows dot ${entry.decision.dot}, which no majority has accepted`);
   }
