@@ -124,6 +124,7 @@ export const sometimesNames = [
   'horizon of global outcomes raised',
   'global outcomes all dropped',
   'era of global calls replaced',
+  'region partitioned at a step of a global write',
   'voters forced during global calls',
   'guarantee of global calls voided',
   'guarded write refused',

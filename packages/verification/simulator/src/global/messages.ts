@@ -4,6 +4,7 @@ import { decodeCommand, type decodeRegionEntry } from '@skerry/replica';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
+import type { TimedCuts } from './timed-cuts.ts';
 
 type RegionEntry = ReturnType<typeof decodeRegionEntry>;
 
@@ -20,8 +21,10 @@ export class MessageObserver {
   /** What the first entry with each name said. */
   readonly #first: Map<string, string> = new Map();
   readonly #entries: Set<string> = new Set();
+  readonly #cuts: TimedCuts;
 
-  constructor(system: System) {
+  constructor(system: System, cuts: TimedCuts) {
+    this.#cuts = cuts;
     this.#system = system;
     for (const world of system.worlds)
       world.observer.onBatch = (partition, batch) => this.#observe(world, partition, batch);
@@ -42,9 +45,11 @@ export class MessageObserver {
     }
   }
 
-  #observeEntry({ region }: World, partition: number, { fields, effects }: RegionEntry): void {
+  #observeEntry(world: World, partition: number, { fields, effects }: RegionEntry): void {
     const { sometimes, trace } = this.#system;
+    const { region } = world;
     const message = fields?.global;
+    if (message !== undefined) this.#cuts.onLogged(world, message.kind);
     const note = (text: string): void => trace.line(`global ${region} logs in partition ${partition}: ${text}`);
     switch (message?.kind) {
       case 'requests':

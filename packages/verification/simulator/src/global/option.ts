@@ -104,6 +104,7 @@ function draw(plan: Plan, drawing: Drawing): Plan {
     forcesVoters: isOwn && !isStable && randomChance(random, 0.08),
     skewMsMax: isOwn && allows('clockJump') ? randomPick(random, [0, 0, 300, 15_000]) : 0,
     clientAheadMs: randomPick(random, [0, 0, 0, 2_000, yearMs]),
+    timedCuts: isOwn && allows('regionCutOff') ? randomPick(random, [0, 1, 2, 4]) : 0,
   };
   const hasSurvivors = isOwn && plan.replication === undefined && changes.losses === 0 && randomChance(random, 0.5);
   return {

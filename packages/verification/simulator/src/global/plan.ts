@@ -16,6 +16,8 @@ export interface GlobalPlan extends RegionChanges {
   readonly roleChanges: number;
   /** If true, the first region is cut off, and an operator there forces the other regions out of the voters. */
   readonly forcesVoters: boolean;
+  /** The number of times that a region is cut off just as it logs a step of the protocol. */
+  readonly timedCuts: number;
   /** Each region's clocks are wrong by up to this much, from the start. */
   readonly skewMsMax: number;
   /** How far the clock of the last region's client is ahead. */

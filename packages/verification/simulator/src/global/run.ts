@@ -14,6 +14,7 @@ import { Clocks } from './clocks.ts';
 import { History, type WriteInput } from './history.ts';
 import { MessageObserver } from './messages.ts';
 import { prefix, type GlobalPlan } from './plan.ts';
+import { TimedCuts } from './timed-cuts.ts';
 import { VoterChanges } from './voter-changes.ts';
 
 /** How long the healed regions may take until they agree on voters that respond. */
@@ -73,7 +74,10 @@ export class GlobalRun implements Workload {
     this.#callers = new Callers(system);
     this.#clocks = new Clocks(system, { skewMsMax: plan.skewMsMax, random: random.fork() });
     this.#voters = new VoterChanges(system, plan, random.fork());
-    this.#messages = new MessageObserver(system);
+    this.#messages = new MessageObserver(
+      system,
+      new TimedCuts(system, { count: plan.timedCuts, random: random.fork() }),
+    );
     this.#history = new History(system);
     this.#lastHistory = new History(system);
     this.#calls = this.#callsIn(this.#history);
@@ -168,7 +172,7 @@ export class GlobalRun implements Workload {
     const value = `g${this.#nextValue++}`;
     const write = async (input: WriteInput): Promise<void> => {
       if (calls.keepsIdempotencyKeys && randomChance(random, 0.12)) await calls.writeIdempotently(input, turn);
-      else await calls.write(input, turn);
+      else if ((await calls.write(input, turn)) !== null) this.#readElsewhere(turn);
     };
     const action = randomPick(random, actions);
     switch (action) {
@@ -184,15 +188,26 @@ export class GlobalRun implements Workload {
       case 'delete':
         return write({ op: 'write', value: action === 'set' ? value : null });
       case 'read':
+        if ((await calls.read('global', turn)) !== undefined) this.#readElsewhere(turn);
+        return;
       case 'majority':
       case 'local':
-        return void (await calls.read(action === 'read' ? 'global' : action, turn));
+        return void (await calls.read(action, turn));
       case 'txn': {
         // The parts of a transaction are held back in the logs that also carry the global entries.
         const then = [1, 2, 3, 4].map((number) => ({ set: `beside-global/${number}`, value }));
         return void (await caller.db.txn({ then }, { blocking: false, timeoutMs: 500 }).catch(ignoreRejected));
       }
     }
+  }
+
+  /** Often reads the key in another region just after a response, which is when a stale read is most likely. */
+  #readElsewhere({ caller, key, random }: Turn): void {
+    const others = this.#present.filter((other) => other !== caller);
+    if (others.length === 0 || randomChance(random, 0.5)) return;
+    const turn = { caller: randomPick(random, others), key, random: random.fork(), isBlocking: false };
+    this.callCount++;
+    this.#callers.spawn(this.#calls.read(randomPick(random, ['global', 'majority']), turn).then(() => {}));
   }
 
   /** Waits until a majority of the voters responds in every region. The voters are forced only if a loss has made that impossible. */
