@@ -23,6 +23,11 @@ export class Clocks {
     return this.#bounds.length === 0 ? 0 : Math.min(...this.#bounds.map((bounds) => bounds.reachedAtMs(wallMs)));
   };
 
+  /** Returns the number of regions in which some clock may have read `wallMs` by now. */
+  countReaching(wallMs: number): number {
+    return this.#bounds.filter((bounds) => bounds.since(0).latestMs >= wallMs).length;
+  }
+
   /** Returns a wall-clock time that every clock has passed since the true time `fromMs`. */
   earliestSince(fromMs: number): number {
     return this.#bounds.length === 0 ? 0 : Math.min(...this.#bounds.map((bounds) => bounds.since(fromMs).earliestMs));

@@ -5,9 +5,8 @@ import { someOf } from '../framework/streams.ts';
 import { linkFaultKinds } from '../plan-regions.ts';
 import type { Plan } from '../plan.ts';
 import { allowedChanges } from '../voters/region-changes.ts';
-import type { GlobalPlan } from './plan.ts';
+import { yearMs, type GlobalPlan } from './plan.ts';
 
-const yearMs = 365 * 24 * 3_600_000;
 const nodeFaults = ['crash', 'powerCut', 'crashInTurn', 'pause', 'cut', 'clockDrift', 'clockJump', 'transfer'] as const;
 /** These options make no calls and have no operator of the voters, so they tolerate whatever this workload does to the cluster. */
 const passiveOptions: ReadonlySet<string> = new Set(['global', 'splits', 'placement', 'evictions', 'upgrade']);

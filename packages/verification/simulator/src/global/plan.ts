@@ -2,6 +2,7 @@ import type { RegionChanges, TopologyShape } from '../plan-regions.ts';
 
 /** The keys that only global calls write. */
 export const prefix = 'global/';
+export const yearMs: number = 365 * 24 * 3_600_000;
 
 export interface GlobalPlan extends RegionChanges {
   readonly thinkMsMax: number;

@@ -13,7 +13,7 @@ import { Calls, type Turn } from './calls.ts';
 import { Clocks } from './clocks.ts';
 import { History, type WriteInput } from './history.ts';
 import { MessageObserver } from './messages.ts';
-import { prefix, type GlobalPlan } from './plan.ts';
+import { prefix, yearMs, type GlobalPlan } from './plan.ts';
 import { TimedCuts } from './timed-cuts.ts';
 import { VoterChanges } from './voter-changes.ts';
 
@@ -66,6 +66,7 @@ export class GlobalRun implements Workload {
   #nextName = 1;
   #convergedAt = Number.MAX_SAFE_INTEGER;
   #isStopped = false;
+  #isHorizonAhead = false;
 
   constructor({ system, random }: Run, plan: GlobalPlan) {
     this.#system = system;
@@ -248,7 +249,13 @@ export class GlobalRun implements Workload {
   /** All regions claim one name at the same time. Each call must now have a definite outcome. */
   async #race(): Promise<void> {
     const calls = this.#callsIn(this.#lastHistory);
-    const claim = async (caller: Caller, random: SeededRandom): Promise<void> => {
+    const { queue, plan } = this.#system;
+    // The horizon follows a majority's clocks and never falls (docs/global.md). If they were ahead by more than the retention, only a
+    // client whose clock is as far ahead can write.
+    const spoiledMs = startWallMs + queue.nowMs + (plan.timing.sessionIdleMs ?? Infinity);
+    this.#isHorizonAhead = this.#clocks.countReaching(spoiledMs) >= this.#voters.majorityMin;
+    const claim = async (usual: Caller, random: SeededRandom): Promise<void> => {
+      const caller = this.#isHorizonAhead ? await this.#callers.connect(usual.world, random, yearMs) : usual;
       const turn = { caller, key: lastName, random, isBlocking: true };
       const result = await calls.write({ op: 'cas', oldValue: null, newValue: `g${this.#nextValue++}` }, turn);
       if (result === null || result.outcome === 'notApplied') {
@@ -284,7 +291,7 @@ export class GlobalRun implements Workload {
     const { sessionIdleMs } = plan.timing;
     const aheadMs = startWallMs + queue.nowMs + aheadMsMax;
     const isPostdated = this.#plan.clientAheadMs > aheadMsMax || this.#clocks.reachedAtMs(aheadMs) < Infinity;
-    if (sessionIdleMs === undefined || isPostdated) return;
+    if (sessionIdleMs === undefined || isPostdated || this.#isHorizonAhead) return;
     const keeper = (): string | undefined =>
       replicasIn(worlds).find(({ replica: { state } }) => [...state.store.scan(state.keys.range('Go'))].length > 0)
         ?.name;

@@ -15,6 +15,8 @@ export class VoterChanges {
   voidFromMs: number = Infinity;
   /** True if some region has lost data, so that a majority of the voters may be gone. */
   hasLosses = false;
+  /** The smallest majority of any set of voters so far. */
+  majorityMin: number = Infinity;
   readonly #system: System;
   readonly #random: SeededRandom;
   readonly #operator: Operator | null;
@@ -100,6 +102,7 @@ export class VoterChanges {
       this.#lives.set(world, world.firstLife);
       for (const { core } of machines) {
         const voters = core?.status.votingRegions().voters ?? [];
+        if (voters.length > 0) this.majorityMin = Math.min(this.majorityMin, Math.floor(voters.length / 2) + 1);
         if (worlds.length === 1 || (voters.length === 1 && voters[0]?.region === world.region))
           this.#soleVoters.add(world);
       }
