@@ -595,7 +595,7 @@ export class Replica implements OfflineContext {
       this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
       this.deadlineSweep.onApplied(decoded.commands);
-      this.links.antiEntropy.onApplied(decoded.commands);
+      this.links.antiEntropy.onApplied(decoded.commands, batch.globalMessages);
       this.clock.observe(this.state.header.clock);
       this.nodeContext.versions.raise(this.state.header.clusterVersion);
       // An earlier leader's entry also resets the cluster time of a new leader, whose own count may have run ahead.

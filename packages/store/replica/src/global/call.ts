@@ -8,6 +8,7 @@ import { commandBytes } from '../state/command.ts';
 import { messageCommand } from '../state/commands/global.ts';
 import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
 import type { DecidedOutcome, Era, GlobalRequest, RequestId } from '../state/global/messages.ts';
+import { outcomeName } from '../state/global/outcomes.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { deadlineMsOf } from '../state/values/write-request.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -30,6 +31,15 @@ import { Task, type Steps } from './task.ts';
 /** A request is repeated after the retry interval, which doubles up to this many times. */
 const doublingsMax = 3;
 
+/** An outcome can also come by anti-entropy or with a snapshot, which wake no call. */
+const lookEveryMs = 500;
+/** An outcome is kept until the time of its ID, so a clock that is further ahead would fill the store for good. */
+const aheadMsMax = 2 * 365 * 24 * 3_600_000;
+
+const tooFarAhead: Answer = errorAnswer(
+  'BAD_REQUEST',
+  "the ID of this global write is more than two years ahead of the cluster's clocks; correct the clock of the client",
+);
 const tooOldWrite: Answer = errorAnswer(
   'OUTCOME_UNKNOWN',
   'the outcome of this global write is unknown, because it began before the oldest outcome that the cluster keeps; read the key to see its value. If the write is new, correct the clock of the client, or for HTTP that of the node',
@@ -46,6 +56,8 @@ const resolvedKey: Answer = errorAnswer(
 /** One global read, write or `resolve`, on a node that hosts the key's partition (docs/internals/global-calls.md). */
 export class GlobalCall {
   readonly key: string;
+  /** The commits with this {@link outcomeName} concern the call. For a read, the name is empty, which stands for all of the key. */
+  readonly subject: string;
   readonly #replica: Replica;
   readonly #voters: VotingRegions;
   readonly #request: ClientRequest;
@@ -56,6 +68,7 @@ export class GlobalCall {
   #task: Task | null = null;
   #isPromoted = false;
   #isLogged = false;
+  #lookedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     replica: Replica,
@@ -71,10 +84,16 @@ export class GlobalCall {
     this.#ticket = ticketOfRequest(request);
     this.#arrivedMs = nodeContext.now.monoMs;
     this.key = this.#ticket?.key ?? (operation as GlobalWrite).key;
+    this.subject = outcomeName(this.key, this.#ticket === null ? '' : outcomeNameOf(this.#ticket));
     pendingWriteBarriers.wait(pending.ofKey(this.key), () => (this.#isPromoted = true), responder.isOpen);
     if (timeoutMs === null) return;
     const onDeadline = (): void => responder.answer(globalTimeoutAnswer(request, this.#isLogged));
     nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, onDeadline);
+  }
+
+  /** Call it when a commit concerns the call, before {@link advance}. */
+  wake(): void {
+    this.#lookedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Continues the call, or starts it again under a new era. Returns false once it has ended. */
@@ -98,6 +117,9 @@ export class GlobalCall {
     const stored = (): Value | null => replica.state.read(key)?.value ?? null;
     const sent = this.#prefixOf(era);
     yield* task.exchange('globalRead');
+    // A transaction across partitions is acknowledged before all of them have applied it.
+    const writers = replica.state.crossPartition.writersOf((one) => one === key);
+    yield () => writers.every((name) => !replica.state.crossPartition.prepared.has(name));
     for (let timeMs = expiryTimeMs(replica); ; timeMs = expiryTimeMs(replica)) {
       const request = { kind: 'expire', key, timeMs } as const;
       const isDecided = (): boolean => !isExpiredGlobalWrite(replica.state.values.global, stored(), request.timeMs);
@@ -119,11 +141,15 @@ export class GlobalCall {
     // Only a majority's clocks can date the arrival of a write with an idempotency key.
     if (ticket.idempotencyName !== undefined) yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
     const id = this.#idOf(ticket);
+    const nowMs = Math.max(expiryTimeMs(this.#replica), majorityTimeMs(this.#replica, this.#voters.view) ?? 0);
+    if (id.timeMs > nowMs + aheadMsMax && find() === null) return this.#responder.answer(tooFarAhead);
     const isOver = (): boolean => find() !== null || this.#replica.state.values.global.outcomes.mayBeForgotten(id);
     yield* this.#requestUntil(task, () => this.#requestOf(id), isOver);
     const outcome = find();
     if (outcome === null) return this.#responder.answer(operation.kind === 'resolve' ? tooOldTicket : tooOldWrite);
-    const regions = yield* this.#share(task, era, outcome.dot.replica === era ? outcome.dot.sequence : 0);
+    // The prefix of an earlier era may never be complete.
+    const { replica: writer, sequence } = outcome.dot;
+    const regions = yield* writer === era ? this.#share(task, era, sequence) : task.exchange('everything');
     this.#responder.answer(this.#answerOf(outcome, regions));
   }
 
@@ -142,17 +168,30 @@ export class GlobalCall {
     const replica = this.#replica;
     const { nodeContext } = replica;
     const { view } = this.#voters;
-    let exchange: { readonly regions: unknown } | null = null;
+    let hasEnded = false;
+    // Thousands of calls can wait at a time, and `isOver` reads the storage.
+    const overOr = (isReady: () => boolean) => (): boolean => {
+      if (nodeContext.now.monoMs - this.#lookedMs >= lookEveryMs)
+        [hasEnded, this.#lookedMs] = [isOver(), nodeContext.now.monoMs];
+      return hasEnded || isReady();
+    };
+    this.wake();
     for (let attempt = 0; ; attempt++) {
-      yield () => isOver() || (replica.canPropose && !isPartitionFull(replica) && hearsMajority(replica, view));
-      if (isOver()) return;
-      // The commit may exist only behind a held-back entry of a lost region, from where only an exchange brings it.
-      if (attempt > 0 && exchange?.regions !== null) exchange = task.beginExchange('exchange');
+      yield overOr(() => replica.canPropose && !isPartitionFull(replica) && hearsMajority(replica, view));
+      if (hasEnded) return;
       this.#log(request());
-      const retryMs = Math.max(...view.electorate.voters.map((region) => nodeContext.liveness.retryMs(region)));
-      const untilMs = nodeContext.now.monoMs + retryMs * 2 ** Math.min(attempt, doublingsMax);
       const { currentTerm } = replica;
-      yield () => isOver() || replica.currentTerm !== currentTerm || nodeContext.now.monoMs >= untilMs;
+      const isDue = (untilMs: number) => () => replica.currentTerm !== currentTerm || nodeContext.now.monoMs >= untilMs;
+      const retryMs = Math.max(...view.electorate.voters.map((region) => nodeContext.liveness.retryMs(region)));
+      const repeatMs = nodeContext.now.monoMs + retryMs * 2 ** Math.min(attempt, doublingsMax);
+      yield overOr(isDue(repeatMs));
+      if (hasEnded) return;
+      // The commit may exist only behind a held-back entry of a lost region, from where only an exchange brings it.
+      task.beginRound('exchange');
+      // On a slow link, the request may still be on its way. The proposal and the commit then take as long again (I29).
+      const delivery = task.beginRound('write');
+      yield overOr(() => delivery.regions !== null || replica.currentTerm !== currentTerm);
+      yield overOr(isDue(nodeContext.now.monoMs + 3 * (nodeContext.now.monoMs - repeatMs)));
     }
   }
 

@@ -1,6 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
 import type { Replica } from '../replica.ts';
+import { outcomeName } from '../state/global/outcomes.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -18,11 +19,12 @@ export class GlobalCalls {
   readonly #nodeContext: NodeContext;
   readonly #replicas: readonly Replica[];
   readonly #voters: VotingRegions;
-  readonly #callsByKey: Map<string, Set<GlobalCall>> = new Map();
+  /** The open calls, by their `subject`. */
+  readonly #calls: Map<string, Set<GlobalCall>> = new Map();
   readonly #proposers: Map<PartitionId, Proposer> = new Map();
   /** What applied entries have concerned. It continues in the next turn, because nothing may start inside a partition's flush. */
-  readonly #woken: { readonly keys: Set<string>; readonly proposers: Set<Proposer> } = {
-    keys: new Set(),
+  readonly #woken: { readonly subjects: Set<string>; readonly proposers: Set<Proposer> } = {
+    subjects: new Set(),
     proposers: new Set(),
   };
   #checkedMs = Number.NEGATIVE_INFINITY;
@@ -37,7 +39,7 @@ export class GlobalCalls {
   }
 
   get isBehind(): boolean {
-    return this.#woken.keys.size + this.#woken.proposers.size > 0;
+    return this.#woken.subjects.size + this.#woken.proposers.size > 0;
   }
 
   /** True while a timer may be due soon. Open calls are in the router's table, which keeps the node awake for them. */
@@ -50,16 +52,17 @@ export class GlobalCalls {
   serve(replica: Replica, request: ClientRequest, responder: Responder): void {
     const call = new GlobalCall(replica, this.#voters, { request, responder });
     if (!call.advance()) return;
-    const calls = this.#callsByKey.get(call.key) ?? new Set();
-    this.#callsByKey.set(call.key, calls.add(call));
+    const calls = this.#calls.get(call.subject) ?? new Set();
+    this.#calls.set(call.subject, calls.add(call));
   }
 
   onApplied(replica: Replica, { globalMessages }: AppliedBatch): void {
     if (globalMessages.length === 0) return;
     const proposer = replica.isLeader ? this.#proposerOf(replica) : null;
     for (const message of globalMessages) {
-      if (message.kind === 'commit' && this.#callsByKey.has(message.key)) this.#woken.keys.add(message.key);
-      else if (message.kind === 'requests') for (const request of message.requests) proposer?.queue.add(request);
+      if (message.kind === 'requests') for (const request of message.requests) proposer?.queue.add(request);
+      else if (message.kind === 'commit')
+        for (const name of ['', message.outcome?.name ?? '']) this.#wake(outcomeName(message.key, name));
     }
     if (proposer === null) return;
     this.#woken.proposers.add(proposer);
@@ -76,10 +79,10 @@ export class GlobalCalls {
   /** Runs before the rounds and the partitions are flushed. */
   beginTurn(): void {
     if (!this.isBehind) return;
-    const { keys, proposers } = this.#woken;
-    for (const key of keys) this.#advanceCalls(key);
+    const { subjects, proposers } = this.#woken;
+    for (const subject of subjects) this.#advanceCalls(subject);
     for (const proposer of proposers) proposer.step();
-    keys.clear();
+    subjects.clear();
     proposers.clear();
   }
 
@@ -87,7 +90,7 @@ export class GlobalCalls {
     const { monoMs } = this.#nodeContext.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
-    for (const key of this.#callsByKey.keys()) this.#advanceCalls(key);
+    for (const subject of this.#calls.keys()) this.#advanceCalls(subject);
     const isExpiryDue = monoMs - this.#expiredMs >= expireEveryMs;
     if (isExpiryDue) {
       this.#expiredMs = monoMs;
@@ -111,9 +114,16 @@ export class GlobalCalls {
     return proposer;
   }
 
-  #advanceCalls(key: string): void {
-    const calls = this.#callsByKey.get(key) ?? new Set();
+  #wake(subject: string): void {
+    const calls = this.#calls.get(subject);
+    if (calls === undefined || this.#woken.subjects.has(subject)) return;
+    for (const call of calls) call.wake();
+    this.#woken.subjects.add(subject);
+  }
+
+  #advanceCalls(subject: string): void {
+    const calls = this.#calls.get(subject) ?? new Set();
     for (const call of calls) if (!call.advance()) calls.delete(call);
-    if (calls.size === 0) this.#callsByKey.delete(key);
+    if (calls.size === 0) this.#calls.delete(subject);
   }
 }

@@ -3,8 +3,8 @@ import { isPartitionFull } from '../group/space.ts';
 import { randomWriter } from '../node-records/restored.ts';
 import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import { commandBytes, type Command } from '../state/command.ts';
-import { commitCommand, messageCommand } from '../state/commands/global.ts';
+import { commandBytes } from '../state/command.ts';
+import { commitCommand, messageCommand, type EntryCommand } from '../state/commands/global.ts';
 import { coversMark, openProposalOf, type GlobalState, type Mark } from '../state/global/global-state.ts';
 import {
   compareBallots,
@@ -26,7 +26,7 @@ import { turnRetriesMax, Turns } from './turns.ts';
 const openProposalMs = 10_000;
 /** A request that the holder has not decided for this long may not reach it, although the holder's own do. */
 const starvedMs = 10_000;
-/** Each ballot that decides nothing doubles the wait for the next one, up to this many times. */
+/** Each ballot that a leader takes doubles its wait for the next one, up to this many times. Each decided batch halves it. */
 const doublingsMax = 5;
 
 /** The state that this leader has seen last, and since when work has waited on it. */
@@ -79,7 +79,9 @@ export class Proposer {
   step(): void {
     const { era } = this.#voters.view.set;
     this.#stepCount++;
-    if (era !== undefined) this.#countBallots(this.#global.markOf(era));
+    if (era !== undefined) this.#observe(this.#global.markOf(era));
+    // The sweep's requests have no caller that would ask for an era.
+    else if (this.queue.oldestMs() !== null) this.#voters.requestEra();
     this.#tenure?.advance();
     if (era === undefined || this.#tenure?.isRunning === true || !this.#isTakeoverDue(this.#global.markOf(era))) return;
     const { options } = this.#replica.nodeContext;
@@ -87,6 +89,7 @@ export class Proposer {
     const ballot = { round, id: randomWriter(options.random), region: options.region };
     const tenure = new Task(this.#replica, this.#voters, () => this.#holds(era, ballot));
     this.#stall = null;
+    this.#doublings = Math.min(doublingsMax, this.#doublings + 1);
     this.#tenure = tenure;
     tenure.start(this.#lead(tenure, era, ballot));
   }
@@ -129,8 +132,8 @@ export class Proposer {
   }
 
   /** Returns false if the leader's queue is full. The ballot then ends, and the next one finishes its proposal. */
-  #log(command: Command): boolean {
-    this.#replica.links.antiEntropy.onOwnCommand(command);
+  #log(command: EntryCommand): boolean {
+    this.#replica.links.antiEntropy.onGlobalMessage(command.entry.fields?.global);
     return this.#replica.proposals.add(commandBytes(command), null);
   }
 
@@ -150,23 +153,23 @@ export class Proposer {
   }
 
   /** The doublings fall slowly, so that a link on which every batch takes long does not cause a duel for each. */
-  #countBallots(mark: Mark): void {
+  #observe(mark: Mark): void {
     const last = this.#lastMark ?? mark;
     this.#lastMark = mark;
-    const isNewBallot = compareBallots(mark.promised, last.promised) > 0;
-    if (isNewBallot) this.#ballotMs = this.#replica.nodeContext.now.monoMs;
+    if (compareBallots(mark.promised, last.promised) > 0) this.#ballotMs = this.#replica.nodeContext.now.monoMs;
     if (mark.prefix > last.prefix) this.#doublings = Math.max(0, this.#doublings - 1);
-    else if (isNewBallot) this.#doublings = Math.min(doublingsMax, this.#doublings + 1);
   }
 
   #isTakeoverDue(mark: Mark): boolean {
-    const { now, options } = this.#replica.nodeContext;
+    const { now, options, liveness } = this.#replica.nodeContext;
     const oldestMs = this.queue.oldestMs();
     if ((oldestMs === null && openProposalOf(mark) === null) || !this.#mayLead) {
       this.#stall = null;
       return false;
     }
-    if (this.#stall === null || !coversMark(this.#stall.mark, mark))
+    // A large batch may be on its way from the holder (I29).
+    const isArriving = mark.promised !== null && liveness.isCongested(mark.promised.region);
+    if (this.#stall === null || isArriving || !coversMark(this.#stall.mark, mark))
       this.#stall = { mark, sinceMs: now.monoMs, jitter: 1 + randomFloat(options.random) / 2 };
     const { sinceMs, jitter } = this.#stall;
     if (oldestMs === null) return now.monoMs - sinceMs >= openProposalMs * jitter;
@@ -186,6 +189,6 @@ export class Proposer {
     if (!this.#voters.view.electorate.voters.includes(region)) return 0;
     const retryMs = liveness.retryMs(region);
     const isHeard = liveness.isAlive(region, links.heartbeats.lastReceivedMs(region), retryMs);
-    return isHeard ? turnRetriesMax * retryMs * 2 ** this.#doublings : options.timing.linkHeartbeatMs;
+    return (isHeard ? turnRetriesMax * retryMs : options.timing.linkHeartbeatMs) * 2 ** this.#doublings;
   }
 }

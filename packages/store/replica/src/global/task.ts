@@ -1,4 +1,5 @@
 import type { RegionId } from '@skerry/base';
+import type { RoundPurpose } from '../regions/link-message.ts';
 import type { Replica } from '../replica.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 
@@ -39,28 +40,28 @@ export class Task {
     }
   }
 
-  /** Begins an exchange with a majority of the voters. Its `regions` are null until it is complete. */
-  beginExchange(kind: 'exchange' | 'globalRead'): { regions: readonly RegionId[] | null } {
+  /** Begins a round with a majority of the voters. Its `regions` are null until it is complete. */
+  beginRound(kind: RoundPurpose): { regions: readonly RegionId[] | null } {
     const { rounds, view } = this.#voters;
-    const exchange: { regions: readonly RegionId[] | null } = { regions: null };
+    const round: { regions: readonly RegionId[] | null } = { regions: null };
     rounds.begin({
       kind,
       keys: this.#replica.id,
       quorum: () => view.quorumOf('majority'),
       isOpen: () => this.isRunning,
       onDone: (regions) => {
-        exchange.regions = regions;
+        round.regions = regions;
         this.advance();
       },
     });
-    return exchange;
+    return round;
   }
 
   /** Waits until a majority has this node's mark, and this node has their later marks. Returns those regions. */
-  *exchange(kind: 'exchange' | 'globalRead' = 'exchange'): Steps<readonly RegionId[]> {
-    const exchange = this.beginExchange(kind);
-    yield () => exchange.regions !== null;
-    return exchange.regions ?? [];
+  *exchange(kind: RoundPurpose = 'exchange'): Steps<readonly RegionId[]> {
+    const round = this.beginRound(kind);
+    yield () => round.regions !== null;
+    return round.regions ?? [];
   }
 
   *sleep(delayMs: number): Steps {

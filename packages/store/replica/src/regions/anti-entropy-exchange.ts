@@ -1,5 +1,14 @@
 import { assertPresent, compareText, type RegionId } from '@skerry/base';
-import { compareStamps, isTombstone, stampMax, stampZero, valueStamp, type Digest, type Value } from '@skerry/crdt';
+import {
+  compareStamps,
+  isTombstone,
+  stampMax,
+  stampZero,
+  valueStamp,
+  type Digest,
+  type Dot,
+  type Value,
+} from '@skerry/crdt';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
@@ -145,6 +154,18 @@ export class Exchange {
     if (this.#staleKeys.size > staleKeysMax) this.#discard();
   }
 
+  get hasGlobalWrites(): boolean {
+    return this.#digests?.global !== undefined;
+  }
+
+  /**
+   * Any region can commit a global write, so no position shows whether the other region has it. If it has, it may also have deleted
+   * the key and collected the tombstone.
+   */
+  onCommit({ key, dot }: { readonly key: string; readonly dot: Dot }): void {
+    if (dot.sequence <= (this.#digests?.context.lastOf(dot.replica) ?? 0)) this.markStale(key);
+  }
+
   /** Accepts the response to the open request, also while the exchange is suspended. */
   receive(message: ExchangeResponse): void {
     if (message.exchange !== this.#options.number || this.request.repeatIfLost(message)) return;
@@ -237,8 +258,8 @@ export class Exchange {
     if (this.comparison === null) this.#purgesAfter = '';
     if (this.comparison !== null || this.#options.isRemovalsOnly) return;
     // The same holds for outcomes, without which a holder in this region would evaluate a retry again.
-    this.#outcomesToFetch = (digests.global?.records ?? [])
-      .map(({ era }) => ({ era, after: header.context.prefixEndOf(era) }))
+    this.#outcomesToFetch = [...new Set(digests.global?.records.map(({ era }) => era))]
+      .map((era) => ({ era, after: header.context.prefixEndOf(era) }))
       .filter(({ era, after }) => after < digests.context.lastOf(era));
   }
 

@@ -2,6 +2,7 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
 import type { Command } from '../state/command.ts';
+import type { GlobalMessage } from '../state/global/messages.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
@@ -151,21 +152,18 @@ export class AntiEntropy {
     this.tick();
   }
 
-  /** Call it with the commands of each applied entry. */
-  onApplied(commands: readonly Command[]): void {
-    if (this.#slots.size > 0) for (const command of commands) this.onOwnCommand(command);
+  /** Call it for each applied entry. */
+  onApplied(commands: readonly Command[], globalMessages: readonly GlobalMessage[]): void {
+    // A commit may have been proposed before the digests arrived.
+    for (const message of globalMessages) this.onGlobalMessage(message);
     if (this.#unapplied.length === 0 || this.#replica.state.header.term !== this.#replica.currentTerm) return;
     for (const { kind } of commands) if (kind === 'joinValues') this.#unapplied.shift();
   }
 
-  /**
-   * This region's commit of a global write is like a late entry of a log: the other region may have committed the same write, deleted
-   * it and collected the tombstone. Call it when the command is proposed. It also counts when it is applied, in case an exchange began meanwhile.
-   */
-  onOwnCommand(command: Command): void {
-    if (command.kind !== 'globalEntry') return;
-    for (const { exchange } of this.#slots.values())
-      if (isAdopting(exchange)) for (const { key } of command.entry.effects) exchange.markStale(key);
+  /** Call it when a message of a global call is proposed, whichever region's log it belongs to. */
+  onGlobalMessage(message: GlobalMessage | undefined): void {
+    if (message?.kind !== 'commit') return;
+    for (const { exchange } of this.#slots.values()) if (isAdopting(exchange)) exchange.onCommit(message);
   }
 
   tick(): void {
@@ -284,6 +282,8 @@ export class AntiEntropy {
 
   /** Reports the entries that a suspended exchange would have held back. */
   #onEntriesProposed(origin: ReplicaId, first: number, entries: readonly Uint8Array[]): void {
+    if ([...this.#slots.values()].some(({ exchange }) => exchange.hasGlobalWrites))
+      for (const entry of entries) this.onGlobalMessage(decodeRegionEntry(entry).fields?.global);
     for (const { exchange } of this.#slots.values()) {
       const count = isAdopting(exchange) ? (exchange.positions?.get(origin) ?? 0) - first + 1 : 0;
       for (const entry of entries.slice(0, Math.max(0, count)))

@@ -73,9 +73,10 @@ export interface LogPosition {
 
 /**
  * `write` and `transaction` wait for this region's own log, and `everything` waits for all logs that this region has applied.
- * `exchange` is the exchange of global calls, and `globalRead` is also a `read`. These two need cluster version 0.8.
+ * `exchange` is the exchange of global calls, and `globalRead` is also a `read`. `catchUp` is a `read` that also brings the promise and
+ * the proposal of global calls to a voter. These three need cluster version 0.8.
  */
-const roundPurposes = ['read', 'write', 'transaction', 'everything', 'exchange', 'globalRead'] as const;
+const roundPurposes = ['read', 'write', 'transaction', 'everything', 'exchange', 'globalRead', 'catchUp'] as const;
 export type RoundPurpose = (typeof roundPurposes)[number];
 
 /**

@@ -88,7 +88,7 @@ export class LostLogs {
     for (const [origin, { region }] of header.origins) {
       if (isRetired(header, origin)) continue;
       // Calls can wait for a transaction of a region that is lost, and must not need an operator to evict it first.
-      const isDown = header.features.has(remoteTxnFeature) && region !== regions.own && !this.#heartbeats.isUp(region);
+      const isDown = region !== regions.own && !this.#heartbeats.isUp(region);
       if (isDown || isGone(origin, known)) this.#pullHeldBackEntries(origin, region);
       if (isReplaced(origin, known) || isRemoved(header, region)) this.#discardIfStuck(origin);
     }

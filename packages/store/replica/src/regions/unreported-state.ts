@@ -5,7 +5,7 @@ import type { LogPosition } from './link-message.ts';
 import type { LogReceiver } from './log-receiver.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
 
-/** Anti-entropy can reveal half of a transaction, so held-back parts first get this long for `LostLogs` to complete them. */
+/** Anti-entropy can reveal half of a transaction, so the held-back parts of a lost region first get this long for `LostLogs` to complete them. */
 const heldWaitMs = 6_000;
 
 interface UnreportedStateParts {
@@ -36,15 +36,13 @@ export class UnreportedState {
   /** Pulls the entries that follow a held-back one, if the region that wrote them is silent or has another log now. */
   pull({ region: source, positions }: Source): void {
     const { state, nodeContext } = this.#replica;
-    const { now, options, liveness } = nodeContext;
-    const { heartbeats, logReceiver } = this.#parts;
+    const { now, options } = nodeContext;
     if (now.monoMs - (this.#pulledMs.get(source) ?? -Infinity) < options.timing.linkHeartbeatMs) return;
-    for (const { origin, region, applied, received } of positions) {
-      if (received <= Math.max(applied, state.regions.received(origin))) continue;
-      const isWritten = heartbeats.of(region)?.heartbeat.origin === origin;
-      if (isWritten && now.monoMs - heartbeats.lastReceivedMs(region) < liveness.retryMs(region)) continue;
+    for (const position of positions) {
+      const { origin, applied, received } = position;
+      if (received <= Math.max(applied, state.regions.received(origin)) || this.#isWritten(position)) continue;
       this.#pulledMs.set(source, now.monoMs);
-      logReceiver.pullUnreported(source, origin);
+      this.#parts.logReceiver.pullUnreported(source, origin);
     }
   }
 
@@ -53,8 +51,19 @@ export class UnreportedState {
     const { state, nodeContext } = this.#replica;
     const { monoMs } = nodeContext.now;
     if (positions.some(({ origin, received }) => state.regions.received(origin) < received)) return;
+    const held = positions.filter(({ origin, received }) => state.regions.applied(origin) < received);
+    // The rest of a living region's transaction is on its way.
+    if (held.some((position) => this.#isWritten(position))) return;
     const sinceMs = monoMs - this.#stuck.lastMs < heldWaitMs / 2 ? this.#stuck.sinceMs : monoMs;
     this.#stuck = { sinceMs, lastMs: monoMs };
-    if (state.regions.arrivals.isEmpty || monoMs - sinceMs >= heldWaitMs) this.#parts.antiEntropy.begin(region);
+    if (held.length === 0 || monoMs - sinceMs >= heldWaitMs) this.#parts.antiEntropy.begin(region);
+  }
+
+  /** True if the log's region is alive and still writes it. */
+  #isWritten({ origin, region }: LogPosition): boolean {
+    const { heartbeats } = this.#parts;
+    const { liveness } = this.#replica.nodeContext;
+    if (heartbeats.of(region)?.heartbeat.origin !== origin) return false;
+    return liveness.isAlive(region, heartbeats.lastReceivedMs(region), liveness.retryMs(region));
   }
 }

@@ -451,9 +451,14 @@ export class RequestRouter {
   }
 }
 
-/** The ticket of a global write makes its `resolve` a global call. */
+/**
+ * The ticket of a global write makes its `resolve` a global call. A global call loses its session's positions: it is linearizable without
+ * them, and the wait stage would answer it from the region's own state at the deadline.
+ */
 function markedIfGlobal(request: ClientRequest): ClientRequest {
   const { operation } = request;
-  const isGlobal = operation.kind === 'resolve' && parseGlobalTicket(operation.ticket) !== null;
-  return isGlobal ? { ...request, regions: 'global' } : request;
+  const hasGlobalTicket = operation.kind === 'resolve' && parseGlobalTicket(operation.ticket) !== null;
+  if (!hasGlobalTicket && request.regions !== 'global') return request;
+  const { after: _, ...rest } = request;
+  return { ...rest, regions: 'global' };
 }

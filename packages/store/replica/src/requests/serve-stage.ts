@@ -183,24 +183,25 @@ export class ServeStage {
     }
   }
 
-  /** Limits apply only to a first attempt, because only the decision can tell whether an earlier one takes effect. */
   #serveGlobal(open: OpenRequest, request: ClientRequest): Refusal | null {
-    const { operation, id } = request;
     const replica = this.#replicaOf(open);
-    const ticket = operation.kind === 'resolve' || id?.retry !== false ? null : ticketOfRequest(request);
-    if (ticket !== null && replica.state.values.global.outcomes.find(ticket.key, outcomeNameOf(ticket)) === null) {
-      // Even a global delete needs space, because a full region cannot take part in deciding it.
-      const noSpace = spaceRefusalOf(replica, { needsSpace: true });
-      const refusal: Refusal | null =
-        noSpace === null
-          ? (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewResult())
-          : { code: 'STORAGE_FULL', detail: noSpace };
-      // Another region may know an earlier attempt with this idempotency key. The ticket makes the error indefinite.
-      const earlier = ticket.idempotencyName !== undefined && { ticket: globalTicketText(ticket) };
-      if (refusal !== null) return { ...refusal, ...earlier };
-    }
-    this.#parts.global.serve(replica, request, open.responder());
-    return null;
+    const ticket = ticketOfRequest(request);
+    const isNew =
+      ticket !== null && replica.state.values.global.outcomes.find(ticket.key, outcomeNameOf(ticket)) === null;
+    const refusal = isNew ? this.#refusalOfGlobalWrite(replica, request) : null;
+    if (refusal === null) this.#parts.global.serve(replica, request, open.responder());
+    // Another region may know an earlier attempt with this idempotency key. The ticket makes the error indefinite.
+    else if (ticket?.idempotencyName !== undefined) return Object.assign({ ticket: globalTicketText(ticket) }, refusal);
+    return refusal;
+  }
+
+  /** Only a decision can tell whether an earlier attempt takes effect, so a retry and a `resolve` may exceed the limits. */
+  #refusalOfGlobalWrite(replica: Replica, { operation, id }: ClientRequest): Refusal | null {
+    if (operation.kind === 'resolve' || id?.retry !== false) return this.#refusalOfNewResult(2);
+    // Even a global delete needs space, because a full region cannot take part in deciding it.
+    const noSpace = spaceRefusalOf(replica, { needsSpace: true });
+    if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
+    return refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewResult();
   }
 
   #administer(open: OpenRequest, request: ClientRequest): Refusal | null {
@@ -341,11 +342,11 @@ export class ServeStage {
     return pending.findByIdempotencyKey(idempotency) === null ? refusal : null;
   }
 
-  #refusalOfNewResult(): Refusal | null {
+  #refusalOfNewResult(limitFactor = 1): Refusal | null {
     const { idempotencyBytesMax } = this.#nodeContext.options.limits;
     let bytes = 0;
     for (const { state } of this.#parts.replicas) bytes += state.idempotency.bytes + state.values.global.outcomes.bytes;
-    if (bytes < idempotencyBytesMax) return null;
+    if (bytes < limitFactor * idempotencyBytesMax) return null;
     const detail = `the stored results of global writes and of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
     return { code: 'OVERLOADED', detail };
   }

@@ -72,7 +72,7 @@ export class IdempotencyRecords {
     this.#header = header;
     this.#byName = keys.range('I').from;
     this.#byExpiry = keys.range('J');
-    this.#values = new SharedValues(keys, store, (addedBytes) => this.#addBytes(addedBytes));
+    this.#values = new SharedValues({ keys, store }, 'I', (addedBytes) => this.#addBytes(addedBytes));
     this.#bytesKey = keys.range('Ib').from;
     this.#bytes = decoded(count, store.get(this.#bytesKey)) ?? 0;
   }

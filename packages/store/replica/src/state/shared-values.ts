@@ -6,17 +6,24 @@ import { count, decoded, encoded } from './record.ts';
 /** A smaller value takes less space than the records that would share it. */
 const sharedBytesMin = 256;
 
-/** The values that the results of idempotency keys contain, each stored once (`Iv/NAME`) with its number of references (`Ir/NAME`). */
+/**
+ * The values that stored results contain, each stored once (`Iv/NAME`) with its number of references (`Ir/NAME`). The kind is `I` for the
+ * results of idempotency keys, and `G` for those of global writes.
+ */
 export class SharedValues {
   readonly #store: StagedStore;
   readonly #valuePrefix: string;
   readonly #countPrefix: string;
   readonly #onResized: (addedBytes: number) => void;
 
-  constructor(keys: StateKeys, store: StagedStore, onResized: (addedBytes: number) => void) {
+  constructor(
+    { keys, store }: { keys: StateKeys; store: StagedStore },
+    kind: 'I' | 'G',
+    onResized: (addedBytes: number) => void,
+  ) {
     this.#store = store;
-    this.#valuePrefix = keys.range('Iv').from;
-    this.#countPrefix = keys.range('Ir').from;
+    this.#valuePrefix = keys.range(`${kind}v`).from;
+    this.#countPrefix = keys.range(`${kind}r`).from;
     this.#onResized = onResized;
   }
 

@@ -26,6 +26,7 @@ import {
   leasesPerRequestMax,
   messageBytesMax,
   noKey,
+  parseGlobalTicket,
   type ControlOperation,
   type FieldKinds,
   type Operation,
@@ -101,6 +102,11 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: NodeLi
       return refusalOfHistory(operation, limits);
     case 'watch':
       return refusalOfWatch(operation, limits);
+    case 'resolve': {
+      // The fence of a global write is stored under the key that its ticket names.
+      const key = parseGlobalTicket(operation.ticket)?.key;
+      return key === undefined ? null : refusalOfKey(key, limits);
+    }
     case 'setLockRegion':
       return operation.prefix === '' ? null : refusalOfKey(operation.prefix, limits);
     case 'changeMembers':

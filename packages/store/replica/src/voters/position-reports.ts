@@ -6,7 +6,7 @@ import { isRetired } from '../state/regions/retired-logs.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { countsAsVoter, voterIn } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
-import { hasApplied, isExchange, positionsOf } from './progress.ts';
+import { hasApplied, isExchange, isRead, positionsOf } from './progress.ts';
 import type { VoterView } from './voter-view.ts';
 
 type PositionsRequest = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
@@ -96,8 +96,7 @@ export class PositionReports {
     const { era } = this.#parts.view.set;
     return {
       context: purpose === 'exchange' ? undefined : header.context.clone(),
-      // A voter catches up by a read, which must bring it the promise and the proposal too.
-      mark: purpose === 'everything' || era === undefined ? undefined : values.global.markOf(era),
+      mark: era !== undefined && (isExchange(purpose) || purpose === 'catchUp') ? values.global.markOf(era) : undefined,
     };
   }
 
@@ -129,8 +128,7 @@ export class PositionReports {
       this.isBehind = true;
     };
     // Applied positions are committed. Only a report that must include all earlier commits needs the partition's quorum.
-    const mustBeCurrent =
-      isExchange(message.purpose) || (message.purpose === 'read' ? from !== region : from === region);
+    const mustBeCurrent = isExchange(message.purpose) || (isRead(message.purpose) ? from !== region : from === region);
     if (!mustBeCurrent) return run();
     // The caller of a transaction receives its response before all partitions have logged their parts, so wait for
     // those parts.

@@ -13,6 +13,11 @@ export function isExchange(purpose: RoundPurpose): boolean {
   return purpose === 'exchange' || purpose === 'globalRead';
 }
 
+/** True for the rounds that ask the other regions for nothing, and only wait for what they report. */
+export function isRead(purpose: RoundPurpose): boolean {
+  return purpose === 'read' || purpose === 'catchUp';
+}
+
 export function positionsOf({ state }: Replica): LogPosition[] {
   return Array.from(state.header.origins, ([origin, { region, applied: received }]) => ({
     origin,

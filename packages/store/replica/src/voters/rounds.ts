@@ -7,7 +7,7 @@ import { firstRequestNumber } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { compareSets } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
-import { hasApplied, hasReached, isExchange, positionsOf, type Progress } from './progress.ts';
+import { hasApplied, hasReached, isExchange, isRead, positionsOf, type Progress } from './progress.ts';
 import { isMet, type Quorum } from './quorums.ts';
 import type { VoterView } from './voter-view.ts';
 
@@ -139,8 +139,8 @@ export class PositionRounds {
       if (isOwn) {
         if (isFresh) this.#onOwnReport(group, round, message);
       } else if (!message.counts || round.confirmed.has(from) || round.reported.has(from)) continue;
-      else if (group.purpose !== 'read' && (round.target === null || !hasReached(message, round.target))) continue;
-      else if (group.purpose !== 'read' && !isExchange(group.purpose)) this.#confirm(round, from);
+      else if (!isRead(group.purpose) && (round.target === null || !hasReached(message, round.target))) continue;
+      else if (!isRead(group.purpose) && !isExchange(group.purpose)) this.#confirm(round, from);
       else if (isFresh) {
         round.reported.set(from, requiredBy(from, message));
         if (this.#parts.places.isRemote(group.partition)) group.mustAskOwn = this.isBehind = true;
@@ -197,7 +197,7 @@ export class PositionRounds {
     };
     this.#groups.set(name, group);
     group.mustAskOwn = true;
-    group.mustAskOthers ||= purpose === 'read' || isExchange(purpose);
+    group.mustAskOthers ||= isRead(purpose) || isExchange(purpose);
     const last = group.rounds.at(-1);
     if (last?.number === Infinity) return last;
     const round: Round = {
@@ -247,7 +247,7 @@ export class PositionRounds {
     for (const region of mustAskOthers ? regionsToAsk(rounds) : []) {
       const round = rounds.findLast(
         ({ confirmed, reported, target }) =>
-          !confirmed.has(region) && !reported.has(region) && (purpose === 'read' || target !== null),
+          !confirmed.has(region) && !reported.has(region) && (isRead(purpose) || target !== null),
       );
       if (round === undefined || (region === own && !isExchange(purpose))) continue;
       if (region !== own) this.#requestCount++;
@@ -266,7 +266,7 @@ export class PositionRounds {
 
   #onOwnReport(group: RoundGroup, round: Round, report: Report): void {
     const { region } = this.#nodeContext.options;
-    if (group.purpose !== 'read' && round.target === null) {
+    if (!isRead(group.purpose) && round.target === null) {
       const positions = report.positions.filter((one) => group.purpose === 'everything' || one.region === region);
       round.target = { positions, proof: report.proof && { ...report.proof, source: { region, positions } } };
       group.mustAskOthers = this.isBehind = true;

@@ -263,7 +263,7 @@ export class VoterChanges {
       const isCurrent = (): boolean =>
         this.#leader?.catchUp === catchUp && compareSets(this.#parts.view.set, set) === 0;
       this.#parts.rounds.begin({
-        kind: 'read',
+        kind: set.era === undefined ? 'read' : 'catchUp',
         keys: null,
         quorum: () => quorum,
         isOpen: () => catchUp.doneMs === null && isCurrent(),

@@ -20,7 +20,7 @@ export type GlobalCommand =
   /** Deletes up to `limit` outcomes that are behind the horizon. */
   | { readonly kind: 'dropOutcomes'; readonly limit: number };
 
-type EntryCommand = Extract<GlobalCommand, { readonly kind: 'globalEntry' }>;
+export type EntryCommand = Extract<GlobalCommand, { readonly kind: 'globalEntry' }>;
 
 export function messageCommand(global: GlobalMessage): EntryCommand {
   return { kind: 'globalEntry', entry: { effects: [], settled: [], fields: { global } } };

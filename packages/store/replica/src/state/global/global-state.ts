@@ -44,7 +44,7 @@ export interface Mark extends Acceptor {
   readonly prefix: number;
 }
 
-/** What anti-entropy adopts together with the causal context. */
+/** What anti-entropy adopts together with the causal context. A deferred proposal is a second record of its era. */
 export interface GlobalSummary {
   readonly records: readonly (Acceptor & { readonly era: Era; readonly calls: readonly EvaluatedCall[] })[];
   readonly horizon: Horizon;
@@ -116,7 +116,7 @@ export class GlobalState {
 
   /** The calls of the era's open proposal. */
   callsOf(era: Era): readonly EvaluatedCall[] {
-    return decoded(callsLayout, this.#parts.store.get(this.#callsKey('Gp', era))) ?? [];
+    return this.#storedCalls('Gp', era);
   }
 
   /** The dot of the global call that wrote or deleted the value, or null if none did. */
@@ -160,7 +160,7 @@ export class GlobalState {
     const known = this.#recordOf(era);
     const { deferred } = known;
     if (deferred !== null && !this.#leavesGap(era, deferred, known)) {
-      const calls = decoded(callsLayout, store.get(this.#callsKey('Gq', era))) ?? [];
+      const calls = this.#storedCalls('Gq', era);
       store.deferDelete(this.#callsKey('Gq', era));
       this.#put(era, { ...known, deferred: null });
       this.#merge(era, { proposal: deferred, calls });
@@ -189,7 +189,10 @@ export class GlobalState {
   }
 
   summary(): GlobalSummary {
-    const records = Array.from(this.#records, ([era, one]) => ({ ...one, era, calls: this.callsOf(era) }));
+    const records = [...this.#records].flatMap(([era, { promised, proposal, deferred }]) => [
+      { era, promised, proposal, calls: this.callsOf(era) },
+      ...(deferred === null ? [] : [{ era, promised, proposal: deferred, calls: this.#storedCalls('Gq', era) }]),
+    ]);
     return { records, horizon: this.outcomes.horizon };
   }
 
@@ -234,6 +237,10 @@ export class GlobalState {
   #put(era: Era, next: EraRecord): void {
     const { store, keys } = this.#parts;
     store.defer(keys.range('Ge').from, encoded(recordsLayout, this.#records.set(era, next)));
+  }
+
+  #storedCalls(kind: 'Gp' | 'Gq', era: Era): readonly EvaluatedCall[] {
+    return decoded(callsLayout, this.#parts.store.get(this.#callsKey(kind, era))) ?? [];
   }
 
   #callsKey(kind: 'Gp' | 'Gq', era: Era): string {

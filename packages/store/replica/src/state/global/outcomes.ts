@@ -2,18 +2,28 @@ import { assertPresent } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, dot, encoded, record, uint48 } from '../record.ts';
+import { count, decoded, dot, encoded, optional, record, text, uint48 } from '../record.ts';
+import { SharedValues } from '../shared-values.ts';
 import { decidedOutcomeLayout, horizonLayout, type DecidedOutcome, type Horizon, type RequestId } from './messages.ts';
 
 /** An outcome's record in the index by time. */
 interface Usage {
   readonly dot: Dot;
   readonly bytes: number;
+  readonly shared: string | null;
   /** The cluster time at which this region stored the outcome. */
   readonly storedMs: number;
 }
 
-const usageLayout = record<Usage>({ dot, bytes: count, storedMs: uint48 });
+const usageLayout = record<Usage>({ dot, bytes: count, shared: optional(text), storedMs: uint48 });
+
+/** Many refusals can show one large value, so `shared` names that value in place of a copy. */
+interface StoredOutcome {
+  readonly outcome: DecidedOutcome;
+  readonly shared: string | null;
+}
+
+const storedLayout = record<StoredOutcome>({ outcome: decidedOutcomeLayout, shared: optional(text) });
 const timeDigits = 12;
 
 /** Identifies an outcome within its partition. */
@@ -30,6 +40,7 @@ export class Outcomes {
   /** The size of the records. */
   bytes: number;
   readonly #parts: MachineParts;
+  readonly #values: SharedValues;
   readonly #byDot: string;
   readonly #byName: string;
   readonly #byTime: { readonly from: string; readonly to: string };
@@ -39,6 +50,7 @@ export class Outcomes {
   constructor(parts: MachineParts) {
     const { keys, store } = parts;
     this.#parts = parts;
+    this.#values = new SharedValues(parts, 'G', (addedBytes) => this.#addBytes(addedBytes));
     this.#byDot = keys.range('Gd').from;
     this.#byName = keys.range('Go').from;
     this.#byTime = keys.range('Gt');
@@ -69,11 +81,17 @@ export class Outcomes {
     if (earlier !== null) this.#delete(this.#timeKey(earlier.timeMs) + name);
     const [dotKey, nameKey] = [this.#dotKey(outcome.dot), this.#byName + name];
     const timeKey = this.#timeKey(outcome.timeMs) + name;
-    const stored = encoded(decidedOutcomeLayout, outcome, 256);
+    const { result } = outcome;
+    const shared = result.kind === 'refused' ? this.#values.retain(result.value) : null;
+    const stored = encoded(
+      storedLayout,
+      { outcome: shared === null ? outcome : withValue(outcome, null), shared },
+      256,
+    );
     const bytes = dotKey.length + stored.length + nameKey.length + timeKey.length;
     store.defer(dotKey, stored);
     store.defer(nameKey, encoded(dot, outcome.dot));
-    store.defer(timeKey, encoded(usageLayout, { dot: outcome.dot, bytes, storedMs: header.clusterMs }));
+    store.defer(timeKey, encoded(usageLayout, { dot: outcome.dot, bytes, shared, storedMs: header.clusterMs }));
     this.#addBytes(bytes);
   }
 
@@ -107,8 +125,10 @@ export class Outcomes {
     const range = { from: this.#dotKey({ replica, sequence: sequence + 1 }), to: `${this.#byDot}${hex(replica, 12)}0` };
     let bytes = 0;
     for (const { value } of this.#parts.store.scan(range)) {
-      outcomes.push(decoded(decidedOutcomeLayout, value));
-      if ((bytes += value.length) >= bytesMax) break;
+      const outcome = this.#decode(value);
+      outcomes.push(outcome);
+      bytes += value.length + (outcome.result.kind === 'refused' ? (outcome.result.value?.length ?? 0) : 0);
+      if (bytes >= bytesMax) break;
     }
     return outcomes;
   }
@@ -116,12 +136,18 @@ export class Outcomes {
   #stored(name: string): DecidedOutcome | null {
     const { store } = this.#parts;
     const found = this.bytes === 0 ? null : decoded(dot, store.get(this.#byName + name));
-    return found && decoded(decidedOutcomeLayout, store.get(this.#dotKey(found)));
+    return found && this.#decode(assertPresent(store.get(this.#dotKey(found)), 'an indexed outcome is stored'));
+  }
+
+  #decode(bytes: Uint8Array): DecidedOutcome {
+    const { outcome, shared } = decoded(storedLayout, bytes);
+    return shared === null ? outcome : withValue(outcome, this.#values.read(shared));
   }
 
   #delete(timeKey: string): void {
     const { store } = this.#parts;
     const usage = assertPresent(decoded(usageLayout, store.get(timeKey)), 'an outcome is in the index by time');
+    if (usage.shared !== null) this.#values.release(usage.shared);
     this.#addBytes(-usage.bytes);
     store.deferDelete(timeKey);
     store.deferDelete(this.#dotKey(usage.dot));
@@ -141,4 +167,8 @@ export class Outcomes {
   #timeKey(timeMs: number): string {
     return `${this.#byTime.from}${hex(timeMs, timeDigits)}/`;
   }
+}
+
+function withValue(outcome: DecidedOutcome, value: Uint8Array | null): DecidedOutcome {
+  return outcome.result.kind === 'refused' ? { ...outcome, result: { ...outcome.result, value } } : outcome;
 }
