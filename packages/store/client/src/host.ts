@@ -7,7 +7,7 @@ export interface Host {
   /** Returns Unix time in milliseconds. No guarantee of the client depends on it, so it may be wrong or absent. */
   readonly wallMs?: () => number;
   /**
-   * Returns the Unix time with which a global write is stamped. The default is `wallMs`, or else `Date.now()`. A write
+   * Returns the Unix time for the ID of a global write. The default is `wallMs`, or else `Date.now()`. A write
    * fails with `OUTCOME_UNKNOWN` if that time is more than a day behind the nodes' clocks.
    */
   readonly stampMs?: () => number;

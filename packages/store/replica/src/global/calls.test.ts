@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { nodeId, utf8Encode } from '@skerry/base';
-import { recordCount } from '../testing/aging.ts';
+import { dayMs, recordCount } from '../testing/aging.ts';
 import { watched } from '../testing/deadlines.ts';
 import { connectOnly, del, healed } from '../testing/evictions.ts';
 import {
@@ -68,6 +68,26 @@ describe('a global write', () => {
     ]);
     world.until(() => globalStateOf(world, 'r1').outcomes.bytes === 0);
     expect(writeGlobally(world, 'r1', del('k'))).toBe('applied');
+  });
+
+  it('stores one copy of a large value that many refusals show', () => {
+    const world = startedWithHolder(3);
+    const value = 'v'.repeat(20_000);
+    writeGlobally(world, 'r1', set('k', value));
+    const losers = Array.from({ length: 20 }, () => beginWrite(world, 'r2', create));
+    expect(losers.map((loser) => loser.settle())).toEqual(losers.map(() => 'refused'));
+    writeGlobally(world, 'r1', del('k'));
+    expect([losers[7]!.retry('r3').settle(), valueOf(losers[7]!.answer)]).toEqual(['refused', value]);
+    expect(globalStateOf(world, 'r3').outcomes.bytes).toBeLessThan(2 * value.length);
+  });
+
+  it('is refused if its ID is years ahead, and so is a ticket with a key that is too long', () => {
+    const world = startedWithHolder(3);
+    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 3 * 365 * dayMs } });
+    expect([write.settle(), write.resolve('r3')]).toEqual(['BAD_REQUEST', 'BAD_REQUEST']);
+    const long = beginWrite(world, 'r2', set('k'.repeat(1_300), 'v'));
+    expect([long.settle(), long.resolve('r3')]).toEqual(['KEY_TOO_LONG', 'KEY_TOO_LONG']);
+    expect(prefixes(world)).toEqual([1, 1, 1]);
   });
 
   it("is refused in a region whose disk is full, and the others take over that region's ballot", () => {

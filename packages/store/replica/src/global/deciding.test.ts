@@ -210,7 +210,7 @@ describe('history 4: of five regions, the two with the latest commit are lost', 
     world.until(() => receivers.every((region) => markOf(world, region).prefix === 2));
     world.passes = (_, to, message) => !isLost(to, message) && !(isLogOf('r2', message) && carriesCommit(message));
     world.until(() => world.regions.every((region) => markOf(world, region).promised?.region === 'r2'));
-    world.run(1_000);
+    world.run(300);
     return world;
   }
 

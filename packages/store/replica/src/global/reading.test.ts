@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { replicaId } from '@skerry/base';
 import type { LinkMessage } from '../regions/link-message.ts';
 import { connectOnly, evict, hasRecord, healed, syncPair } from '../testing/evictions.ts';
 import {
@@ -134,5 +135,17 @@ describe('history 8: r2 has a commit that its positions do not show, and r3 read
     expect([readLocally(world, 'r2'), prefixes(world)]).toEqual(['a', [2, state === 'has ended' ? 2 : 1, 1]]);
     expect(valueOf(world.settle(beginRead(world, 'r2'), 60_000))).toBe('a');
     expect(readGlobally(world, 'r3')).toBe('a');
+  });
+});
+
+describe('a global read of a session that has seen more than its region has', () => {
+  it("times out without a majority, and is not answered from the region's own state", () => {
+    const world = startedWithHolder(3);
+    isolate(world, 'r2');
+    writeGlobally(world, 'r1', set('k', 'a'));
+    const positions = [{ origin: replicaId(1), sequence: 1_000 }];
+    const after = { waitMs: null, partitions: [{ partition: 0, positions, dots: [] }] };
+    const read = world.call('r2', get('k'), { regions: 'global', timeoutMs: 500, after });
+    expect(world.settle(read)).toMatchObject({ kind: 'key', valid: false, timeout: true });
   });
 });

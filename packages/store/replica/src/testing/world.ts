@@ -350,7 +350,7 @@ export class World {
       sequence?: number;
       retry?: boolean;
       answeredBelow?: number;
-      regions?: RegionCount;
+      regions?: RegionCount | 'global';
       after?: After;
       idempotency?: Idempotency;
       author?: string;

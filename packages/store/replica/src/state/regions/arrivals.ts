@@ -134,7 +134,7 @@ export class Arrivals {
     const entry = this.#decode(at, bytes);
     const isForced = isEnded && !this.#holdsBackEndedLogs;
     if (isForced && !this.isEmpty) this.releaseAll(at.origin);
-    // The rest of the transaction may be lost with its region, and global calls must go on without it (I37).
+    // The rest of the transaction may be lost with its region, and global calls must continue without it (I37).
     const isBlocked = (): boolean =>
       entry.fields?.global?.kind !== 'commit' &&
       entry.effects.some(({ key }) => this.#queuesByKey.has(queueNameOf(at.origin, key)));
