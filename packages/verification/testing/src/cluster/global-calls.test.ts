@@ -13,7 +13,7 @@ async function start(options: Options = {}) {
   onTestFinished(() => cluster.close());
   const clients = [];
   for (const { region } of cluster.regions) clients.push(await cluster.connect(region));
-  await cluster.finish(clients[0].set('first', 'v', global));
+  await cluster.finish(clients[0]!.set('first', 'v', global));
   const timed = async (call: () => Promise<unknown>) => {
     const startMs = cluster.nowMs;
     await cluster.finish(call());
@@ -56,10 +56,10 @@ describe('global calls', () => {
   it('take two round trips for a write in the region of the holder, three elsewhere, and one for a read', async () => {
     const { cluster, clients, timed } = await start();
     const roundTrips = [];
-    for (const db of clients) {
+    for (const [at, db] of clients.entries()) {
       await cluster.advance(2_000);
-      const writeMs = await timed(() => db.swap(`name/${db.region}`, 'v', null, global));
-      const readMs = await timed(() => db.get(`name/${db.region}`, global));
+      const writeMs = await timed(() => db.swap(`name/${at}`, 'v', null, global));
+      const readMs = await timed(() => db.get(`name/${at}`, global));
       const missMs = await timed(() => db.get('missing', global));
       roundTrips.push([writeMs, readMs, missMs].map((ms) => Math.ceil(ms / roundTripMs - 0.25)));
     }
@@ -72,13 +72,13 @@ describe('global calls', () => {
 
   it('share their exchanges, so that 100 writers reach more than 60 times the rate of one', async () => {
     const { clients, repeat } = await start();
-    const writer = (at: number) => async () => (await clients[0].set(`key/${at}`, 'v', global)).valid;
+    const writer = (at: number) => async () => (await clients[0]!.set(`key/${at}`, 'v', global)).valid;
     const [alone] = await repeat([writer(0)], 3_000);
     const together = await repeat(
       Array.from({ length: 100 }, (_, at) => writer(at)),
       3_000,
     );
-    expect(together.reduce((sum, count) => sum + count)).toBeGreaterThan(60 * alone);
+    expect(together.reduce((sum, count) => sum + count)).toBeGreaterThan(60 * alone!);
   });
 
   it.each([40, 150])('let every region increment one contended key, with %i ms between regions', async (latencyMs) => {
@@ -94,7 +94,7 @@ describe('global calls', () => {
     });
     const counts = await repeat(loops, 500 * latencyMs);
     expect(Math.min(...counts)).toBeGreaterThanOrEqual(5);
-    const { value } = await cluster.finish(clients[1].get('number', global));
+    const { value } = await cluster.finish(clients[1]!.get('number', global));
     expect(Number(value) - counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(clients.length);
   });
 
@@ -113,7 +113,7 @@ describe('global calls', () => {
       timing: { sessionIdleMs: retentionMs, tombstoneKeepMs: retentionMs },
     });
     const states = () =>
-      cluster.regions.map(({ machines }) => [...machines.values()][0].core.replicasForTests[0].state);
+      cluster.regions.map(({ machines }) => [...machines.values()][0]!.core!.replicasForTests[0]!.state);
     /** The feed of watches follows the Raft log, which has a limit of its own. */
     const records = () =>
       states().map(({ store, keys }) =>
@@ -122,7 +122,7 @@ describe('global calls', () => {
     await cluster.advance(2 * retentionMs);
     const before = records();
     const live = async (number: number) => {
-      const [db, key] = [clients[number % 3], `name/${number}`];
+      const [db, key] = [clients[number % 3]!, `name/${number}`];
       // Every tenth name ends by its deadline.
       if (number % 10 === 0) return db.swap(key, 'v', null, { ...global, expiresInMs: 2_000 });
       await db.swap(key, 'v', null, global);
