@@ -3,6 +3,7 @@ import { backupBugs } from './bugs-backups.ts';
 import { clientBugs } from './bugs-client.ts';
 import { deadlineBugs } from './bugs-deadlines.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
+import { globalCallBugs } from './bugs-global-calls.ts';
 import { historyBugs } from './bugs-history.ts';
 import { identityBugs } from './bugs-identity.ts';
 import { idleBugs } from './bugs-idle.ts';
@@ -53,4 +54,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...ruleBugs,
   ...deadlineBugs,
   ...sharedFateBugs,
+  ...globalCallBugs,
 ];

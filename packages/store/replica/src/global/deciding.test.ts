@@ -27,6 +27,14 @@ import {
 import type { RegionsWorld } from '../testing/regions-world.ts';
 import { get, set, swap, valueOf, versionIn } from '../testing/world.ts';
 
+/** Restarts the region, which empties its queue. Without another write first, the new leader would queue the last request again. */
+function forgetRequests(world: RegionsWorld, region: string): void {
+  world.ask(region, set(`by-${region}`, '2'));
+  world.run(10);
+  world.stopRegion(region);
+  world.startRegion(region);
+}
+
 describe('history 1: two regions are cut off with a claim of one name', () => {
   it.each([
     ['r1', 'r2', 30_000],
@@ -92,11 +100,7 @@ describe("history 2: the holder's region is lost", () => {
     beginWrite(world, 'r1', set('k', 'a'));
     runToStep(world, 'r1', 'committed');
     world.stopRegion('r1');
-    // A restart empties the queue of requests.
-    for (const region of ['r2', 'r3']) {
-      world.stopRegion(region);
-      world.startRegion(region);
-    }
+    for (const region of ['r2', 'r3']) forgetRequests(world, region);
     world.run(5_000);
     expect(readGlobally(world, 'r2')).toBeNull();
     world.until(() => markOf(world, 'r2').prefix === 2);
@@ -169,7 +173,7 @@ describe('history 3: a commit arrives late', () => {
     };
     beginWrite(world, 'r1', swap('k', 'a', null));
     world.until(() => reports.length > 0);
-    // r1 still hears r3, so it keeps its ballot while the others go on.
+    // r1 still hears r3, so it keeps its ballot while the others continue.
     connectOnly(world, 'r1r3', 'r2r3');
     const isHeard = (from: string, to: string, { kind }: LinkMessage): boolean =>
       ![from, to].includes('r1') || (from === 'r3' && kind === 'beat');
@@ -225,7 +229,7 @@ describe('history 4: of five regions, the two with the latest commit are lost', 
     expect(finalValue(world)).toBe('b');
   });
 
-  it('a region that has the next proposal without that commit waits for the commit, and then goes on', () => {
+  it('a region that has the next proposal without that commit waits for the commit, and then continues', () => {
     const world = takeOverBeforeCommitSpreads(['r2', 'r4']);
     expect([markOf(world, 'r4').proposal?.first, markOf(world, 'r3').prefix]).toEqual([3, 1]);
     expect(recordCount(partitionOf(world, 'r3'), 'Gq')).toBe(1);
@@ -301,6 +305,21 @@ describe('history 6: regions compete', () => {
     expect(claims.map((claim) => claim.settle(60_000)).sort()).toEqual(['applied', 'refused']);
   });
 
+  it('takeovers back off if every exchange takes 3 s, although the heartbeats are prompt', () => {
+    const world = startedWithHolder(3);
+    isolate(world, 'r1');
+    const delayed: { dueMs: number; message: LinkMessage; from: string; to: string }[] = [];
+    world.passes = (from, to, message) =>
+      message.kind !== 'positions' || delayed.push({ dueMs: world.nowMs + 3_000, message, from, to }) < 0;
+    const claims = ['r2', 'r3'].map((region) => beginWrite(world, region, swap('k', region, null)));
+    const areAnswered = (): boolean => {
+      while ((delayed[0]?.dueMs ?? Infinity) <= world.nowMs) deliver(world, delayed[0]!.message, delayed.shift()!);
+      return claims.every(({ answer }) => answer !== undefined);
+    };
+    world.until(areAnswered, 40_000);
+    expect(claims.map((claim) => claim.settle()).sort()).toEqual(['applied', 'refused']);
+  });
+
   it('a far region wins some swaps of a key that the region of the holder swaps without a pause', () => {
     const world = startedWithHolder(3);
     for (const near of ['r1', 'r2']) world.setLine(near, 'r3', { kbitPerSecond: 10_000, roundTripMs: 200 });
@@ -345,8 +364,8 @@ describe('history 6: regions compete', () => {
     const write = beginWrite(world, 'r4', swap('k', 'a', null));
     world.run(100);
     expect(world.regions.map((region) => markOf(world, region).proposal?.last)).toEqual([2, 1, 1, 1]);
-    for (const region of ['r1', 'r2', 'r3']) world.stopRegion(region);
-    for (const region of ['r2', 'r3']) world.startRegion(region);
+    world.stopRegion('r1');
+    for (const region of ['r2', 'r3']) forgetRequests(world, region);
     expect([write.settle(), readGlobally(world, 'r2')]).toEqual(['applied', 'a']);
   });
 });

@@ -99,7 +99,7 @@ describe('history 15: a swap is proposed just before the deadline, and the regio
     const renewal = beginWrite(world, 'r1', swap('k', 'b', 'a'));
     runToStep(world, 'r1', step);
     connectOnly(world);
-    // Only an eviction lets the sweep go on without the other regions.
+    // Only an eviction lets the sweep continue without the other regions.
     evict(world, 'r2', 'r1', 'r3');
     const logged = positionsOf(world.world('r2'), nodeId('n1'));
     world.run(4_000);

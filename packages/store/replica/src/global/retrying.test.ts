@@ -124,6 +124,7 @@ describe('history 10: resolve says notApplied, and the first region returns', ()
     const untilMs = world.nowMs + 200;
     world.passes = (_from, _to, { kind }) => kind !== 'positions' || world.nowMs > untilMs;
     beginWrite(world, 'r1', set('other', 'v'));
+    world.run(20);
     isolate(world, 'r2');
     const write = beginWrite(world, 'r2', create);
     expect(write.resolve('r1', { timeoutMs: 50 })).toBe('undecided');
@@ -184,9 +185,20 @@ describe('history 11: an attempt waits for longer than the retention', () => {
 });
 
 describe('history 12: a clock is wrong', () => {
+  /** By default, a node ignores so large a jump for a while. */
+  const followsJumps = { ...timing, clockJumpMsMax: 2 * yearMs };
+
+  function jumpAhead(world: RegionsWorld, region: string): void {
+    const beforeMs = wallMsOf(world, region);
+    world.world(region).setClock('n1', yearMs);
+    world.run(300);
+    const [replica] = world.world(region).core('n1').replicasForTests;
+    expect(replica?.nodeContext.clocks.wallMs()).toBeGreaterThan(beforeMs + yearMs);
+  }
+
   it('a holder that is a year ahead neither drops an outcome early nor refuses later writes', () => {
-    const world = startedWithHolder(3, { timing });
-    world.world('r1').setClock('n1', yearMs);
+    const world = startedWithHolder(3, { timing: followsJumps });
+    jumpAhead(world, 'r1');
     const write = beginWrite(world, 'r2', create);
     expect([write.settle(), writeGlobally(world, 'r2', del('k'))]).toEqual(['applied', 'applied']);
     expect(markOf(world, 'r2').promised?.region).toBe('r1');
@@ -207,19 +219,21 @@ describe('history 12: a clock is wrong', () => {
     expect([readGlobally(world, 'r3'), writeGlobally(world, 'r3', create)]).toEqual([null, 'applied']);
   });
 
-  it('a client that is behind finds its outcome for the whole retention', () => {
+  it('a client that is behind finds its outcome after the horizon has passed its ID', () => {
     const world = startedWithHolder(3, { timing });
-    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 500 - retentionMs } });
+    world.run(retentionMs - 1_000);
+    const oldestMs = globalStateOf(world, 'r1').outcomes.oldest()!.timeMs;
+    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: oldestMs - wallMsOf(world, 'r2') } });
     write.settle();
-    world.run(retentionMs - 500);
+    world.until(() => globalStateOf(world, 'r3').outcomes.horizon.outcomesMs >= oldestMs);
     expect(write.retry('r3').settle()).toBe('applied');
   });
 
   it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
-    const world = startedWithHolder(1, { timing });
+    const world = startedWithHolder(1, { timing: followsJumps });
     const write = beginWrite(world, 'r1', create);
     write.settle();
-    world.world('r1').setClock('n1', yearMs);
+    jumpAhead(world, 'r1');
     world.run(2_000);
     world.world('r1').setClock('n1', 0);
     expect([write.retry('r1').settle(), writeGlobally(world, 'r1', del('k'))]).toEqual(['applied', 'applied']);
