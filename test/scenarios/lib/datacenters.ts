@@ -68,10 +68,10 @@ export class Datacenters {
   }
 }
 
-export async function withDatacenters(
+export async function withDatacenters<T extends Pick<Report, 'violations'>>(
   { sizes, link, roundTripMs, settings = {} }: DatacenterOptions,
-  use: (datacenters: Datacenters) => Promise<Report>,
-): Promise<Report> {
+  use: (datacenters: Datacenters) => Promise<T>,
+): Promise<T> {
   const ports = await Promise.all(sizes.map((size) => freePorts(3 * size)));
   const gateways = new Map((await freePorts(sizes.length)).map((port, index) => [`region-${index + 1}`, port]));
   const reachable = [...gateways].map(([name, port], index) => [name, [port, ...(ports[index] ?? [])]] as const);

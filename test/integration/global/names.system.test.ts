@@ -1,0 +1,3 @@
+import { testRaceForNames } from './names.ts';
+
+testRaceForNames('direct');
