@@ -1,5 +1,6 @@
 import type { Allocation } from '../../test/bench/experiments/allocation.ts';
 import type { Elections } from '../../test/bench/experiments/election.ts';
+import { globalFigures, globalReport, type GlobalData } from '../../test/bench/experiments/global-calls.ts';
 import { pagingFigures, pagingReport, type PagingData } from '../../test/bench/experiments/paging.ts';
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';
@@ -45,7 +46,7 @@ function publishedVerdictOf({ id, verdict }: Figure<string>): PublishedVerdict {
 /** A saved run that has targets. */
 interface Run {
   /** Of its files in {@link directory}. */
-  readonly name: 'fleet' | 'paging' | 'regions' | 'figures';
+  readonly name: 'fleet' | 'paging' | 'regions' | 'global' | 'figures';
   readonly saved: Saved;
   readonly figures: readonly Figure<string>[];
 }
@@ -61,12 +62,14 @@ function loadPublished(files: Files): Published {
   const fleet = loadOptional(files, 'fleet') as Saved<FleetData> | null;
   const paging = loadOptional(files, 'paging') as Saved<PagingData> | null;
   const regions = loadOptional(files, 'regions') as Saved<RegionsData> | null;
+  const global = loadOptional(files, 'global') as Saved<GlobalData> | null;
   const quick = loadFigures(files);
   const runs: Run[] = [];
   if (fleet !== null)
     runs.push({ name: 'fleet', saved: fleet, figures: withBaselineVersion(fleetFigures(fleet), fleet.systems) });
   if (paging !== null) runs.push({ name: 'paging', saved: paging, figures: pagingFigures(paging) });
   if (regions !== null) runs.push({ name: 'regions', saved: regions, figures: regionsFigures(regions) });
+  if (global !== null) runs.push({ name: 'global', saved: global, figures: globalFigures(global) });
   runs.push({ name: 'figures', saved: quick, figures: quick.figures });
   return { fleet, quick, runs };
 }
@@ -196,6 +199,7 @@ export function performanceSections(files: Files): string {
       'regions',
       '[These results](benchmarks/regions.md) show what idle regions cost as their number grows, and how long a write takes to reach all of them.',
     ),
+    ...linkTo('global', '[These results](benchmarks/global.md) show their latency, throughput and failover.'),
     ...(elections === null ? [] : electionSection(elections)),
   ].join('\n\n');
 }
@@ -204,6 +208,7 @@ const titles: Readonly<Record<Run['name'], string>> = {
   fleet: 'A fleet',
   paging: 'The etcd API',
   regions: 'Many regions',
+  global: 'Global calls',
   figures: 'Throughput and latency',
 };
 
@@ -339,6 +344,8 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
       return pagingReport(saved as Saved<PagingData>);
     case 'regions':
       return regionsReport(saved as Saved<RegionsData>);
+    case 'global':
+      return globalReport(saved as Saved<GlobalData>);
     case 'allocation':
       return reports.allocationReport((saved as Saved<{ allocations: Allocation[] }>).allocations);
     case 'ramp':

@@ -20,6 +20,9 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         second, and check a majority write, a global lock and a rollout; takes about 25 minutes;
                         --only defaults to skerry,baseline (the previous release); accepts --rounds (1), --against and
                         --profile
+  --experiment global   time global calls between three regions that are 80 ms apart, over each --link (direct,nats): writes,
+                        reads and 100 writers for --seconds (5) in each region, a contended key, and the loss of a region;
+                        takes about three minutes; accepts --prime
   --quick               measure the main figures within twelve minutes, beside the previous release; accepts --only,
                         --against, --rounds, --seconds and --ramp-seconds
   --part NAMES          with --quick: peers (other systems), ramp, allocation, size (and idle CPU), regions, restart;
@@ -94,6 +97,7 @@ const experiments = [
   'fleet',
   'paging',
   'regions',
+  'global',
   'allocation',
   'ramp',
   'election',

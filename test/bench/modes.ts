@@ -3,6 +3,7 @@ import type { SystemUnderTest } from './clusters/cluster.ts';
 import { measureAllocations, type Allocation } from './experiments/allocation.ts';
 import { measureElections } from './experiments/election.ts';
 import { measureFlames } from './experiments/flame.ts';
+import { globalReport, measureGlobalCalls } from './experiments/global-calls.ts';
 import { measurePaging, pagingReport } from './experiments/paging.ts';
 import { measureRamp, withFiveNodes, type Ramp } from './experiments/ramp.ts';
 import { repositoryRoot } from './lib/programs.ts';
@@ -87,9 +88,18 @@ export async function paging(flags: Flags, { systems, folder, say }: ModeContext
 export async function regions(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {
   const other = systems.find(({ binOf, goGenerator }) => binOf === undefined || goGenerator !== undefined);
   if (other !== undefined) throw new Error(`--experiment regions measures skerry and baseline, not ${other.id}`);
-  if (flags.links.includes('nats') && !hasNatsServer)
-    throw new Error('nats-server is not on PATH. Install it, or pass --link direct');
+  requireLinks(flags);
   return regionsReport(await measureManyRegions(systems, { ...flags, folder, say }));
+}
+
+export async function globalCalls(flags: Flags, { say }: ModeContext): Promise<Results> {
+  requireLinks(flags);
+  return globalReport(await measureGlobalCalls({ ...flags, say }));
+}
+
+function requireLinks({ links }: Flags): void {
+  if (links.includes('nats') && !hasNatsServer)
+    throw new Error('nats-server is not on PATH. Install it, or pass --link direct');
 }
 
 function requireGo(systems: readonly SystemUnderTest[]): void {

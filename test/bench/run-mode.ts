@@ -11,6 +11,7 @@ import {
   election,
   flames,
   fleet,
+  globalCalls,
   overhead,
   matrix,
   paging,
@@ -46,6 +47,7 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   else if (flags.experiment === 'fleet') yield* fleet(flags, context);
   else if (flags.experiment === 'paging') yield await paging(flags, context);
   else if (flags.experiment === 'regions') yield await regions(flags, context);
+  else if (flags.experiment === 'global') yield await globalCalls(flags, context);
   else if (flags.experiment === 'allocation') yield await allocation(flags, context);
   else if (flags.experiment === 'ramp') yield await ramp(flags, context);
   else if (flags.experiment === 'election') yield await election(flags, context);
