@@ -1,8 +1,10 @@
 import { regionId } from '@skerry/base';
 import type { Answer } from '@skerry/api';
 import type { RegionCaller } from '../ports/link.ts';
+import { countsAsVoter } from '../voters/agreement.ts';
 import { evict, header, started } from './evictions.ts';
 import type { RegionsOptions, RegionsWorld } from './regions-world.ts';
+import { set } from './world.ts';
 
 /* Helpers for tests of regions that are removed or rebuilt. Each region has one node. */
 
@@ -13,6 +15,28 @@ export function startedWithQuickVoters(count: number, options: RegionsOptions = 
 
 export function votersIn(world: RegionsWorld, at: string): string[] {
   return header(world, at).voters?.set.voters.map(({ region }) => region) ?? [];
+}
+
+/** True once the region has been admitted with its current log, and has caught up. */
+export function isVoter(world: RegionsWorld, region: string): boolean {
+  const { voters, origin } = header(world, region);
+  const isRestored = world
+    .world(region)
+    .core('n1')
+    .replicasForTests.some(({ proposals }) => proposals.isLogRestored);
+  return !isRestored && voters?.origin === origin && countsAsVoter(regionId(region), voters);
+}
+
+/** Keeps the region writing `key` meanwhile. Its partition then never has equal positions with another, at which digests are compared. */
+export function untilUnderLoad(
+  world: RegionsWorld,
+  condition: () => boolean,
+  { region, key = 'load' }: { region: string; key?: string },
+): void {
+  world.until(() => {
+    if (world.nowMs % 5 === 0) world.call(region, set(key, `${world.nowMs}`), { client: 'load' });
+    return condition();
+  });
 }
 
 export function askToRemove(world: RegionsWorld, at: string, region: string): Answer {
