@@ -16,9 +16,8 @@ export const clientBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/client/src/operations/call-runner.ts',
-        find: 'region: region ?? (isOfHome(operation, failover ?? this.#regions.failover) ? this.#regions.home : null),',
-        replace:
-          "region: region ?? (isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers' ? this.#regions.home : null),",
+        find: '!isGlobal && isOfHome(operation, failover ?? this.#regions.failover);',
+        replace: "!isGlobal && isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers';",
       },
     ],
     caughtBy: test(

@@ -52,7 +52,7 @@ export const identityBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/client/src/dispatch/dispatcher.ts',
-        find: 'entry.life = link.life === 0 || isOnlyRegion ? null : link.life;',
+        find: 'entry.life = link.life === 0 || isOnlyRegion || request.isGlobal === true ? null : link.life;',
         replace: 'entry.life = isOnlyRegion ? link.life : null;',
       },
     ],

@@ -99,8 +99,8 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/split-copy.ts',
-        find: "new Set('HIJKLMNPYcrxzeytagvdw')",
-        replace: "new Set('eytagvdw')",
+        find: "new Set('GHIJKLMNPYcrxzeytagvdw')",
+        replace: "new Set('Geytagvdw')",
       },
     ],
     caughtBy: test('packages/store/replica/src/scenes/idempotency.test.ts', 'is remembered by both halves of a split'),

@@ -22,8 +22,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/voters/rounds.ts',
-        find: 'if (!covers(applied, wanted)) continue;',
-        replace: 'if (!covers(applied, wanted.slice(0, 0))) continue;',
+        find: 'if (!isApplied(wanted)) continue;',
+        replace: 'if (!isApplied({ positions: wanted.positions.slice(0, 0) })) continue;',
       },
     ],
     caughtBy: test(

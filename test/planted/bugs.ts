@@ -4,6 +4,7 @@ import { clientBugs } from './bugs-client.ts';
 import { deadlineBugs } from './bugs-deadlines.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { globalCallBugs } from './bugs-global-calls.ts';
+import { globalChangeBugs } from './bugs-global-changes.ts';
 import { historyBugs } from './bugs-history.ts';
 import { identityBugs } from './bugs-identity.ts';
 import { idleBugs } from './bugs-idle.ts';
@@ -53,6 +54,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...slowLinkBugs,
   ...ruleBugs,
   ...deadlineBugs,
+  ...globalChangeBugs,
   ...sharedFateBugs,
   ...globalCallBugs,
 ];
