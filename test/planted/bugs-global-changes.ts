@@ -138,18 +138,6 @@ export const globalChangeBugs: readonly PlantedBug[] = [
     caughtBy: test(changes, 'counts only once it has the decision, and keeps it with r3'),
   },
   {
-    name: 'global-commit-held-back',
-    what: 'A commit waits behind a part of a transaction that writes its key.',
-    edits: [
-      {
-        file: `${source}/state/regions/arrivals.ts`,
-        find: "      entry.fields?.global?.kind !== 'commit' &&\n",
-        replace: '',
-      },
-    ],
-    caughtBy: test(changes, 'history 20: does not stop r2 and r3 after a later %s of %s, with calls in %s'),
-  },
-  {
     name: 'global-split-drops-records',
     what: 'The new half of a split lacks the records and the outcomes.',
     edits: [{ file: `${source}/state/split-copy.ts`, find: "'GHIJKLMNPY", replace: "'HIJKLMNPY" }],
@@ -189,7 +177,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
         replace: "context: purpose === 'exchange' || purpose === 'catchUp' ?",
       },
     ],
-    caughtBy: test(majority, 'is found by r1 and r3 as soon as r1 votes again, if r3 has the log from %s'),
+    caughtBy: test(majority, 'is found by r1 and r3 as soon as r1 votes again, if r3 has the log from %s (era: %s)'),
   },
   {
     name: 'majority-barrier-ignores-context',

@@ -1,5 +1,5 @@
 import { nodeId, type ReplicaId } from '@skerry/base';
-import { partitionOf, type Answer, type Operation } from '@skerry/api';
+import { partitionOf, type Answer, type ControlOperation, type Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import type { Replica } from '../../replica.ts';
 import { isVoter, startedWithQuickVoters, untilUnderLoad } from '../../testing/departures.ts';
@@ -22,7 +22,7 @@ const [later = '', earlier = '', load = ''] = Array.from({ length: 30 }, (_, i) 
 );
 
 /** Makes a majority call in a region under load, and asserts that it completes in time. */
-function askMajority(world: RegionsWorld, region: string, operation: Operation): Answer | undefined {
+function askMajority(world: RegionsWorld, region: string, operation: Operation | ControlOperation): Answer | undefined {
   const call = world.call(region, operation, majority);
   untilUnderLoad(world, () => call.answer !== undefined, { region, key: load });
   expect(call.answer, `the call in ${region}`).toMatchObject({ timeout: false });
@@ -34,10 +34,12 @@ const majorityValue = (world: RegionsWorld, region: string, key: string): string
 
 describe('a majority write of r1 and r2, after r1 has returned as a sole survivor with another entry at its position', () => {
   /** r1 is cut off afterwards, and r3 has neither entry. Returns the log that has forked. */
-  function forked(write: Operation): { world: RegionsWorld; origin: ReplicaId } {
+  function forked(write: Operation, hasEra = false): { world: RegionsWorld; origin: ReplicaId } {
     const world = startedWithQuickVoters(3, { nodes: [3, 1, 1] });
     const r1 = world.world('r1');
     world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
+    // Under an era of global calls, a voter catches up by another kind of round.
+    if (hasEra) world.ask('r1', get('k'), { regions: 'global' });
     world.ask('r1', set('k', 'old'), { regions: 'all' });
     const { origin } = header(world, 'r1');
     connectOnly(world, 'r1r2');
@@ -76,8 +78,12 @@ describe('a majority write of r1 and r2, after r1 has returned as a sole survivo
     expect(majorityValue(world, 'r3', 'k')).toBe(value);
   });
 
-  it.each(['r1', 'r2'])('is found by r1 and r3 as soon as r1 votes again, if r3 has the log from %s', (source) => {
-    const { world, origin } = forked(set('k', 'new'));
+  it.each([
+    ['r1', false],
+    ['r2', false],
+    ['r1', true],
+  ])('is found by r1 and r3 as soon as r1 votes again, if r3 has the log from %s (era: %s)', (source, hasEra) => {
+    const { world, origin } = forked(set('k', 'new'), hasEra);
     copyLog(world, origin, source);
     world.heal();
     untilUnderLoad(world, () => isVoter(world, 'r1'), { region: 'r1' });
