@@ -30,6 +30,8 @@ import { Task, type Steps } from './task.ts';
 
 /** A request is repeated after the retry interval, which doubles up to this many times. */
 const doublingsMax = 3;
+/** A slow link delays a repeat by at most this, because the leaders forget a request after a minute. */
+const slowLinkMsMax = 30_000;
 
 /** An outcome can also come by anti-entropy or with a snapshot, which wake no call. */
 const lookEveryMs = 500;
@@ -190,8 +192,11 @@ export class GlobalCall {
       task.beginRound('exchange');
       // On a slow link, the request may still be on its way. The proposal and the commit then take as long again (I29).
       const delivery = task.beginRound('write');
-      yield overOr(() => delivery.regions !== null || replica.currentTerm !== currentTerm);
-      yield overOr(isDue(nodeContext.now.monoMs + 3 * (nodeContext.now.monoMs - repeatMs)));
+      const isCutOff = (): boolean => !hearsMajority(replica, view);
+      yield overOr(() => delivery.regions !== null || replica.currentTerm !== currentTerm || isCutOff());
+      if (isCutOff()) continue;
+      const slowMs = Math.min(3 * (nodeContext.now.monoMs - repeatMs), slowLinkMsMax);
+      yield overOr(isDue(nodeContext.now.monoMs + slowMs));
     }
   }
 

@@ -39,6 +39,17 @@ describe('a global write', () => {
     expect([logsOf(world, 'r2'), finalValue(world)]).toEqual([before, null]);
   });
 
+  it('that has waited through a long outage ends soon after it', () => {
+    const world = startedWithHolder(3);
+    connectOnly(world, 'r2r3');
+    const write = beginWrite(world, 'r2', create);
+    world.run(100);
+    connectOnly(world);
+    world.run(65_000);
+    connectOnly(world, 'r2r3');
+    expect(write.settle(6_000)).toBe('applied');
+  });
+
   it('works in a non-voter, which takes no ballot and counts for no majority', () => {
     const world = startedWithHolder(4, { nonVoters: ['r4'] });
     expect([writeGlobally(world, 'r4', create), readGlobally(world, 'r4')]).toEqual(['applied', 'a']);
@@ -126,6 +137,9 @@ describe('a global write', () => {
     const node = region.names.find((name) => !hosts(name))!;
     const write = beginWrite(world, 'r1', { ...del(k1), with: { node, timeoutMs: 300 } });
     expect([write.settle(), write.answer]).toMatchObject(['undecided', { ticket: expect.stringMatching(/^global:/) }]);
+    // Nothing is logged now, but a duplicate of the forwarded request could be.
+    world.run(regionDownAfterMs + 500);
+    expect(writeGlobally(world, 'r1', { ...del(k1), with: { node, timeoutMs: 300 } })).toBe('undecided');
   });
 
   it('appears once in the watches and the history of every region, with its author, although two regions commit it', () => {

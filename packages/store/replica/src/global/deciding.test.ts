@@ -164,8 +164,8 @@ describe('history 3: a commit arrives late', () => {
     expect([finalValue(world), prefixes(world)]).toEqual([value, [4, 4, 4]]);
   });
 
-  it("the holder's own commit does not outlive a collected delete that its anti-entropy is adopting", () => {
-    const world = startedWithHolder(3);
+  /** The others finish r1's proposal, delete the key and collect its tombstone. The returned report makes r1 commit that proposal too. */
+  function overtakeHolder(world: RegionsWorld): LinkMessage {
     const reports: LinkMessage[] = [];
     world.passes = (from, to, message) => {
       if (from === 'r3' && to === 'r1' && message.kind === 'positions') reports.push(message);
@@ -183,7 +183,34 @@ describe('history 3: a commit arrives late', () => {
     evict(world, 'r2', 'r1');
     world.run(2_000);
     expect(hasRecord(world, 'r2', 'k')).toBe(false);
+    return reports[0]!;
+  }
 
+  it('a commit that waits for its Raft quorum during all of an anti-entropy does not outlive a collected delete', () => {
+    const world = startedWithHolder(3, { nodes: [3, 1, 1] });
+    const report = overtakeHolder(world);
+    const region = world.world('r1');
+    const followers = region.names.filter((name) => name !== region.leader());
+    const digests: LinkMessage[] = [];
+    connectOnly(world, 'r1r2', 'r1r3', 'r2r3');
+    const isHeard = (to: string, { kind }: LinkMessage): boolean =>
+      to !== 'r1' || !['entries', 'positions'].includes(kind);
+    world.passes = (from, to, message) =>
+      to === 'r1' && message.kind === 'digests' ? from === 'r2' && digests.push(message) < 0 : isHeard(to, message);
+    world.until(() => digests.length > 0);
+    for (const name of followers) region.pause(name);
+    deliver(world, report, { from: 'r3', to: 'r1' });
+    world.run(10);
+    deliver(world, digests[0]!, { from: 'r2', to: 'r1' });
+    world.run(150);
+    for (const name of followers) region.resume(name);
+    world.until(() => markOf(world, 'r1').prefix === 4);
+    expect([readLocally(world, 'r1'), finalValue(world)]).toEqual([null, null]);
+  });
+
+  it("the holder's own commit does not outlive a collected delete that its anti-entropy is adopting", () => {
+    const world = startedWithHolder(3);
+    const report = overtakeHolder(world);
     let hasComparedKeys = false;
     connectOnly(world, 'r1r2', 'r1r3', 'r2r3');
     world.passes = (from, to, message) => {
@@ -191,7 +218,7 @@ describe('history 3: a commit arrives late', () => {
       return to !== 'r1' || !['entries', 'values', 'positions'].includes(message.kind);
     };
     world.until(() => hasComparedKeys);
-    deliver(world, reports[0]!, { from: 'r3', to: 'r1' });
+    deliver(world, report, { from: 'r3', to: 'r1' });
     world.until(() => markOf(world, 'r1').prefix === 2, 100, 'the late commit');
     world.passes = (_, to, { kind }) => to !== 'r1' || kind !== 'entries';
     world.until(() => markOf(world, 'r1').prefix === 4);

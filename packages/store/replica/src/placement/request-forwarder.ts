@@ -299,7 +299,7 @@ export class RequestForwarder {
       const code = (mayBeDone || progress.isTakenHere) && answer.kind === 'error' ? answer.code : '';
       if (refusalCodes.has(code)) this.#retry({ ...one, mayBeDone: true });
       // The record of that attempt expired with the session. A client that did not retry would repeat the write.
-      else if (code === 'SESSION_EXPIRED' && one.request.id?.retry === false)
+      else if ((code === 'SESSION_EXPIRED' && one.request.id?.retry === false) || isUnfencedTimeout(remaining, answer))
         responder.answer(timeoutAnswer(this.#nodeContext, markedAsRetry(remaining, true), partitions));
       else this.#answer(answer, one);
     };
@@ -358,6 +358,11 @@ export class RequestForwarder {
       this.#recentDots.set(id, [...(this.#recentDots.get(id) ?? []), dot].slice(-dotsMax));
     responder.answer(answer);
   }
+}
+
+/** No fence backs the `notApplied` of a global write that has timed out, so a duplicate of the forwarded request could still apply it. */
+function isUnfencedTimeout({ regions, operation }: SubRequest, answer: Answer): boolean {
+  return regions === 'global' && operation.kind !== 'resolve' && answer.kind === 'key' && answer.timeout;
 }
 
 function markedAsRetry(request: SubRequest, mayBeDone: boolean): SubRequest {

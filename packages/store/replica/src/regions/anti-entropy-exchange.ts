@@ -187,8 +187,11 @@ export class Exchange {
     return true;
   }
 
-  /** Sends the next request, or completes. `isSettled` is true if the state reflects all that {@link markStale} has reported. */
-  advance(isSettled: boolean): void {
+  /**
+   * Sends the next request, or completes. `isSettled` is true if the state reflects all that {@link markStale} has reported, and
+   * `isApplied` if it also reflects the exchange's own merges.
+   */
+  advance(isSettled: boolean, isApplied: boolean): void {
     const { number: exchange } = this.#options;
     const digests = this.#digests;
     if (this.request.kind !== null) return;
@@ -207,8 +210,9 @@ export class Exchange {
       this.#toFetch = [...this.#staleKeys];
       this.#staleKeys.clear();
     }
-    if (this.#toFetch.length === 0) return this.#complete(digests);
-    this.request.open({ kind: 'valuesAsk', exchange, keys: this.#nextKeys() });
+    if (this.#toFetch.length > 0) return this.request.open({ kind: 'valuesAsk', exchange, keys: this.#nextKeys() });
+    // A commit that was proposed before the digests arrived is reported only when it is applied, which is before the outcomes are.
+    if (isApplied || !this.hasGlobalWrites) this.#complete(digests);
   }
 
   #nextKeys(): string[] {
@@ -282,7 +286,7 @@ export class Exchange {
     const isLast = next >= (this.#digests?.context.lastOf(era) ?? 0);
     this.#outcomesToFetch = isLast ? others : [{ era, after: next }, ...others];
     // The other region may have dropped outcomes since its digests, so the page's horizon counts.
-    this.#queued.push({ bytes: commandBytes({ kind: 'adoptOutcomes', outcomes, horizon }), values: null });
+    this.#queued.push({ bytes: commandBytes({ kind: 'adoptOutcomes', outcomes, horizon }), values: [] });
     return true;
   }
 

@@ -157,7 +157,7 @@ export class AntiEntropy {
     // A commit may have been proposed before the digests arrived.
     for (const message of globalMessages) this.onGlobalMessage(message);
     if (this.#unapplied.length === 0 || this.#replica.state.header.term !== this.#replica.currentTerm) return;
-    for (const { kind } of commands) if (kind === 'joinValues') this.#unapplied.shift();
+    for (const { kind } of commands) if (kind === 'joinValues' || kind === 'adoptOutcomes') this.#unapplied.shift();
   }
 
   /** Call it when a message of a global call is proposed, whichever region's log it belongs to. */
@@ -176,7 +176,7 @@ export class AntiEntropy {
     const running = (this.#running = this.#choose());
     this.#parts.logReceiver.holdBack(running !== null && isAdopting(running) ? running.positions : null);
     if (running === null) return;
-    running.advance(this.#isSettledFor(running));
+    running.advance(this.#isSettledFor(running), this.#unapplied.length === 0);
     if (running.outcome === 'open') return;
     if (running.outcome === 'completed' && this.#isRemovalsOnly)
       this.onRemovalsTaken(running.peer, running.positions ?? new Map());

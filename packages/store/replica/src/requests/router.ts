@@ -453,7 +453,7 @@ export class RequestRouter {
 
 /**
  * The ticket of a global write makes its `resolve` a global call. A global call loses its session's positions: it is linearizable without
- * them, and the wait stage would answer it from the region's own state at the deadline.
+ * them, and the wait stage would serve it from the region's own state at the deadline.
  */
 function markedIfGlobal(request: ClientRequest): ClientRequest {
   const { operation } = request;
