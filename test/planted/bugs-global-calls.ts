@@ -1,4 +1,4 @@
-import { test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const replica = 'packages/store/replica/src';
 const global = `${replica}/global`;
@@ -539,5 +539,80 @@ export const globalCallBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(`${global}/calls.test.ts`, 'leaves no copy of its value in a proposal after its commit'),
+  },
+  {
+    name: 'global-read-waits-for-session',
+    what: 'A global read of a session that is ahead is served from the local state at its deadline.',
+    edits: [
+      {
+        file: `${replica}/requests/router.ts`,
+        find: "return { ...rest, regions: 'global' };",
+        replace: "return { ...request, ...rest, regions: 'global' };",
+      },
+    ],
+    caughtBy: test(
+      `${global}/reading.test.ts`,
+      "times out without a majority, and is not answered from the region's own state",
+    ),
+  },
+  {
+    name: 'global-ticket-key-unchecked',
+    what: 'The key in the ticket of a global write can be longer than the storage allows.',
+    edits: [
+      {
+        file: `${replica}/validation/validate.ts`,
+        find: 'return key === undefined ? null : refusalOfKey(key, limits);',
+        replace: "return key === '' ? refusalOfKey(key, limits) : null;",
+      },
+    ],
+    caughtBy: test(
+      `${global}/calls.test.ts`,
+      'is refused if its ID is years ahead, and so is a ticket with a key that is too long',
+    ),
+  },
+  {
+    name: 'global-outage-delays-repeat',
+    what: 'An outage counts as a slow link, and so delays the repeat of a request.',
+    edits: [
+      {
+        file: `${replica}/global/call.ts`,
+        find: 'const isCutOff = (): boolean => !hearsMajority(replica, view);',
+        replace: 'const isCutOff = (): boolean => false;',
+      },
+    ],
+    caughtBy: test(`${global}/calls.test.ts`, 'that has waited through a long outage ends soon after it'),
+  },
+  {
+    name: 'global-forwarded-timeout-definite',
+    what: 'A forwarded global write times out as `notApplied`, although a duplicate can still apply it.',
+    edits: [
+      {
+        file: `${replica}/placement/request-forwarder.ts`,
+        find: "answer.kind === 'key' && answer.timeout;",
+        replace: "answer.kind === 'key' && answer.timeout && answer.valid;",
+      },
+    ],
+    caughtBy: test(`${global}/calls.test.ts`, 'works on every node, also on one that does not host the partition'),
+  },
+  {
+    name: 'global-adoption-before-outcomes',
+    what: 'Anti-entropy adopts a prefix before it has seen the commits that were proposed before its digests.',
+    edits: [
+      {
+        file: `${replica}/regions/anti-entropy-exchange.ts`,
+        find: 'if (isApplied || !this.hasGlobalWrites) this.#complete',
+        replace: 'if (isApplied || this.hasGlobalWrites || !isApplied) this.#complete',
+      },
+    ],
+    caughtBy: test(
+      `${global}/deciding.test.ts`,
+      'a commit that waits for its Raft quorum during all of an anti-entropy does not outlive a collected delete',
+    ),
+  },
+  {
+    name: 'global-read-without-exchange',
+    what: 'A global read returns the value of its own region.',
+    edits: [{ file: `${replica}/global/call.ts`, find: "    yield* task.exchange('globalRead');\n", replace: '' }],
+    caughtBy: plan('global'),
   },
 ];
