@@ -613,6 +613,6 @@ export const globalCallBugs: readonly PlantedBug[] = [
     name: 'global-read-without-exchange',
     what: 'A global read returns the value of its own region.',
     edits: [{ file: `${replica}/global/call.ts`, find: "    yield* task.exchange('globalRead');\n", replace: '' }],
-    caughtBy: plan('global'),
+    caughtBy: plan('global-36049657'),
   },
 ];
