@@ -576,8 +576,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/global/call.ts`,
-        find: 'const isCutOff = (): boolean => !hearsMajority(replica, view);',
-        replace: 'const isCutOff = (): boolean => false;',
+        find: 'const slowLinkMsMax = 30_000;',
+        replace: 'const slowLinkMsMax = Infinity;',
       },
     ],
     caughtBy: test(`${global}/calls.test.ts`, 'that has waited through a long outage ends soon after it'),
@@ -606,7 +606,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     ],
     caughtBy: test(
       `${global}/deciding.test.ts`,
-      'a commit that waits for its Raft quorum during all of an anti-entropy does not outlive a collected delete',
+      'a commit that is not applied yet when the %s arrive does not outlive a collected delete',
     ),
   },
   {
@@ -614,5 +614,29 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'A global read returns the value of its own region.',
     edits: [{ file: `${replica}/global/call.ts`, find: "    yield* task.exchange('globalRead');\n", replace: '' }],
     caughtBy: plan('global-36049657'),
+  },
+  {
+    name: 'global-commit-left-to-later-page',
+    what: 'Anti-entropy leaves the key of a late commit to a page that is compared before the commit is applied.',
+    edits: [
+      {
+        file: `${replica}/regions/anti-entropy-exchange.ts`,
+        find: '?? 0)) this.#fetchAgain(key);',
+        replace: '?? 0)) this.markStale(key);',
+      },
+    ],
+    caughtBy: test(
+      `${global}/deciding.test.ts`,
+      'a commit that is not applied yet when the %s arrive does not outlive a collected delete',
+    ),
+  },
+  {
+    name: 'global-forwarded-retry-looks-new',
+    what: 'A retry with an idempotency key gets a new arrival time whenever its node forwards it.',
+    edits: [{ file: `${replica}/global/call.ts`, find: ' - (request.waitedMs ?? 0);', replace: ';' }],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'a cut-off retry with an idempotency key does not write again, although its node forwards it anew',
+    ),
   },
 ];

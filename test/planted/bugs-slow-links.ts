@@ -39,7 +39,13 @@ export const slowLinkBugs: readonly PlantedBug[] = [
   {
     name: 'resumed-join-skips-stale-keys',
     what: 'A resumed join does not fetch again the keys that other regions have changed during its suspension.',
-    edits: [{ file: exchange, find: 'if (!isAhead) this.#staleKeys.add(key);', replace: 'if (!isAhead) return;' }],
+    edits: [
+      {
+        file: exchange,
+        find: 'if (isAhead !== true) this.#fetchAgain(key);',
+        replace: 'if (isAhead !== true) return;',
+      },
+    ],
     caughtBy: test(
       resumeTests,
       'I11: it has dropped a key that r1 had deleted, and that r3 sent by %s during the interruption',

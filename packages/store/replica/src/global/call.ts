@@ -2,6 +2,7 @@ import { assertPresent, type RegionId } from '@skerry/base';
 import type { Answer, ClientRequest, GlobalTicket, GlobalWrite } from '@skerry/api';
 import { valueAsOf, type Value } from '@skerry/crdt';
 import { isPartitionFull } from '../group/space.ts';
+import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
@@ -30,7 +31,7 @@ import { Task, type Steps } from './task.ts';
 
 /** A request is repeated after the retry interval, which doubles up to this many times. */
 const doublingsMax = 3;
-/** A slow link delays a repeat by at most this, because the leaders forget a request after a minute. */
+/** A slow or broken link delays a repeat by at most this, because the leaders forget a request after a minute. */
 const slowLinkMsMax = 30_000;
 
 /** An outcome can also come by anti-entropy or with a snapshot, which wake no call. */
@@ -75,7 +76,7 @@ export class GlobalCall {
   constructor(
     replica: Replica,
     voters: VotingRegions,
-    { request, responder }: { request: ClientRequest; responder: Responder },
+    { request, responder }: { request: SubRequest; responder: Responder },
   ) {
     const { operation, timeoutMs } = request;
     const { nodeContext, pending, pendingWriteBarriers } = replica;
@@ -84,7 +85,7 @@ export class GlobalCall {
     this.#request = request;
     this.#responder = responder;
     this.#ticket = ticketOfRequest(request);
-    this.#arrivedMs = nodeContext.now.monoMs;
+    this.#arrivedMs = nodeContext.now.monoMs - (request.waitedMs ?? 0);
     this.key = this.#ticket?.key ?? (operation as GlobalWrite).key;
     this.subject = outcomeName(this.key, this.#ticket === null ? '' : outcomeNameOf(this.#ticket));
     pendingWriteBarriers.wait(pending.ofKey(this.key), () => (this.#isPromoted = true), responder.isOpen);
@@ -192,11 +193,9 @@ export class GlobalCall {
       task.beginRound('exchange');
       // On a slow link, the request may still be on its way. The proposal and the commit then take as long again (I29).
       const delivery = task.beginRound('write');
-      const isCutOff = (): boolean => !hearsMajority(replica, view);
-      yield overOr(() => delivery.regions !== null || replica.currentTerm !== currentTerm || isCutOff());
-      if (isCutOff()) continue;
-      const slowMs = Math.min(3 * (nodeContext.now.monoMs - repeatMs), slowLinkMsMax);
-      yield overOr(isDue(nodeContext.now.monoMs + slowMs));
+      const latestMs = repeatMs + slowLinkMsMax;
+      yield overOr(() => delivery.regions !== null || isDue(latestMs)());
+      yield overOr(isDue(Math.min(repeatMs + 4 * (nodeContext.now.monoMs - repeatMs), latestMs)));
     }
   }
 

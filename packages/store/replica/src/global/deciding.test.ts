@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Operation } from '@skerry/api';
 import type { LinkMessage } from '../regions/link-message.ts';
+import { bucketOf } from '../state/values/digests.ts';
 import { recordCount } from '../testing/aging.ts';
 import { connectOnly, del, evict, hasRecord } from '../testing/evictions.ts';
 import {
@@ -165,7 +167,7 @@ describe('history 3: a commit arrives late', () => {
   });
 
   /** The others finish r1's proposal, delete the key and collect its tombstone. The returned report makes r1 commit that proposal too. */
-  function overtakeHolder(world: RegionsWorld): LinkMessage {
+  function overtakeHolder(world: RegionsWorld, next: Operation): LinkMessage {
     const reports: LinkMessage[] = [];
     world.passes = (from, to, message) => {
       if (from === 'r3' && to === 'r1' && message.kind === 'positions') reports.push(message);
@@ -179,38 +181,58 @@ describe('history 3: a commit arrives late', () => {
       ![from, to].includes('r1') || (from === 'r3' && kind === 'beat');
     world.passes = isHeard;
     expect(writeAsHolder(world, 'r2', swap('k', null, 'a'))).toBe('applied');
-    writeGlobally(world, 'r2', set('other', 'v'));
+    writeGlobally(world, 'r2', next);
     evict(world, 'r2', 'r1');
     world.run(2_000);
     expect(hasRecord(world, 'r2', 'k')).toBe(false);
     return reports[0]!;
   }
 
-  it('a commit that waits for its Raft quorum during all of an anti-entropy does not outlive a collected delete', () => {
-    const world = startedWithHolder(3, { nodes: [3, 1, 1] });
-    const report = overtakeHolder(world);
-    const region = world.world('r1');
-    const followers = region.names.filter((name) => name !== region.leader());
-    const digests: LinkMessage[] = [];
-    connectOnly(world, 'r1r2', 'r1r3', 'r2r3');
-    const isHeard = (to: string, { kind }: LinkMessage): boolean =>
-      to !== 'r1' || !['entries', 'positions'].includes(kind);
-    world.passes = (from, to, message) =>
-      to === 'r1' && message.kind === 'digests' ? from === 'r2' && digests.push(message) < 0 : isHeard(to, message);
-    world.until(() => digests.length > 0);
-    for (const name of followers) region.pause(name);
-    deliver(world, report, { from: 'r3', to: 'r1' });
-    world.run(10);
-    deliver(world, digests[0]!, { from: 'r2', to: 'r1' });
-    world.run(150);
-    for (const name of followers) region.resume(name);
-    world.until(() => markOf(world, 'r1').prefix === 4);
-    expect([readLocally(world, 'r1'), finalValue(world)]).toEqual([null, null]);
-  });
+  it.each(['digests', 'keys'])(
+    'a commit that is not applied yet when the %s arrive does not outlive a collected delete',
+    (kind) => {
+      const world = startedWithHolder(3, { nodes: [3, 1, 1] });
+      const report = overtakeHolder(world, swap('k', 'b', 'a'));
+      const region = world.world('r1');
+      // This key makes the bucket of k differ at the digests. It then reaches r2, so its page has nothing to merge.
+      const neighbor = Array.from({ length: 20_000 }, (_, at) => `j${at}`).find(
+        (key) => bucketOf(key) === bucketOf('k'),
+      )!;
+      world.ask('r1', set(neighbor, 'v'));
+      const kept: LinkMessage[] = [];
+      let hasDigests = false;
+      connectOnly(world, 'r1r2', 'r1r3', 'r2r3');
+      world.passes = (from, to, message) => {
+        hasDigests ||= to === 'r1' && message.kind === 'digests';
+        if (to !== 'r1')
+          return message.kind === 'entries'
+            ? hasDigests
+            : message.kind !== 'keysAsk' || hasRecord(world, 'r2', neighbor);
+        if (message.kind === kind && from === 'r2') kept.push(message);
+        return ![kind, 'entries', 'positions'].includes(message.kind);
+      };
+      world.until(() => kept.length > 0);
+      const followers = region.names.filter((name) => name !== region.leader());
+      for (const name of followers) region.pause(name);
+      deliver(world, report, { from: 'r3', to: 'r1' });
+      world.run(10);
+      // The link may end at a paused node, so the pages go straight to the leader.
+      const pages = ['purges', 'outcomes', 'keys', 'values'];
+      world.passes = (_, to, message) => to !== 'r1' || (pages.includes(message.kind) && kept.push(message) < 0);
+      for (let step = 0; step < 10; step++) {
+        for (const page of kept.splice(0)) deliver(world, page, { from: 'r2', to: 'r1' });
+        world.run(10);
+      }
+      world.passes = (_, to, message) => to !== 'r1' || !['entries', 'positions'].includes(message.kind);
+      for (const name of followers) region.resume(name);
+      world.until(() => markOf(world, 'r1').prefix === 4);
+      expect([readLocally(world, 'r1'), finalValue(world)]).toEqual([null, null]);
+    },
+  );
 
   it("the holder's own commit does not outlive a collected delete that its anti-entropy is adopting", () => {
     const world = startedWithHolder(3);
-    const report = overtakeHolder(world);
+    const report = overtakeHolder(world, set('other', 'v'));
     let hasComparedKeys = false;
     connectOnly(world, 'r1r2', 'r1r3', 'r2r3');
     world.passes = (from, to, message) => {

@@ -17,7 +17,8 @@ import {
   writeGlobally,
   writeSteps,
 } from '../testing/global.ts';
-import { positionsOf, type RegionsWorld } from '../testing/regions-world.ts';
+import { positionsOf, RegionsWorld } from '../testing/regions-world.ts';
+import { k1, partitionCount } from '../testing/spanning.ts';
 import { set, swap, versionIn } from '../testing/world.ts';
 import { regionDownAfterMs } from '../traffic/region-timing.ts';
 
@@ -171,6 +172,38 @@ describe('history 11: an attempt waits for longer than the retention', () => {
       expect(writeGlobally(world, 'r3', attempt)).toBe('applied');
     },
   );
+
+  it('a cut-off retry with an idempotency key does not write again, although its node forwards it anew', () => {
+    const world = new RegionsWorld({
+      timing: { ...timing, sessionIdleMs: 48_000 },
+      nodes: [1, 1, 3],
+      partitionCount,
+      replication: 2,
+    });
+    world.awaitLeaders();
+    readGlobally(world, 'r3', k1);
+    const region = world.world('r3');
+    const hosts = (node: string): boolean => region.core(node).replicasForTests[1]!.hasState;
+    world.until(() => !region.names.every(hosts));
+    for (const node of region.names) region.setClock(node, 30_000);
+    const attempt = { ...swap(k1, 'a', null), with: { idempotencyKey: 'once' } };
+    isolate(world, 'r3');
+    expect([writeGlobally(world, 'r1', attempt), writeGlobally(world, 'r1', del(k1))]).toEqual(['applied', 'applied']);
+    world.run(20_000);
+    const node = region.names.find((name) => !hosts(name))!;
+    const retry = beginWrite(world, 'r3', { ...attempt, with: { ...attempt.with, node } });
+    world.until(
+      () => globalStateOf(world, 'r1', 1).outcomes.bytes === 0 && globalStateOf(world, 'r2', 1).outcomes.bytes === 0,
+      60_000,
+    );
+    // A new leader makes the node forward the request again.
+    const leader = region.leader(1)!;
+    region.crash(leader);
+    region.start(leader);
+    world.run(2_000);
+    world.heal();
+    expect([retry.settle(), readGlobally(world, 'r1', k1)]).toEqual(['OUTCOME_UNKNOWN', null]);
+  });
 
   it('resolve of a late attempt with an idempotency key does not say notApplied after the outcome was dropped', () => {
     const world = startedWithHolder(3, { timing });

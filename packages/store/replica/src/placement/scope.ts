@@ -65,12 +65,16 @@ export function afterOf({ after, operation }: ClientRequest, root: number): Afte
 }
 
 /** The request with its timeout and its session wait reduced by `elapsedMs`. */
-export function withRemainingTime<R extends ClientRequest>(request: R, elapsedMs: number): R {
+export function withRemainingTime<R extends ClientRequest & { readonly waitedMs?: number }>(
+  request: R,
+  elapsedMs: number,
+): R {
   const remaining = (ms: number | null): number | null => (ms === null ? null : Math.max(0, Math.ceil(ms - elapsedMs)));
   const { after, timeoutMs } = request;
   if (elapsedMs === 0) return request;
   const waits = after !== undefined && 'waitMs' in after && { after: { ...after, waitMs: remaining(after.waitMs) } };
-  return { ...request, timeoutMs: remaining(timeoutMs), ...waits };
+  const waited = request.regions === 'global' && { waitedMs: (request.waitedMs ?? 0) + Math.ceil(elapsedMs) };
+  return { ...request, timeoutMs: remaining(timeoutMs), ...waits, ...waited };
 }
 
 /** The partitions that a node must host to serve the operation. The list is empty if any node can serve it. */

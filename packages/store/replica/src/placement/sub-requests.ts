@@ -18,6 +18,8 @@ export type SubRequest = ClientRequest & {
   readonly sparesHidden?: true;
   /** The write's time ran out during that read. The receiver only determines its outcome, with a fence. */
   readonly fenceOnly?: true;
+  /** How long ago a global call arrived in this region. */
+  readonly waitedMs?: number;
 };
 
 /** The part of a request that one node serves. */

@@ -148,9 +148,13 @@ export class Exchange {
 
   /** Records that a log entry or another exchange may add a write to `key` that the other region has removed. */
   markStale(key: string): void {
+    const isAhead = this.#after !== null && compareText(key, this.#after) > 0 && this.#buckets?.has(bucketOf(key));
+    if (isAhead !== true) this.#fetchAgain(key);
+  }
+
+  #fetchAgain(key: string): void {
     if (this.#buckets === null) return;
-    const isAhead = this.#after !== null && compareText(key, this.#after) > 0 && this.#buckets.has(bucketOf(key));
-    if (!isAhead) this.#staleKeys.add(key);
+    this.#staleKeys.add(key);
     if (this.#staleKeys.size > staleKeysMax) this.#discard();
   }
 
@@ -160,10 +164,10 @@ export class Exchange {
 
   /**
    * Any region can commit a global write, so no position shows whether the other region has it. If it has, it may also have deleted
-   * the key and collected the tombstone.
+   * the key and collected the tombstone. A later page of keys does not help, because it may be compared before the commit is applied.
    */
   onCommit({ key, dot }: { readonly key: string; readonly dot: Dot }): void {
-    if (dot.sequence <= (this.#digests?.context.lastOf(dot.replica) ?? 0)) this.markStale(key);
+    if (dot.sequence <= (this.#digests?.context.lastOf(dot.replica) ?? 0)) this.#fetchAgain(key);
   }
 
   /** Accepts the response to the open request, also while the exchange is suspended. */

@@ -190,8 +190,9 @@ export class ServeStage {
       ticket !== null && replica.state.values.global.outcomes.find(ticket.key, outcomeNameOf(ticket)) === null;
     const refusal = isNew ? this.#refusalOfGlobalWrite(replica, request) : null;
     if (refusal === null) this.#parts.global.serve(replica, request, open.responder());
-    // Another region may know an earlier attempt with this idempotency key. The ticket makes the error indefinite.
-    else if (ticket?.idempotencyName !== undefined) return Object.assign({ ticket: globalTicketText(ticket) }, refusal);
+    // Another region may know an earlier attempt. The ticket makes the error indefinite.
+    else if (ticket !== null && (ticket.idempotencyName !== undefined || request.id?.retry === true))
+      return Object.assign({ ticket: globalTicketText(ticket) }, refusal);
     return refusal;
   }
 

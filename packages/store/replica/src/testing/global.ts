@@ -217,7 +217,8 @@ export function catchUpR2(world: RegionsWorld): void {
 /** Hands a region a message of the partition 0 that a test has kept back or changed. */
 export function deliver(world: RegionsWorld, message: LinkMessage, { from, to }: { from: string; to: string }): void {
   const frame = encodeLinkFrame(partitionId(0), message);
-  world.world(to).linkEvent('n1', (core, now) => core.receiveFrame(regionId(from), frame, now));
+  const region = world.world(to);
+  region.linkEvent(region.leader() ?? 'n1', (core, now) => core.receiveFrame(regionId(from), frame, now));
 }
 
 export function conflictsOf(world: RegionsWorld, region: string): readonly ConflictEntry[] {
