@@ -81,6 +81,14 @@ describe('a global write', () => {
     expect(writeGlobally(world, 'r1', del('k'))).toBe('applied');
   });
 
+  it('is refused with a ticket if it is a retry and the outcomes have twice that size', () => {
+    const world = startedWithHolder(3, { limits: { idempotencyBytesMax: 1_000 } });
+    for (const write of Array.from({ length: 20 }, () => beginWrite(world, 'r1', set('other', 'v')))) write.settle();
+    const write = beginWrite(world, 'r1', create);
+    expect([write.settle(), 'ticket' in write.answer!]).toEqual(['OVERLOADED', false]);
+    expect([write.retry('r1').settle(), 'ticket' in write.answer!]).toEqual(['OVERLOADED', true]);
+  });
+
   it('stores one copy of a large value that many refusals show', () => {
     const world = startedWithHolder(3);
     const value = 'v'.repeat(20_000);
