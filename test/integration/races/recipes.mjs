@@ -105,8 +105,8 @@ async function seats(call) {
   await Promise.all([book(0, returned), book(1, 'b3'), book(2, 'b4')]);
   return async (read) => {
     assert.ok(holders.size === 2 && !holders.has(returned), `two seats are held by ${[...holders].join(', ')}`);
-    const booked = Object.entries(JSON.parse(await read('show/opera'))).filter(([, state]) => state === 'booked');
-    assert.deepEqual(new Set(booked.map(([id]) => id)), holders);
+    const { booked } = JSON.parse(await read('show/opera'));
+    assert.deepEqual(new Set(booked), holders);
   };
 }
 

@@ -42,7 +42,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       load: async () => (await import('./delivery/commands/rollout.ts')).rolloutCommand,
     },
     protect: {
-      about: 'protect keys, so that they change only through a rollout',
+      about: 'protect keys, so that they change only through a rollout or by global calls',
       load: async () => (await import('./delivery/commands/protect.ts')).protectCommand,
     },
     freeze: {

@@ -81,7 +81,7 @@ const milliseconds: Kind = {
   test: (value) => typeof value === 'number' && value >= 0,
 };
 const regionCount: Kind = {
-  expected: "a positive integer, 'majority' or 'all'",
+  expected: "a positive integer, 'majority', 'all' or, for one plain value, 'global'",
   test: (value) =>
     value === 'majority' ||
     value === 'all' ||

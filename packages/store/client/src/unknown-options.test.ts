@@ -28,6 +28,7 @@ it.for(['ttlMs', 'ttl', 'EX', 'expiresIn', 'expiresInSeconds', 'expirationTtl', 
 
 it.for<[string, (db: Client) => unknown]>([
   ['"timeout". Did you mean "timeoutMs"?', (db) => db.get('k', js({ timeout: 1 }))],
+  [`"scope". For a global call, pass regions: 'global'.`, (db) => db.set('k', 'v', js({ scope: 'global' }))],
   ['"keys_only". Did you mean "keysOnly"?', (db) => db.entries('', js({ keys_only: true })).next()],
   ['"recursive". Did you mean "prefix"?', (db) => db.watch('k', js({ recursive: true }))],
   ['"expiresAt". Did you mean "expiresAtMs"?', (db) => db.counter('k').add(1, js({ expiresAt: 1 }))],

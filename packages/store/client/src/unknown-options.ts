@@ -54,6 +54,7 @@ function isHarmless(name: string, value: unknown, known: OptionNames): boolean {
 }
 
 function adviceFor(name: string, known: OptionNames): string {
+  if (['global', 'scope'].includes(name) && known.has('regions')) return `For a global call, pass regions: 'global'.`;
   const meanings = synonyms.filter(([pattern]) => pattern.test(spellingOf(name))).map(([, meant]) => meant);
   const synonym = meanings.find((meant) => known.has(meant));
   if (synonym !== undefined) return suggestion(synonym);

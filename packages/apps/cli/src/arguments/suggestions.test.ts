@@ -16,6 +16,7 @@ test('a common mistake in a command line prints the corrected command', async ()
   expect(await works('put', 'a', 'b c')).toBe("set a 'b c'");
   expect(await works('kv', 'put', 'a', 'b')).toBe('kv set a b');
   expect(await works('get', 'a', '--json')).toBe('get a -o json');
+  expect(await works('set', 'a', 'v', '--global')).toBe('set a v --wait-regions global');
   expect(await works('version')).toBe('--version');
   expect(await works('nonsense')).toBeUndefined();
   expect(await works('counter', 'put')).toBeUndefined();

@@ -35,6 +35,8 @@ function suggestCommand(command: Command, args: readonly string[], error: string
   }
   if (error.includes("unknown option '--json'"))
     return args.map((word) => (word === '--json' ? '-o json' : quoted(word))).join(' ');
+  if (error.includes("unknown option '--global'") && command.options.some(({ long }) => long === '--wait-regions'))
+    return args.map((word) => (word === '--global' ? '--wait-regions global' : quoted(word))).join(' ');
   if (/unknown option '--ttl['=]/.test(error) && command.options.some(({ long }) => long === '--expires-in'))
     return args.map((word) => quoted(word.replace(/^--ttl(?==|$)/, '--expires-in'))).join(' ');
   const last = command.registeredArguments.length - 1;

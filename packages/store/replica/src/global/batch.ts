@@ -71,7 +71,7 @@ export class Batch {
     const { key } = request;
     if (request.kind === 'expire') {
       const op = this.#expiryOf(key, request.timeMs);
-      if (op !== null) this.#push({ key, op, note: null, outcome: null });
+      if (op !== null) this.#push({ key, op, note: null, region: null, outcome: null });
     } else if (this.#names.has(outcomeName(key, request.id.name))) return;
     else if (request.kind === 'fence') this.#decide(request, { kind: 'notApplied' }, null);
     else this.#addWrite(request);
@@ -117,11 +117,17 @@ export class Batch {
 
   #decide(request: Exclude<GlobalRequest, { kind: 'expire' }>, result: CommandResult, op: Operation | null): void {
     const { key, id } = request;
-    const note = request.kind === 'write' && result.kind === 'applied' ? request.note : null;
+    const { note = null, region = null } = request.kind === 'write' && result.kind === 'applied' ? request : {};
     const fingerprint = id.idempotency?.fingerprint ?? null;
     this.#names.add(outcomeName(key, id.name));
     this.#bytes += result.kind === 'refused' ? (result.value?.length ?? 0) : 0;
-    this.#push({ key, op, note, outcome: { name: id.name, timeMs: this.#outcomeTimeMs(id), fingerprint, result } });
+    this.#push({
+      key,
+      op,
+      note,
+      region,
+      outcome: { name: id.name, timeMs: this.#outcomeTimeMs(id), fingerprint, result },
+    });
   }
 
   /** The setting of an idempotency key can ask for more than the usual retention, so such an outcome is postdated. */

@@ -25,7 +25,6 @@ import {
 } from '../writes/answers.ts';
 import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
 import { withNote } from '../writes/to-command.ts';
-import { withTypeDetail } from '../writes/type-detail.ts';
 import { expiryTimeMs, hearsMajority, majorityTimeMs } from './majority.ts';
 import { Task, type Steps } from './task.ts';
 
@@ -42,6 +41,10 @@ const aheadMsMax = 2 * 365 * 24 * 3_600_000;
 const tooFarAhead: Answer = errorAnswer(
   'BAD_REQUEST',
   "the ID of this global write is more than two years ahead of the cluster's clocks; correct the clock of the client",
+);
+const notPlain: Answer = errorAnswer(
+  'WRONG_TYPE',
+  'a global call can change only a plain value; to reuse the key, delete it with an ordinary call',
 );
 const tooOldWrite: Answer = errorAnswer(
   'OUTCOME_UNKNOWN',
@@ -259,8 +262,7 @@ export class GlobalCall {
       return result.kind === 'notApplied' ? resolvedKey : keyReusedError;
     if (isResultOfOtherWrite(write, result)) return reusedIdError;
     const answer = writeAnswer(write.kind, '', result);
-    if (result.kind === 'error')
-      return withTypeDetail(answer, write, (key) => this.#replica.state.read(key)?.value ?? null);
+    if (result.kind === 'error' && result.code === 'WRONG_TYPE') return notPlain;
     return result.kind === 'applied' ? ({ ...answer, replicatedTo } as Answer) : answer;
   }
 }

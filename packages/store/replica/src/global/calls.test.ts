@@ -150,7 +150,7 @@ describe('a global write', () => {
     expect(writeGlobally(world, 'r1', { ...del(k1), with: { node, timeoutMs: 300 } })).toBe('undecided');
   });
 
-  it('appears once in the watches and the history of every region, with its author, although two regions commit it', () => {
+  it('appears once in the watches and the history of every region, with its author and region, although two regions commit it', () => {
     const world = startedWithHolder(3, { history: true, timing: {} });
     const watches = world.regions.map((region) =>
       world.call(region, { kind: 'watch', key: 'k', prefix: false, cursor: null }),
@@ -164,9 +164,9 @@ describe('a global write', () => {
     expect(watches.map(watched)).toEqual(world.regions.map(() => ['a', 'deleted']));
     for (const region of world.regions) {
       const changes = changesOf((operation) => world.ask(region, operation), 'k');
-      expect(changes.map((change) => [textOf(change), change.author])).toEqual([
-        [null, 'bo'],
-        ['a', 'ana'],
+      expect(changes.map((change) => [textOf(change), change.author, change.region])).toEqual([
+        [null, 'bo', 'r3'],
+        ['a', 'ana', 'r1'],
       ]);
     }
   });

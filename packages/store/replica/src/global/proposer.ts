@@ -181,7 +181,7 @@ export class Proposer {
   /** How long the sequence may be stalled under this ballot while requests wait. */
   #patienceMs(promised: Ballot | null): number {
     const { links, nodeContext } = this.#replica;
-    const { now, options, liveness } = nodeContext;
+    const { options, liveness } = nodeContext;
     if (promised === null) return 0;
     const { region } = promised;
     // The ballot is that of an earlier leader, or this leader has given it up because its queue was full.

@@ -166,7 +166,8 @@ export class ServeStage {
       }
       case 'resolve': {
         const ticket = parseLocalTicket(operation.ticket, region, partitionCount);
-        if (ticket === null) return { code: 'TICKET_UNKNOWN', detail: 'the ticket was not issued by this region' };
+        if (ticket === null)
+          return { code: 'TICKET_UNKNOWN', detail: 'the ticket is malformed, or another region issued it' };
         transactions.resolve(ticket.id, this.#replicaOf(open).id, open, timeoutMs);
         return null;
       }

@@ -102,11 +102,8 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: NodeLi
       return refusalOfHistory(operation, limits);
     case 'watch':
       return refusalOfWatch(operation, limits);
-    case 'resolve': {
-      // The fence of a global write is stored under the key that its ticket names.
-      const key = parseGlobalTicket(operation.ticket)?.key;
-      return key === undefined ? null : refusalOfKey(key, limits);
-    }
+    case 'resolve':
+      return refusalOfTicket(operation.ticket, limits);
     case 'setLockRegion':
       return operation.prefix === '' ? null : refusalOfKey(operation.prefix, limits);
     case 'changeMembers':
@@ -117,6 +114,12 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: NodeLi
     default:
       return null;
   }
+}
+
+/** The fence of a global write is stored under the key that its ticket names. */
+function refusalOfTicket(ticket: string, limits: NodeLimits): Refusal | null {
+  const key = parseGlobalTicket(ticket)?.key;
+  return key === undefined ? null : refusalOfKey(key, limits);
 }
 
 function refusalOfWatch(operation: Extract<ControlOperation, { kind: 'watch' }>, limits: NodeLimits): Refusal | null {

@@ -91,7 +91,7 @@ export function onSet<Flags extends ScopeFlags>(
       // The write would add a rule where the user expects to replace one, and no write satisfies both kinds of protection.
       if (before === null && namesakes[0] !== undefined)
         throw new CliError(
-          `${safeguardText(namesakes[0])}. Adding or omitting --global cannot replace it; choose another name, or first run skerry protect rm ${name}`,
+          `Adding or omitting --global cannot replace ${safeguardText(namesakes[0])}. Choose another name, or first run skerry protect rm ${name}`,
           exitCode.refused,
         );
       const code = await changeRule(session, flags, {

@@ -26,8 +26,8 @@ export function messageCommand(global: GlobalMessage): EntryCommand {
   return { kind: 'globalEntry', entry: { effects: [], settled: [], fields: { global } } };
 }
 
-export function commitCommand({ key, op, note, outcome }: EvaluatedCall, dot: Dot): EntryCommand {
-  const fields = { global: { kind: 'commit', key, dot, outcome }, note: note ?? undefined } as const;
+export function commitCommand({ key, op, note, region, outcome }: EvaluatedCall, dot: Dot): EntryCommand {
+  const fields = { global: { kind: 'commit', key, dot, region, outcome }, note: note ?? undefined } as const;
   const write = op === null ? { effects: [], settled: [dot] } : { effects: [{ key, op }], settled: [] };
   return { kind: 'globalEntry', entry: { ...write, fields } };
 }

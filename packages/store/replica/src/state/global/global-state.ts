@@ -1,3 +1,4 @@
+import type { ReplicaId } from '@skerry/base';
 import { isExpired, partOf, valueType, type Dot, type Value } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import type { MachineParts } from '../machine-parts.ts';
@@ -117,6 +118,10 @@ export class GlobalState {
   /** The calls of the era's open proposal. */
   callsOf(era: Era): readonly EvaluatedCall[] {
     return this.#storedCalls('Gp', era);
+  }
+
+  isEra(writer: ReplicaId): boolean {
+    return this.#records.has(writer);
   }
 
   /** The dot of the global call that wrote or deleted the value, or null if none did. */

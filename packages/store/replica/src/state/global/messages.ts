@@ -63,6 +63,8 @@ export interface EvaluatedCall {
   /** Null if the call writes nothing. */
   readonly op: Operation | null;
   readonly note: Note | null;
+  /** The caller's region, for the history. Null if the call has no write of its own. */
+  readonly region: RegionId | null;
   /** Null for the deletion of an expired value, which has no caller. */
   readonly outcome: Outcome | null;
 }
@@ -116,7 +118,7 @@ export type GlobalMessage =
       readonly calls: readonly EvaluatedCall[];
     }
   /** The entry's effect, if it has one, is the call's write. */
-  | { readonly kind: 'commit'; readonly key: string; readonly dot: Dot; readonly outcome: Outcome | null }
+  | ({ readonly kind: 'commit'; readonly dot: Dot } & Pick<EvaluatedCall, 'key' | 'region' | 'outcome'>)
   | { readonly kind: 'horizon'; readonly horizon: Horizon };
 
 export function compareBallots(a: Ballot | null, b: Ballot | null): number {
@@ -140,6 +142,7 @@ export const callsLayout: Field<readonly EvaluatedCall[]> = list(
     key: text,
     op: optional({ write: encodeOperation, read: decodeOperation }),
     note: optional(noteLayout),
+    region: optional(region),
     outcome,
   }),
 );
@@ -175,6 +178,6 @@ export const globalMessageLayout: Field<GlobalMessage> = union<GlobalMessage>('k
   requests: [0, { requests: list(requestLayout) }],
   promise: [1, { era: replica, ballot: ballotLayout }],
   proposal: [2, { era: replica, proposal: proposalLayout, calls: callsLayout }],
-  commit: [3, { key: text, dot, outcome }],
+  commit: [3, { key: text, dot, region: optional(region), outcome }],
   horizon: [4, { horizon: horizonLayout }],
 });

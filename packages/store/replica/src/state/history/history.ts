@@ -53,6 +53,8 @@ export class History {
   readonly blocks: KeyBlocks;
   /** The author and message of the write that is being applied. */
   note: Note | null = null;
+  /** The caller's region if that write is global, because another region's log may carry it. */
+  callerRegion: RegionId | null = null;
   /** The changes of the latest Raft entry, for watches. */
   appended: LoggedChange[] = [];
   /** The changes of the open revision, one per key. Most revisions have only one, which needs no map. */
@@ -215,7 +217,7 @@ export class History {
 
   /** Ends the open revision. It takes a number only if it changed a register, or is kept. */
   endRevision(): void {
-    this.note = null;
+    this.note = this.callerRegion = null;
     if (this.#firstChange === null) return;
     if (this.#keepsRevision) this.meta.revision = this.#firstChange.revision;
     this.#keepsRevision = false;
@@ -248,7 +250,7 @@ export class History {
     const change = {
       key,
       revision: this.meta.revision + 1,
-      region,
+      region: this.callerRegion ?? region,
       writer,
       note: this.note,
       deletedAs: null,

@@ -471,9 +471,11 @@ export class Values {
     const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
     const skipped = entry.fields?.skipped;
     if (skipped !== undefined) this.#parts.header.context.addRange(at.origin, skipped.from, skipped.to);
-    if (entry.fields?.global !== undefined) this.global.apply(entry.fields.global);
+    const global = entry.fields?.global;
+    if (global !== undefined) this.global.apply(global);
     this.publishExpiriesOf(entry.effects);
     this.history.note = note;
+    this.history.callerRegion = global?.kind === 'commit' ? global.region : null;
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     const leasedDots = leased === undefined ? null : new Set(leased);
     return { entry, at, region, leasedDots, firstChange: this.#changes.length };
@@ -483,7 +485,8 @@ export class Values {
   observeRemote({ stamp, dot }: Operation, region: RegionId): void {
     const { replicaRegions } = this.#parts.header;
     if (stamp.wallMs > this.#batch.clampMs) this.#stampsAhead++;
-    if (!replicaRegions.has(dot.replica)) replicaRegions.set(dot.replica, region);
+    // The writer of global writes belongs to no region.
+    if (!replicaRegions.has(dot.replica) && !this.global.isEra(dot.replica)) replicaRegions.set(dot.replica, region);
   }
 
   /** Merges `remainder`, the part of the write that still takes effect, into the key's `current` record. */

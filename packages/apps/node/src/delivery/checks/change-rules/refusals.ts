@@ -50,7 +50,7 @@ export function directWrite({ minRolloutMs }: Protection): Objection {
 
 export const notGlobal: Objection = {
   reason: 'not-global',
-  why: "so it changes only by a global set, delete or swap; use regions: 'global', ?regions=global over HTTP, or --wait-regions global",
+  why: "so it changes only by a global set, delete or swap; give one of those regions: 'global', ?regions=global over HTTP, or --wait-regions global",
 };
 
 export function secondsText(ms: number): string {
