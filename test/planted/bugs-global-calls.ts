@@ -374,9 +374,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-arrival-by-own-clock',
     what: 'A node whose clock is ahead makes a retry with an idempotency key look new.',
-    edits: [
-      { file: `${global}/call.ts`, find: 'Math.min(timeMs, byMajorityMs)', replace: 'Math.max(timeMs, byMajorityMs)' },
-    ],
+    edits: [{ file: `${global}/call.ts`, find: ' : byMajorityMs));', replace: ' : Math.max(timeMs, byMajorityMs)));' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a cut-off retry with an idempotency key does not write again, with a clock %i ms ahead',
@@ -638,5 +636,28 @@ export const globalCallBugs: readonly PlantedBug[] = [
       `${global}/retrying.test.ts`,
       'a cut-off retry with an idempotency key does not write again, although its node forwards it anew',
     ),
+  },
+  {
+    name: 'global-arrival-by-slow-clock',
+    what: 'A node whose clock is behind makes a new write with an idempotency key look old.',
+    edits: [
+      {
+        file: `${replica}/global/call.ts`,
+        find: ' : byMajorityMs));',
+        replace: ' : Math.min(timeMs, byMajorityMs)));',
+      },
+    ],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'a node that is behind by half of the retention can write with a new idempotency key',
+    ),
+  },
+  {
+    name: 'global-forwarded-call-given-up',
+    what: 'A node gives up a forwarded global call that waits for other regions, and starts it again.',
+    edits: [
+      { file: `${replica}/placement/sub-requests.ts`, find: 'forwardRetryMs / 3 :', replace: 'forwardRetryMs * 3 :' },
+    ],
+    caughtBy: test(`${global}/reading.test.ts`, 'is not started again while it waits for other regions'),
   },
 ];

@@ -17,7 +17,7 @@ export const idleBugs: readonly PlantedBug[] = [
         replace: 'if (!this.hasWork || !this.isLeader) return;',
       },
     ],
-    caughtBy: plan('idle-92686530'),
+    caughtBy: plan('idle-57488403'),
   },
   {
     name: 'lease-ends-early-after-restart',

@@ -224,10 +224,12 @@ export class GlobalCall {
     const timeMs = sessionCreatedMs(ticket.client);
     const name = outcomeNameOf(ticket);
     if (ticket.idempotencyName === undefined) return { name, timeMs, idempotency: null };
-    // A node whose clock is ahead must not make its request look fresh for that long.
+    // The node's own clock may be wrong, and must make the request look neither fresh nor old.
     const waitedMs = this.#replica.nodeContext.now.monoMs - this.#arrivedMs;
     const byMajorityMs = (majorityTimeMs(this.#replica, this.#voters.view) ?? timeMs) - waitedMs;
-    const arrivedMs = Math.max(0, Math.floor(Math.min(timeMs, byMajorityMs)));
+    // A `resolve` asks about the attempt of its ticket, which arrived earlier.
+    const isResolve = this.#request.operation.kind === 'resolve';
+    const arrivedMs = Math.max(0, Math.floor(isResolve ? Math.min(timeMs, byMajorityMs) : byMajorityMs));
     // The fence of such a write has no fingerprint, and so matches no later request.
     const { fingerprint = '', keepMs = 0 } = this.#request.id?.idempotency ?? {};
     return { name, timeMs, idempotency: { fingerprint, keepMs, arrivedMs } };

@@ -19,7 +19,7 @@ import {
   startedWithHolder,
   writeGlobally,
 } from '../testing/global.ts';
-import { firstPageOnly, type RegionsWorld } from '../testing/regions-world.ts';
+import { firstPageOnly, RegionsWorld } from '../testing/regions-world.ts';
 import { k1, k2, partitionCount, put, txn } from '../testing/spanning.ts';
 import { get, largeSet, set, swap, valueOf } from '../testing/world.ts';
 
@@ -147,5 +147,31 @@ describe('a global read of a session that has seen more than its region has', ()
     const after = { waitMs: null, partitions: [{ partition: 0, positions, dots: [] }] };
     const read = world.call('r2', get('k'), { regions: 'global', timeoutMs: 500, after });
     expect(world.settle(read)).toMatchObject({ kind: 'key', valid: false, timeout: true });
+  });
+});
+
+describe('a global read that a node forwards', () => {
+  it('is not started again while it waits for other regions', () => {
+    const world = new RegionsWorld({ nodes: [3, 1], partitionCount, replication: 2 });
+    world.awaitLeaders();
+    readGlobally(world, 'r1', k1);
+    const region = world.world('r1');
+    const hosts = (node: string): boolean => region.core(node).replicasForTests[1]!.hasState;
+    world.until(() => !region.names.every(hosts));
+    world.passes = (_, to, message) => to !== 'r1' || message.kind !== 'entries';
+    world.ask('r2', set(k1, 'a'));
+    const read = world.call('r1', get(k1), { node: region.names.find((name) => !hosts(name))!, regions: 'global' });
+    world.run(500);
+    // A new attempt would ask for the positions again, and wait for later writes too.
+    const rounds = new Set<number>();
+    const { passes } = world;
+    world.passes = (from, to, message, at) => {
+      if (message.kind === 'positionsAsk' && message.purpose === 'globalRead') rounds.add(message.round);
+      return passes(from, to, message, at);
+    };
+    world.run(5_000);
+    expect([read.answer, rounds.size]).toEqual([undefined, 0]);
+    world.passes = () => true;
+    expect(valueOf(world.settle(read))).toBe('a');
   });
 });

@@ -252,6 +252,13 @@ describe('history 12: a clock is wrong', () => {
     expect([readGlobally(world, 'r3'), writeGlobally(world, 'r3', create)]).toEqual([null, 'applied']);
   });
 
+  it('a node that is behind by half of the retention can write with a new idempotency key', () => {
+    const world = startedWithHolder(3, { timing });
+    runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
+    world.world('r3').setClock('n1', -retentionMs / 2);
+    expect(writeGlobally(world, 'r3', { ...create, with: { idempotencyKey: 'new' } })).toBe('applied');
+  });
+
   it('a client that is behind finds its outcome after the horizon has passed its ID', () => {
     const world = startedWithHolder(3, { timing });
     world.run(retentionMs - 1_000);

@@ -81,6 +81,7 @@ export interface SubRequestServer {
   ready(handle: RequestHandle): void;
   requestProgress(handle: RequestHandle): void;
   cancel(handle: RequestHandle): void;
+  hasLeader(partition: PartitionId): boolean;
   seen(partitions: readonly PartitionId[]): Seen['partitions'];
   /** Reports the positions that another node had applied when it responded. */
   onSeen(seen: Seen['partitions']): void;
@@ -218,7 +219,7 @@ export class SubRequests {
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const served of this.#served.values()) {
-      if (!isStream(served.request.operation) || monoMs - served.respondedMs < keepaliveMs) continue;
+      if (monoMs - served.respondedMs < this.#keepaliveMsOf(served)) continue;
       served.respondedMs = monoMs;
       this.#respond(served.from, served.ask, { answer: null, count: served.responseCount, seen: [] });
     }
@@ -236,6 +237,13 @@ export class SubRequests {
       }
     }
     return answers;
+  }
+
+  /** A global call can wait long for other regions, and a new attempt would wait for their later writes too. */
+  #keepaliveMsOf({ request, partitions }: Served): number {
+    if (isStream(request.operation)) return keepaliveMs;
+    const isWaiting = request.regions === 'global' && partitions.every((id) => this.#server.hasLeader(id));
+    return isWaiting ? this.#nodeContext.options.timing.forwardRetryMs / 3 : Number.POSITIVE_INFINITY;
   }
 
   #timeoutMs({ request, givenUp = 0, isDeposed }: Outgoing): number {

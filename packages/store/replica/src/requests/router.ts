@@ -81,6 +81,7 @@ export class RequestRouter {
       ready: (handle) => this.ready(handle),
       requestProgress: (handle) => this.requestProgress(handle),
       cancel: (handle) => this.cancel(handle),
+      hasLeader: (partition) => replicas[partition]?.canPropose === true,
       seen,
       onSeen,
     });
