@@ -374,7 +374,9 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-arrival-by-own-clock',
     what: 'A node whose clock is ahead makes a retry with an idempotency key look new.',
-    edits: [{ file: `${global}/call.ts`, find: ' : byMajorityMs));', replace: ' : Math.max(timeMs, byMajorityMs)));' }],
+    edits: [
+      { file: `${global}/call.ts`, find: 'Math.min(ownMs, byMajorityMs)', replace: 'Math.max(ownMs, byMajorityMs)' },
+    ],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a cut-off retry with an idempotency key does not write again, with a clock %i ms ahead',
@@ -643,8 +645,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/global/call.ts`,
-        find: ' : byMajorityMs));',
-        replace: ' : Math.min(timeMs, byMajorityMs)));',
+        find: 'Math.max(timeMs, byHorizonMs)',
+        replace: 'Math.max(timeMs, 0 * byHorizonMs)',
       },
     ],
     caughtBy: test(
@@ -658,6 +660,29 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       { file: `${replica}/placement/sub-requests.ts`, find: 'forwardRetryMs / 3 :', replace: 'forwardRetryMs * 3 :' },
     ],
-    caughtBy: test(`${global}/reading.test.ts`, 'is not started again while it waits for other regions'),
+    caughtBy: test(`${global}/reading.test.ts`, 'is not started again while the leader waits for other regions'),
+  },
+  {
+    name: 'global-arrival-by-majority-alone',
+    what: "A step of a majority's clocks makes a retry with an idempotency key look new.",
+    edits: [
+      { file: `${replica}/global/call.ts`, find: 'Math.min(ownMs, byMajorityMs)', replace: 'byMajorityMs + 0 * ownMs' },
+    ],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      "a cut-off retry with an idempotency key does not write again after a majority's clocks have stepped forward",
+    ),
+  },
+  {
+    name: 'global-call-kept-by-former-leader',
+    what: 'A former leader keeps a forwarded global call.',
+    edits: [
+      {
+        file: `${replica}/requests/router.ts`,
+        find: 'replicas[partition]?.isLeader === true &&',
+        replace: 'replicas[partition] !== undefined &&',
+      },
+    ],
+    caughtBy: test(`${global}/reading.test.ts`, 'is not started again while the leader waits for other regions'),
   },
 ];

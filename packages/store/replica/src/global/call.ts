@@ -26,6 +26,7 @@ import {
 import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
 import { withNote } from '../writes/to-command.ts';
 import { expiryTimeMs, hearsMajority, majorityTimeMs } from './majority.ts';
+import { horizonStepMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 
 /** A request is repeated after the retry interval, which doubles up to this many times. */
@@ -224,12 +225,14 @@ export class GlobalCall {
     const timeMs = sessionCreatedMs(ticket.client);
     const name = outcomeNameOf(ticket);
     if (ticket.idempotencyName === undefined) return { name, timeMs, idempotency: null };
-    // The node's own clock may be wrong, and must make the request look neither fresh nor old.
-    const waitedMs = this.#replica.nodeContext.now.monoMs - this.#arrivedMs;
-    const byMajorityMs = (majorityTimeMs(this.#replica, this.#voters.view) ?? timeMs) - waitedMs;
-    // A `resolve` asks about the attempt of its ticket, which arrived earlier.
-    const isResolve = this.#request.operation.kind === 'resolve';
-    const arrivedMs = Math.max(0, Math.floor(isResolve ? Math.min(timeMs, byMajorityMs) : byMajorityMs));
+    const replica = this.#replica;
+    const waitedMs = replica.nodeContext.now.monoMs - this.#arrivedMs;
+    // The horizon was raised in the past, so it corrects a clock that is behind. A `resolve` asks about an earlier arrival.
+    const byHorizonMs = replica.state.values.global.outcomes.horizon.arrivalsMs + horizonStepMs(replica) - waitedMs;
+    const ownMs = this.#request.operation.kind === 'resolve' ? timeMs : Math.max(timeMs, byHorizonMs);
+    // A node whose clock is ahead must not make its request look fresh for that long.
+    const byMajorityMs = (majorityTimeMs(replica, this.#voters.view) ?? timeMs) - waitedMs;
+    const arrivedMs = Math.max(0, Math.floor(Math.min(ownMs, byMajorityMs)));
     // The fence of such a write has no fingerprint, and so matches no later request.
     const { fingerprint = '', keepMs = 0 } = this.#request.id?.idempotency ?? {};
     return { name, timeMs, idempotency: { fingerprint, keepMs, arrivedMs } };

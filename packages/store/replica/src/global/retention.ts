@@ -8,6 +8,10 @@ const stepsPerRetention = 24;
 /** One command drops this many outcomes in a few milliseconds. */
 const dropCountMax = 512;
 
+export function horizonStepMs({ nodeContext }: Replica): number {
+  return Math.ceil(nodeContext.options.timing.sessionIdleMs / stepsPerRetention);
+}
+
 /**
  * Proposes the next step that removes old outcomes (I26), if one is due. Call it on the leader, and not again until its command can
  * have been applied. Returns true if it has proposed one.
@@ -22,7 +26,7 @@ export function expireOutcomes(replica: Replica, view: VoterView): boolean {
     return true;
   }
   const { sessionIdleMs: keepMs } = nodeContext.options.timing;
-  const stepMs = Math.ceil(keepMs / stepsPerRetention);
+  const stepMs = horizonStepMs(replica);
   // Cluster time follows no wall clock. So the horizon stays right even if all clocks jump, as those of a sole region can.
   const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.storedMs;
   const arrivalsMs = Math.floor(Math.min(majorityTimeMs(replica, view) ?? 0, elapsedToMs) - stepMs);

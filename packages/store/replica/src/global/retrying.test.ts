@@ -205,6 +205,20 @@ describe('history 11: an attempt waits for longer than the retention', () => {
     expect([retry.settle(), readGlobally(world, 'r1', k1)]).toEqual(['OUTCOME_UNKNOWN', null]);
   });
 
+  it("a cut-off retry with an idempotency key does not write again after a majority's clocks have stepped forward", () => {
+    const world = startedWithHolder(3, { timing });
+    const attempt = { ...create, with: { idempotencyKey: 'once' } };
+    world.passes = (_, to, { kind }) => to !== 'r3' || kind === 'beat';
+    expect([writeGlobally(world, 'r1', attempt), writeGlobally(world, 'r1', del('k'))]).toEqual(['applied', 'applied']);
+    for (const region of ['r1', 'r2']) world.world(region).setClock('n1', 3_000);
+    world.run(retentionMs - 1_000);
+    isolate(world, 'r3');
+    const retry = beginWrite(world, 'r3', attempt);
+    runUntilOutcomesAreDropped(world, 'r1', 'r2');
+    world.passes = () => true;
+    expect([finalValue(world), retry.settle()]).toEqual([null, 'OUTCOME_UNKNOWN']);
+  });
+
   it('resolve of a late attempt with an idempotency key does not say notApplied after the outcome was dropped', () => {
     const world = startedWithHolder(3, { timing });
     isolate(world, 'r3');

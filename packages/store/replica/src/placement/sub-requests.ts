@@ -81,7 +81,8 @@ export interface SubRequestServer {
   ready(handle: RequestHandle): void;
   requestProgress(handle: RequestHandle): void;
   cancel(handle: RequestHandle): void;
-  hasLeader(partition: PartitionId): boolean;
+  /** True if this node leads the partition, and has its quorum. */
+  isLeader(partition: PartitionId): boolean;
   seen(partitions: readonly PartitionId[]): Seen['partitions'];
   /** Reports the positions that another node had applied when it responded. */
   onSeen(seen: Seen['partitions']): void;
@@ -239,10 +240,10 @@ export class SubRequests {
     return answers;
   }
 
-  /** A global call can wait long for other regions, and a new attempt would wait for their later writes too. */
+  /** A leader keeps a global call that waits for other regions, because a new attempt would wait for their later writes too. */
   #keepaliveMsOf({ request, partitions }: Served): number {
     if (isStream(request.operation)) return keepaliveMs;
-    const isWaiting = request.regions === 'global' && partitions.every((id) => this.#server.hasLeader(id));
+    const isWaiting = request.regions === 'global' && partitions.every((id) => this.#server.isLeader(id));
     return isWaiting ? this.#nodeContext.options.timing.forwardRetryMs / 3 : Number.POSITIVE_INFINITY;
   }
 

@@ -81,7 +81,7 @@ export class RequestRouter {
       ready: (handle) => this.ready(handle),
       requestProgress: (handle) => this.requestProgress(handle),
       cancel: (handle) => this.cancel(handle),
-      hasLeader: (partition) => replicas[partition]?.canPropose === true,
+      isLeader: (partition) => replicas[partition]?.isLeader === true && replicas[partition].canPropose,
       seen,
       onSeen,
     });
