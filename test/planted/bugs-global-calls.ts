@@ -685,4 +685,13 @@ export const globalCallBugs: readonly PlantedBug[] = [
     ],
     caughtBy: test(`${global}/reading.test.ts`, 'is not started again while the leader waits for other regions'),
   },
+  {
+    name: 'global-horizon-follows-postdated-outcome',
+    what: 'A postdated outcome lets a jump of the clocks advance the horizon that far.',
+    edits: [{ file: `${replica}/state/global/outcomes.ts`, find: ' + outcome.postdatedMs);', replace: ');' }],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'the outcome of a client that is ahead does not let a jump of the clocks advance the horizon',
+    ),
+  },
 ];

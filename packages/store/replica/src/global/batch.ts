@@ -121,13 +121,9 @@ export class Batch {
     const fingerprint = id.idempotency?.fingerprint ?? null;
     this.#names.add(outcomeName(key, id.name));
     this.#bytes += result.kind === 'refused' ? (result.value?.length ?? 0) : 0;
-    this.#push({
-      key,
-      op,
-      note,
-      region,
-      outcome: { name: id.name, timeMs: this.#outcomeTimeMs(id), fingerprint, result },
-    });
+    const timeMs = this.#outcomeTimeMs(id);
+    const postdatedMs = Math.max(0, timeMs - this.#options.majorityMs);
+    this.#push({ key, op, note, region, outcome: { name: id.name, timeMs, postdatedMs, fingerprint, result } });
   }
 
   /** The setting of an idempotency key can ask for more than the usual retention, so such an outcome is postdated. */

@@ -173,7 +173,8 @@ describe('a global read that a node forwards', () => {
     expect([read.answer, rounds.size]).toEqual([undefined, 0]);
     // A former leader may have lost its links, so the call follows the leadership.
     const successor = region.names.find((name) => hosts(name) && name !== region.leader(1))!;
-    world.ask('r1', { kind: 'transferLeadership', partition: 1, to: successor });
+    world.ask('r1', { kind: 'transferLeadership', partition: 1, to: successor }, { client: 'operator' });
+    world.until(() => region.leader(1) === successor);
     world.until(() => rounds.size > 0, 3_000, 'a new attempt');
     world.passes = () => true;
     expect(valueOf(world.settle(read))).toBe('a');

@@ -28,7 +28,7 @@ export function expireOutcomes(replica: Replica, view: VoterView): boolean {
   const { sessionIdleMs: keepMs } = nodeContext.options.timing;
   const stepMs = horizonStepMs(replica);
   // Cluster time follows no wall clock. So the horizon stays right even if all clocks jump, as those of a sole region can.
-  const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.storedMs;
+  const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.datedMs;
   const arrivalsMs = Math.floor(Math.min(majorityTimeMs(replica, view) ?? 0, elapsedToMs) - stepMs);
   const outcomesMs = arrivalsMs - keepMs;
   if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;

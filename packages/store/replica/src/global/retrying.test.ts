@@ -283,6 +283,16 @@ describe('history 12: a clock is wrong', () => {
     expect(write.retry('r3').settle()).toBe('applied');
   });
 
+  it('the outcome of a client that is ahead does not let a jump of the clocks advance the horizon', () => {
+    const world = startedWithHolder(1, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1');
+    writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: 30 * dayMs } });
+    jumpAhead(world, 'r1');
+    world.run(2_000);
+    world.world('r1').setClock('n1', 0);
+    expect(writeGlobally(world, 'r1', del('k'))).toBe('applied');
+  });
+
   it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     const write = beginWrite(world, 'r1', create);

@@ -47,6 +47,8 @@ export interface Outcome {
   readonly name: string;
   /** The outcome is kept until the horizon reaches this time. */
   readonly timeMs: number;
+  /** How far that time was ahead of a majority's clocks when the call was evaluated. */
+  readonly postdatedMs: number;
   /** The fingerprint of the request, if it had an idempotency key. */
   readonly fingerprint: string | null;
   readonly result: CommandResult;
@@ -133,7 +135,13 @@ export const ballotLayout: Field<Ballot> = record<Ballot>({ round: count, id: re
 export const proposalLayout: Field<Proposal> = record<Proposal>({ ballot: ballotLayout, first: count, last: count });
 export const horizonLayout: Field<Horizon> = record<Horizon>({ outcomesMs: uint48, arrivalsMs: uint48 });
 
-const outcomeFields = { name: text, timeMs: uint48, fingerprint: optional(text), result: resultLayout };
+const outcomeFields = {
+  name: text,
+  timeMs: uint48,
+  postdatedMs: count,
+  fingerprint: optional(text),
+  result: resultLayout,
+};
 const outcome = optional(record<Outcome>(outcomeFields));
 export const decidedOutcomeLayout: Field<DecidedOutcome> = record<DecidedOutcome>({ key: text, dot, ...outcomeFields });
 

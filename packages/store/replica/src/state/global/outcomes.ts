@@ -11,11 +11,11 @@ interface Usage {
   readonly dot: Dot;
   readonly bytes: number;
   readonly shared: string | null;
-  /** The cluster time at which this region stored the outcome. */
-  readonly storedMs: number;
+  /** The cluster time that corresponds to the time of the outcome: when this region stored it, plus its postdating. */
+  readonly datedMs: number;
 }
 
-const usageLayout = record<Usage>({ dot, bytes: count, shared: optional(text), storedMs: uint48 });
+const usageLayout = record<Usage>({ dot, bytes: count, shared: optional(text), datedMs: uint48 });
 
 /** Many refusals can show one large value, so `shared` names that value in place of a copy. */
 interface StoredOutcome {
@@ -91,7 +91,8 @@ export class Outcomes {
     const bytes = dotKey.length + stored.length + nameKey.length + timeKey.length;
     store.defer(dotKey, stored);
     store.defer(nameKey, encoded(dot, outcome.dot));
-    store.defer(timeKey, encoded(usageLayout, { dot: outcome.dot, bytes, shared, storedMs: header.clusterMs }));
+    const datedMs = Math.min(2 ** 48 - 1, header.clusterMs + outcome.postdatedMs);
+    store.defer(timeKey, encoded(usageLayout, { dot: outcome.dot, bytes, shared, datedMs }));
     this.#addBytes(bytes);
   }
 
@@ -106,11 +107,11 @@ export class Outcomes {
   }
 
   /** The outcome with the earliest time, or null if there is none. */
-  oldest(): { readonly timeMs: number; readonly storedMs: number } | null {
+  oldest(): { readonly timeMs: number; readonly datedMs: number } | null {
     const [first] = this.bytes === 0 ? [] : this.#parts.store.scanQueue({ ...this.#byTime, limit: 1 });
     if (first === undefined) return null;
     const timeMs = Number.parseInt(first.key.slice(this.#byTime.from.length).slice(0, timeDigits), 16);
-    return { timeMs, storedMs: decoded(usageLayout, first.value).storedMs };
+    return { timeMs, datedMs: decoded(usageLayout, first.value).datedMs };
   }
 
   /** Deletes up to `limit` outcomes that are behind the horizon. */
