@@ -152,7 +152,7 @@ describe('a global read of a session that has seen more than its region has', ()
 
 describe('a global read that a node forwards', () => {
   it('is not started again while the leader waits for other regions', () => {
-    const world = new RegionsWorld({ nodes: [3, 1], partitionCount, replication: 2 });
+    const world = new RegionsWorld({ nodes: [4, 1], partitionCount, replication: 3 });
     world.awaitLeaders();
     readGlobally(world, 'r1', k1);
     const region = world.world('r1');
@@ -173,7 +173,11 @@ describe('a global read that a node forwards', () => {
     expect([read.answer, rounds.size]).toEqual([undefined, 0]);
     // A former leader may have lost its links, so the call follows the leadership.
     const successor = region.names.find((name) => hosts(name) && name !== region.leader(1))!;
-    world.ask('r1', { kind: 'transferLeadership', partition: 1, to: successor }, { client: 'operator' });
+    world.ask(
+      'r1',
+      { kind: 'transferLeadership', partition: 1, to: successor },
+      { client: 'operator', node: successor },
+    );
     world.until(() => region.leader(1) === successor);
     world.until(() => rounds.size > 0, 3_000, 'a new attempt');
     world.passes = () => true;

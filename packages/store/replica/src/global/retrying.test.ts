@@ -287,6 +287,7 @@ describe('history 12: a clock is wrong', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     runUntilOutcomesAreDropped(world, 'r1');
     writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: 30 * dayMs } });
+    world.run(retentionMs);
     jumpAhead(world, 'r1');
     world.run(2_000);
     world.world('r1').setClock('n1', 0);
