@@ -433,8 +433,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/retention.ts`,
-        find: 'Math.min(majorityTimeMs(replica, view) ?? 0, elapsedToMs)',
-        replace: 'Math.max(majorityTimeMs(replica, view) ?? 0, elapsedToMs)',
+        find: 'Math.min(majorityMs, elapsedToMs)',
+        replace: 'Math.max(majorityMs, elapsedToMs)',
       },
     ],
     caughtBy: test(
@@ -692,6 +692,15 @@ export const globalCallBugs: readonly PlantedBug[] = [
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'the outcome of a client that is ahead does not let a jump of the clocks advance the horizon',
+    ),
+  },
+  {
+    name: 'global-horizon-stopped-by-slow-clocks',
+    what: 'An outcome that was decided while the clocks were behind stops the horizon for that long.',
+    edits: [{ file: `${global}/retention.ts`, find: 'majorityMs) >= keepMs ?', replace: 'majorityMs) < 0 ?' }],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'an outcome that was decided while the clocks were a year behind is dropped after the retention',
     ),
   },
 ];

@@ -1,5 +1,5 @@
 import { assertPresent, type RegionId } from '@skerry/base';
-import type { Answer, ClientRequest, GlobalTicket, GlobalWrite } from '@skerry/api';
+import { globalTicketText, type Answer, type ClientRequest, type GlobalTicket, type GlobalWrite } from '@skerry/api';
 import { valueAsOf, type Value } from '@skerry/crdt';
 import { isPartitionFull } from '../group/space.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
@@ -41,7 +41,7 @@ const aheadMsMax = 2 * 365 * 24 * 3_600_000;
 
 const tooFarAhead: Answer = errorAnswer(
   'BAD_REQUEST',
-  "the ID of this global write is more than two years ahead of the cluster's clocks; correct the clock of the client",
+  "the ID of this global write is more than two years ahead of the cluster's clocks; correct the clock of the client, or for HTTP that of the node",
 );
 const notPlain: Answer = errorAnswer(
   'WRONG_TYPE',
@@ -145,11 +145,17 @@ export class GlobalCall {
     const { operation } = this.#request;
     const name = outcomeNameOf(ticket);
     const find = (): DecidedOutcome | null => this.#replica.state.values.global.outcomes.find(this.key, name);
-    // Only a majority's clocks can date the arrival of a write with an idempotency key.
-    if (ticket.idempotencyName !== undefined) yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
+    // Only a majority's clocks can date a write.
+    const majorityMs = (): number | null => majorityTimeMs(this.#replica, this.#voters.view);
+    yield () => majorityMs() !== null;
     const id = this.#idOf(ticket);
-    const nowMs = Math.max(expiryTimeMs(this.#replica), majorityTimeMs(this.#replica, this.#voters.view) ?? 0);
-    if (id.timeMs > nowMs + aheadMsMax && find() === null) return this.#responder.answer(tooFarAhead);
+    if (id.timeMs > (majorityMs() ?? 0) + aheadMsMax && find() === null) {
+      // An earlier attempt may still be decided, so the ticket makes the error indefinite.
+      const isFirst = this.#request.id?.retry === false && id.idempotency === null;
+      return this.#responder.answer(
+        isFirst ? tooFarAhead : Object.assign({ ticket: globalTicketText(ticket) }, tooFarAhead),
+      );
+    }
     const isOver = (): boolean => find() !== null || this.#replica.state.values.global.outcomes.mayBeForgotten(id);
     yield* this.#requestUntil(task, () => this.#requestOf(id), isOver);
     const outcome = find();

@@ -104,6 +104,8 @@ describe('a global write', () => {
     const world = startedWithHolder(3);
     const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 3 * 365 * dayMs } });
     expect([write.settle(), write.resolve('r3')]).toEqual(['BAD_REQUEST', 'BAD_REQUEST']);
+    world.world('r3').setClock('n1', 3 * 365 * dayMs);
+    expect([write.retry('r3').settle(), 'ticket' in write.answer!]).toEqual(['BAD_REQUEST', true]);
     const long = beginWrite(world, 'r2', set('k'.repeat(1_300), 'v'));
     expect([long.settle(), long.resolve('r3')]).toEqual(['KEY_TOO_LONG', 'KEY_TOO_LONG']);
     expect(prefixes(world)).toEqual([1, 1, 1]);

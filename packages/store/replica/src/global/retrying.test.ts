@@ -294,6 +294,17 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r1', del('k'))).toBe('applied');
   });
 
+  // The simulator's seeds 843171292 and 843171658 reach this with --global.
+  it('an outcome that was decided while the clocks were a year behind is dropped after the retention', () => {
+    const world = startedWithHolder(1, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1');
+    world.world('r1').setClock('n1', -yearMs);
+    expect(writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: yearMs } })).toBe('applied');
+    world.world('r1').setClock('n1', 0);
+    world.run(2 * retentionMs);
+    expect(globalStateOf(world, 'r1').outcomes.bytes).toBe(0);
+  });
+
   it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     const write = beginWrite(world, 'r1', create);
