@@ -400,7 +400,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-one-clock-trusted',
     what: 'One clock that is far ahead raises the horizon, so that all later writes are refused.',
-    edits: [{ file: `${global}/majority.ts`, find: '[majorityOf(set) - 1]', replace: '[0]' }],
+    edits: [{ file: `${global}/majority.ts`, find: '[majorityOf(view.set) - 1]', replace: '[0]' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a holder that is a year ahead neither drops an outcome early nor refuses later writes',
@@ -701,6 +701,26 @@ export const globalCallBugs: readonly PlantedBug[] = [
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'an outcome that was decided while the clocks were a year behind is dropped after the retention',
+    ),
+  },
+  {
+    name: 'global-steady-clocks-drop-new-outcome',
+    what: 'Clocks that were steady before an outcome was stored let the horizon pass it at once.',
+    edits: [
+      { file: `${global}/retention.ts`, find: 'known?.oldestMs === oldestMs &&', replace: 'known !== undefined &&' },
+    ],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'an outcome that a slow voter has backdated is kept for the retention',
+    ),
+  },
+  {
+    name: 'global-slow-voter-refuses-writes',
+    what: 'One voter whose clock is years behind makes the IDs of all writes look too far ahead.',
+    edits: [{ file: `${global}/majority.ts`, find: '.length >= majorityOf(view.set);', replace: '.length >= 1;' }],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'a voter that is years behind stops no write while another voter is lost',
     ),
   },
 ];

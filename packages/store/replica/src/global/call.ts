@@ -25,7 +25,7 @@ import {
 } from '../writes/answers.ts';
 import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
 import { withNote } from '../writes/to-command.ts';
-import { expiryTimeMs, hearsMajority, majorityTimeMs } from './majority.ts';
+import { expiryTimeMs, hearsMajority, isMajorityBefore, majorityTimeMs } from './majority.ts';
 import { horizonStepMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 
@@ -146,10 +146,9 @@ export class GlobalCall {
     const name = outcomeNameOf(ticket);
     const find = (): DecidedOutcome | null => this.#replica.state.values.global.outcomes.find(this.key, name);
     // Only a majority's clocks can date a write.
-    const majorityMs = (): number | null => majorityTimeMs(this.#replica, this.#voters.view);
-    yield () => majorityMs() !== null;
+    yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
     const id = this.#idOf(ticket);
-    if (id.timeMs > (majorityMs() ?? 0) + aheadMsMax && find() === null) {
+    if (isMajorityBefore(this.#replica, this.#voters.view, id.timeMs - aheadMsMax) && find() === null) {
       // An earlier attempt may still be decided, so the ticket makes the error indefinite.
       const isFirst = this.#request.id?.retry === false && id.idempotency === null;
       return this.#responder.answer(

@@ -11,13 +11,22 @@ export function hearsMajority({ links, nodeContext }: Replica, { set }: VoterVie
 }
 
 /** The latest time that the clocks of a majority have reached, so that no minority can advance it. Null without recent beats of a majority. */
-export function majorityTimeMs({ links, nodeContext }: Replica, { set }: VoterView): number | null {
-  const times = set.voters.flatMap(({ region }) => {
+export function majorityTimeMs(replica: Replica, view: VoterView): number | null {
+  return clocksOf(replica, view).sort((a, b) => b - a)[majorityOf(view.set) - 1] ?? null;
+}
+
+/** True if the clocks of a majority are known to be before this time. */
+export function isMajorityBefore(replica: Replica, view: VoterView, timeMs: number): boolean {
+  return clocksOf(replica, view).filter((wallMs) => wallMs < timeMs).length >= majorityOf(view.set);
+}
+
+/** The clocks of the voters that this replica hears. */
+function clocksOf({ links, nodeContext }: Replica, { set }: VoterView): number[] {
+  return set.voters.flatMap(({ region }) => {
     if (region === nodeContext.options.region) return [Math.max(0, Math.floor(nodeContext.clocks.wallMs()))];
     const copy = links.heartbeats.isUp(region) ? links.beats.copies.of(region) : null;
     return copy === null ? [] : [copy.beat.wallMs];
   });
-  return times.sort((a, b) => b - a)[majorityOf(set) - 1] ?? null;
 }
 
 /** The time by which this node finds a value expired. */

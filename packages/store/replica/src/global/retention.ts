@@ -12,17 +12,18 @@ export function horizonStepMs({ nodeContext }: Replica): number {
   return Math.ceil(nodeContext.options.timing.sessionIdleMs / stepsPerRetention);
 }
 
-/** For each replica: the offset of a majority's clocks from cluster time, and since when it has had that offset. */
-const offsets: WeakMap<Replica, { readonly offsetMs: number; readonly sinceMs: number }> = new WeakMap();
+/** For each replica: its oldest outcome, the offset of a majority's clocks from cluster time, and since when both have held. */
+const anchors: WeakMap<Replica, { readonly oldestMs: number; readonly offsetMs: number; readonly sinceMs: number }> =
+  new WeakMap();
 
-/** How long a majority's clocks have advanced in step with cluster time, as far as this node has seen. */
-function steadyMs(replica: Replica, majorityMs: number): number {
+/** How long this node has seen a majority's clocks advance in step with cluster time, while this outcome was the oldest. */
+function steadyMs(replica: Replica, oldestMs: number, majorityMs: number): number {
   const clusterMs = replica.proposals.clusterMs();
   const offsetMs = majorityMs - clusterMs;
-  const known = offsets.get(replica);
-  if (known !== undefined && Math.abs(known.offsetMs - offsetMs) < horizonStepMs(replica))
+  const known = anchors.get(replica);
+  if (known?.oldestMs === oldestMs && Math.abs(known.offsetMs - offsetMs) < horizonStepMs(replica))
     return clusterMs - known.sinceMs;
-  offsets.set(replica, { offsetMs, sinceMs: clusterMs });
+  anchors.set(replica, { oldestMs, offsetMs, sinceMs: clusterMs });
   return 0;
 }
 
@@ -46,7 +47,7 @@ export function expireOutcomes(replica: Replica, view: VoterView): boolean {
   const majorityMs = majorityTimeMs(replica, view);
   if (majorityMs === null) return false;
   // That bound is too low if the clocks were behind when the outcome was decided, so steady clocks overrule it.
-  const nowMs = steadyMs(replica, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs);
+  const nowMs = steadyMs(replica, oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs);
   const arrivalsMs = Math.floor(nowMs - stepMs);
   const outcomesMs = arrivalsMs - keepMs;
   if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;

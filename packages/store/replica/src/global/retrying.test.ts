@@ -305,6 +305,28 @@ describe('history 12: a clock is wrong', () => {
     expect(globalStateOf(world, 'r1').outcomes.bytes).toBe(0);
   });
 
+  it('a voter that is years behind stops no write while another voter is lost', () => {
+    const world = startedWithHolder(3, { timing: { ...timing, clockJumpMsMax: 9 * yearMs } });
+    isolate(world, 'r3');
+    world.world('r2').setClock('n1', -3 * yearMs);
+    world.run(regionDownAfterMs + 500);
+    expect(writeGlobally(world, 'r1', create)).toBe('applied');
+  });
+
+  it('an outcome that a slow voter has backdated is kept for the retention', () => {
+    const world = startedWithHolder(3, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
+    world.run(4 * retentionMs);
+    isolate(world, 'r3');
+    world.world('r2').setClock('n1', -2 * retentionMs);
+    world.run(regionDownAfterMs + 500);
+    const attempt = { ...create, with: { idempotencyKey: 'once' } };
+    expect(writeGlobally(world, 'r2', attempt)).toBe('applied');
+    world.heal();
+    world.run(retentionMs / 2);
+    expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
+  });
+
   it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     const write = beginWrite(world, 'r1', create);
