@@ -375,7 +375,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     name: 'global-arrival-by-own-clock',
     what: 'A node whose clock is ahead makes a retry with an idempotency key look new.',
     edits: [
-      { file: `${global}/call.ts`, find: 'Math.min(ownMs, byMajorityMs)', replace: 'Math.max(ownMs, byMajorityMs)' },
+      { file: `${global}/call.ts`, find: 'Math.min(timeMs, byMajorityMs)', replace: 'Math.max(timeMs, byMajorityMs)' },
     ],
     caughtBy: test(
       `${global}/retrying.test.ts`,
@@ -433,8 +433,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/retention.ts`,
-        find: 'Math.min(majorityMs, elapsedToMs)',
-        replace: 'Math.max(majorityMs, elapsedToMs)',
+        find: 'Math.min(majorityMs, elapsedToMs(replica))',
+        replace: 'Math.max(majorityMs, elapsedToMs(replica))',
       },
     ],
     caughtBy: test(
@@ -645,8 +645,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/global/call.ts`,
-        find: 'Math.max(timeMs, byHorizonMs)',
-        replace: 'Math.max(timeMs, 0 * byHorizonMs)',
+        find: '? 0 : byHorizonMs;',
+        replace: '? 0 : 0 * byHorizonMs;',
       },
     ],
     caughtBy: test(
@@ -665,9 +665,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-arrival-by-majority-alone',
     what: "A step of a majority's clocks makes a retry with an idempotency key look new.",
-    edits: [
-      { file: `${replica}/global/call.ts`, find: 'Math.min(ownMs, byMajorityMs)', replace: 'byMajorityMs + 0 * ownMs' },
-    ],
+    edits: [{ file: `${replica}/global/call.ts`, find: 'Math.min(timeMs, byMajorityMs)', replace: 'byMajorityMs' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       "a cut-off retry with an idempotency key does not write again after a majority's clocks have stepped forward",
@@ -717,10 +715,19 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-slow-voter-refuses-writes',
     what: 'One voter whose clock is years behind makes the IDs of all writes look too far ahead.',
-    edits: [{ file: `${global}/majority.ts`, find: '.length >= majorityOf(view.set);', replace: '.length >= 1;' }],
+    edits: [{ file: `${global}/majority.ts`, find: '.at(majorityOf(view.set) - 1)', replace: '.at(0)' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a voter that is years behind stops no write while another voter is lost',
+    ),
+  },
+  {
+    name: 'global-outcome-dated-by-slowest-clock',
+    what: 'With a bare majority, one slow voter backdates new outcomes.',
+    edits: [{ file: `${global}/retention.ts`, find: 'Math.min(elapsedMs, ', replace: 'Math.min(0 * elapsedMs, ' }],
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'a slow voter does not backdate an outcome behind an older one while another voter is lost',
     ),
   },
 ];

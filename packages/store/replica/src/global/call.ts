@@ -25,7 +25,7 @@ import {
 } from '../writes/answers.ts';
 import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
 import { withNote } from '../writes/to-command.ts';
-import { expiryTimeMs, hearsMajority, isMajorityBefore, majorityTimeMs } from './majority.ts';
+import { expiryTimeMs, hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
 import { horizonStepMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 
@@ -148,7 +148,7 @@ export class GlobalCall {
     // Only a majority's clocks can date a write.
     yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
     const id = this.#idOf(ticket);
-    if (isMajorityBefore(this.#replica, this.#voters.view, id.timeMs - aheadMsMax) && find() === null) {
+    if (id.timeMs > majorityTimeMaxMs(this.#replica, this.#voters.view) + aheadMsMax && find() === null) {
       // An earlier attempt may still be decided, so the ticket makes the error indefinite.
       const isFirst = this.#request.id?.retry === false && id.idempotency === null;
       return this.#responder.answer(
@@ -232,12 +232,12 @@ export class GlobalCall {
     if (ticket.idempotencyName === undefined) return { name, timeMs, idempotency: null };
     const replica = this.#replica;
     const waitedMs = replica.nodeContext.now.monoMs - this.#arrivedMs;
-    // The horizon was raised in the past, so it corrects a clock that is behind. A `resolve` asks about an earlier arrival.
-    const byHorizonMs = replica.state.values.global.outcomes.horizon.arrivalsMs + horizonStepMs(replica) - waitedMs;
-    const ownMs = this.#request.operation.kind === 'resolve' ? timeMs : Math.max(timeMs, byHorizonMs);
     // A node whose clock is ahead must not make its request look fresh for that long.
     const byMajorityMs = (majorityTimeMs(replica, this.#voters.view) ?? timeMs) - waitedMs;
-    const arrivedMs = Math.max(0, Math.floor(Math.min(ownMs, byMajorityMs)));
+    // The horizon was raised in the past, so it corrects clocks that are behind. A `resolve` asks about an earlier arrival.
+    const byHorizonMs = replica.state.values.global.outcomes.horizon.arrivalsMs + horizonStepMs(replica) - waitedMs;
+    const earliestMs = this.#request.operation.kind === 'resolve' ? 0 : byHorizonMs;
+    const arrivedMs = Math.floor(Math.max(0, earliestMs, Math.min(timeMs, byMajorityMs)));
     // The fence of such a write has no fingerprint, and so matches no later request.
     const { fingerprint = '', keepMs = 0 } = this.#request.id?.idempotency ?? {};
     return { name, timeMs, idempotency: { fingerprint, keepMs, arrivedMs } };

@@ -15,9 +15,13 @@ export function majorityTimeMs(replica: Replica, view: VoterView): number | null
   return clocksOf(replica, view).sort((a, b) => b - a)[majorityOf(view.set) - 1] ?? null;
 }
 
-/** True if the clocks of a majority are known to be before this time. */
-export function isMajorityBefore(replica: Replica, view: VoterView, timeMs: number): boolean {
-  return clocksOf(replica, view).filter((wallMs) => wallMs < timeMs).length >= majorityOf(view.set);
+/** The earliest time that the clocks of a majority have not passed, so that no minority can lower it. */
+export function majorityTimeMaxMs(replica: Replica, view: VoterView): number {
+  return (
+    clocksOf(replica, view)
+      .sort((a, b) => a - b)
+      .at(majorityOf(view.set) - 1) ?? Number.POSITIVE_INFINITY
+  );
 }
 
 /** The clocks of the voters that this replica hears. */

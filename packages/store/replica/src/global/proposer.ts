@@ -17,8 +17,9 @@ import {
 import { countsAsVoter } from '../voters/agreement.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Batch } from './batch.ts';
-import { hearsMajority, majorityTimeMs } from './majority.ts';
+import { hearsMajority } from './majority.ts';
 import { RequestQueue } from './request-queue.ts';
+import { decisionTimeMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 import { turnRetriesMax, Turns } from './turns.ts';
 
@@ -121,7 +122,7 @@ export class Proposer {
   }
 
   #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {
-    const majorityMs = this.queue.isEmpty ? null : majorityTimeMs(this.#replica, this.#voters.view);
+    const majorityMs = this.queue.isEmpty ? null : decisionTimeMs(this.#replica, this.#voters.view);
     if (majorityMs === null) return [];
     const batch = new Batch(this.#replica, { era, ballot, first, majorityMs, turns: this.#turns });
     for (const { request } of this.queue.open()) {

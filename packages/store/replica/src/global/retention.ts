@@ -1,7 +1,7 @@
 import type { Replica } from '../replica.ts';
 import { messageCommand } from '../state/commands/global.ts';
 import type { VoterView } from '../voters/voter-view.ts';
-import { majorityTimeMs } from './majority.ts';
+import { majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
 
 /** The horizon rises this many times in one retention, and lags by one such step. By default, that is an hour. */
 const stepsPerRetention = 24;
@@ -10,6 +10,19 @@ const dropCountMax = 512;
 
 export function horizonStepMs({ nodeContext }: Replica): number {
   return Math.ceil(nodeContext.options.timing.sessionIdleMs / stepsPerRetention);
+}
+
+/** The time at which the oldest outcome was decided, plus the cluster time since. It follows no jump of a clock. Zero without outcomes. */
+function elapsedToMs({ state, proposals }: Replica): number {
+  const oldest = state.values.global.outcomes.oldest();
+  return oldest === null ? 0 : oldest.timeMs + proposals.clusterMs() - oldest.datedMs;
+}
+
+/** The time that new outcomes must not precede, or null without a majority. A bare majority has only the time of its slowest clock. */
+export function decisionTimeMs(replica: Replica, view: VoterView): number | null {
+  const majorityMs = majorityTimeMs(replica, view);
+  const elapsedMs = Math.floor(elapsedToMs(replica));
+  return majorityMs === null ? null : Math.max(majorityMs, Math.min(elapsedMs, majorityTimeMaxMs(replica, view)));
 }
 
 /** For each replica: its oldest outcome, the offset of a majority's clocks from cluster time, and since when both have held. */
@@ -42,12 +55,11 @@ export function expireOutcomes(replica: Replica, view: VoterView): boolean {
   }
   const { sessionIdleMs: keepMs } = nodeContext.options.timing;
   const stepMs = horizonStepMs(replica);
-  // Cluster time follows no wall clock. So the horizon stays right even if all clocks jump, as those of a sole region can.
-  const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.datedMs;
   const majorityMs = majorityTimeMs(replica, view);
   if (majorityMs === null) return false;
-  // That bound is too low if the clocks were behind when the outcome was decided, so steady clocks overrule it.
-  const nowMs = steadyMs(replica, oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs);
+  // Cluster time keeps the horizon right if all clocks jump. Steady clocks overrule it, because they may have been behind before.
+  const nowMs =
+    steadyMs(replica, oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs(replica));
   const arrivalsMs = Math.floor(nowMs - stepMs);
   const outcomesMs = arrivalsMs - keepMs;
   if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;

@@ -307,10 +307,25 @@ describe('history 12: a clock is wrong', () => {
 
   it('a voter that is years behind stops no write while another voter is lost', () => {
     const world = startedWithHolder(3, { timing: { ...timing, clockJumpMsMax: 9 * yearMs } });
+    runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
     isolate(world, 'r3');
     world.world('r2').setClock('n1', -3 * yearMs);
     world.run(regionDownAfterMs + 500);
-    expect(writeGlobally(world, 'r1', create)).toBe('applied');
+    expect(writeGlobally(world, 'r1', { ...create, with: { idempotencyKey: 'new' } })).toBe('applied');
+  });
+
+  it('a slow voter does not backdate an outcome behind an older one while another voter is lost', () => {
+    const world = startedWithHolder(3, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
+    writeGlobally(world, 'r1', set('older', 'v'));
+    isolate(world, 'r3');
+    world.world('r2').setClock('n1', -2 * retentionMs);
+    world.run(2 * retentionMs + 1_000);
+    const attempt = { ...create, with: { idempotencyKey: 'once' } };
+    expect(writeGlobally(world, 'r2', attempt)).toBe('applied');
+    world.heal();
+    world.run(retentionMs / 2);
+    expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
   });
 
   it('an outcome that a slow voter has backdated is kept for the retention', () => {
