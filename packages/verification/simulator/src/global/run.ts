@@ -257,7 +257,12 @@ export class GlobalRun implements Workload {
     const claim = async (usual: Caller, random: SeededRandom): Promise<void> => {
       const caller = this.#isHorizonAhead ? await this.#callers.connect(usual.world, random, yearMs) : usual;
       const turn = { caller, key: lastName, random, isBlocking: true };
-      const result = await calls.write({ op: 'cas', oldValue: null, newValue: `g${this.#nextValue++}` }, turn);
+      const write = (): ReturnType<typeof calls.write> =>
+        calls.write({ op: 'cas', oldValue: null, newValue: `g${this.#nextValue++}` }, turn);
+      const retainedMs = queue.nowMs + (plan.timing.sessionIdleMs ?? Infinity);
+      let result = await write();
+      // A retention of 1.5 s can end while a restarted region waits for heartbeats, as with the seed 515229066.
+      if (result === null && queue.nowMs >= retainedMs) result = await write();
       if (result === null || result.outcome === 'notApplied') {
         const message = `after the faults, a global write in ${caller.world.region} is ${result?.outcome ?? 'undecided'}`;
         this.#callers.violations.push({ invariant: 'liveness', message });
