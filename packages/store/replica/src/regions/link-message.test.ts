@@ -50,6 +50,7 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
         dot: { replica: replicaId(21), sequence: 4 },
         name: 'o',
         timeMs: 7,
+        postdatedMs: 2,
         fingerprint: null,
         result: { kind: 'notApplied' },
       },

@@ -40,8 +40,14 @@ const entry = { key: 'k', value: text('v'), createRevision: 2, modRevision: 3, c
 const ballot = { round: 2, id: replicaId(41), region: r2 };
 const horizon = { outcomesMs: 5, arrivalsMs: 6 };
 const note = { author: 'a', message: null };
-const outcome = { name: 'n', timeMs: 7, fingerprint: 'f', result: { kind: 'applied', stamp: stamp(1) } } as const;
-const call = { key: 'k', op: written({ type: 'register', value: text('v') }), note, outcome };
+const outcome = {
+  name: 'n',
+  timeMs: 7,
+  postdatedMs: 2,
+  fingerprint: 'f',
+  result: { kind: 'applied', stamp: stamp(1) },
+} as const;
+const call = { key: 'k', op: written({ type: 'register', value: text('v') }), note, region: r2, outcome };
 const requestId = { name: 'n', timeMs: 7, idempotency: { fingerprint: 'f', keepMs: 8, arrivedMs: 6 } };
 const globalMessages: GlobalMessage[] = [
   {
