@@ -1,6 +1,6 @@
 import type { Allocation } from '../../test/bench/experiments/allocation.ts';
 import type { Elections } from '../../test/bench/experiments/election.ts';
-import { globalFigures, globalReport, type GlobalData } from '../../test/bench/experiments/global-calls.ts';
+import { globalFigures, globalReport, type GlobalData } from '../../test/bench/experiments/global-report.ts';
 import { pagingFigures, pagingReport, type PagingData } from '../../test/bench/experiments/paging.ts';
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';

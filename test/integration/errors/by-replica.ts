@@ -212,6 +212,14 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
+  OUTCOME_UNKNOWN: [
+    {
+      what: 'a global write that is older than the outcomes that are kept',
+      // No horizon is needed for an ID from the start of time.
+      provoke: (node) => codeOf(node, set, { id: { client: newClientId(0) as never }, regions: 'global' }),
+      counted,
+    },
+  ],
   SEQUENCE_ANSWERED: [
     {
       what: 'a retry of a write whose response the client has acknowledged',

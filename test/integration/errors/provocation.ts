@@ -22,12 +22,19 @@ type WriteId = NonNullable<RequestMessage['id']>;
 export async function ask(
   node: ErrorNode,
   operation: Operation,
-  more: { id?: Partial<WriteId>; timeoutMs?: number } = {},
+  more: { id?: Partial<WriteId>; timeoutMs?: number; regions?: 'global' } = {},
 ) {
   const client = await node.client();
-  const { id, timeoutMs = null } = more;
+  const { id, timeoutMs = null, ...rest } = more;
   const fullId = { client: newClientId(), sequence: 1, answeredBelow: 1, retry: false, ...id } as WriteId;
-  client.send({ kind: 'request', requestId: 1, operation, timeoutMs, ...(isWrite(operation) ? { id: fullId } : {}) });
+  client.send({
+    kind: 'request',
+    requestId: 1,
+    operation,
+    timeoutMs,
+    ...rest,
+    ...(isWrite(operation) ? { id: fullId } : {}),
+  });
   await until('an answer', () => client.of('answer').length > 0);
   client.socket.terminate();
   return client.of('answer')[0]?.answer ?? null;
