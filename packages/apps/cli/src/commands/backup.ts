@@ -47,7 +47,6 @@ import {
 import {
   callOptions,
   collect,
-  onLongSession,
   onRun,
   runSession,
   settingsOf,
@@ -60,6 +59,7 @@ import {
 } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { groupOptions } from '../session/help.ts';
+import { requireHome, runInHomeRegion } from '../session/one-region.ts';
 import { resolveOutput, type ConnectionFlags } from '../session/settings.ts';
 
 export function backupCommand(context: CliContext): Command {
@@ -343,18 +343,17 @@ survives, you need no backup: an empty region that joins it receives all data. S
     'Select what to restore:': ['--mode', '--as', '--prefix', '--with-access'],
     'Override a safety check:': ['--yes', '--other-cluster', '--skip-schema', '--bypass'],
   });
-  return onLongSession<RestoreFlags>(
-    context,
-    command,
-    directWrite(async (session, flags, [file = '']) => {
-      const mode = modeOf(flags);
-      const input = await rereadableInput(file, session.terminal);
-      try {
-        return await restoreFrom(input, { session, context }, { ...flags, mode });
-      } finally {
-        await input.close();
-      }
-    }),
+  const run = directWrite<RestoreFlags>(async (session, flags, [file = '']) => {
+    const mode = modeOf(flags);
+    const input = await rereadableInput(file, session.terminal);
+    try {
+      return await restoreFrom(input, { session, context }, { ...flags, mode });
+    } finally {
+      await input.close();
+    }
+  });
+  return onRun<RestoreFlags>(context, command, (flags, args) =>
+    runInHomeRegion(context, flags, (session) => run(session, flags, args)),
   );
 }
 
@@ -372,6 +371,8 @@ async function restoreFrom(
     keys++;
     latestDeadlineMs = Math.max(latestDeadlineMs, expiresAtMs ?? (stored.type === 'map' ? Infinity : 0));
   });
+  // Reading a large backup takes long enough for the connection to move.
+  requireHome(session);
   if (flags.as === 'new') await requireNew(session);
   else if (flags.otherCluster !== true) requireSameCluster(session, input.name, head);
   if (!prefix.startsWith(head.prefix))

@@ -11,7 +11,7 @@ import { retrying } from '../login/provider-requests.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { onRun, parseCount, settingsOf, withConnection, type CliContext } from '../session/command.ts';
 import { ApiError, callApi, type Api } from '../session/http-api.ts';
-import type { ConnectionFlags } from '../session/settings.ts';
+import { allEndpointsOf, type ConnectionFlags } from '../session/settings.ts';
 
 interface LoginFlags extends ConnectionFlags {
   readonly issuer?: string;
@@ -48,7 +48,7 @@ Requests to the provider honor HTTPS_PROXY and NO_PROXY, except on loopback.`,
 
 async function login(context: CliContext, flags: LoginFlags): Promise<number> {
   const { terminal } = context;
-  const { endpoints, dev, output, credentials } = settingsOf(context, flags);
+  const { endpoints, regions, output, credentials } = settingsOf(context, flags);
   const directory = loginDirectory(terminal.env);
   if (directory === null) throw new CliError('there is nowhere to store the login: set HOME or XDG_CONFIG_HOME');
   const { tls, cluster: named } = credentials;
@@ -65,7 +65,7 @@ async function login(context: CliContext, flags: LoginFlags): Promise<number> {
       const isRefused = error instanceof ApiError && error.status === 401;
       throw isRefused ? new CliError(`${error.message}\nIts claims are: ${claimsText(tokens.token)}`) : error;
     });
-    const all = [...endpoints, ...(dev?.otherEndpoints ?? [])];
+    const all = allEndpointsOf({ endpoints, regions });
     for (const earlier of LoginFile.find(terminal.env, all, 'some')) await earlier.delete();
     await LoginFile.create(directory, { cluster, endpoints: all, issuer, ...tokens });
     return self;

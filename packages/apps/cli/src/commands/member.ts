@@ -14,6 +14,7 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../session/command.ts';
+import { onRegionSession } from '../session/one-region.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 type CallFlags = ConnectionFlags & DeadlineFlags;
@@ -84,7 +85,7 @@ function addCommand(context: CliContext): Command {
   const command = withAddresses(new Command('add'))
     .description('add a node to the region; start the new node with --join')
     .argument('<node>');
-  return onSession<AddressFlags>(context, command, (session, flags, [node = '']) => {
+  return onRegionSession<AddressFlags>(context, command, (session, flags, [node = '']) => {
     return change(session, flags, { add: [specOf(node, flags)], remove: [] });
   });
 }
@@ -95,7 +96,7 @@ function removeCommand(context: CliContext): Command {
     .description("move a node's partitions to other nodes, then remove it from the region")
     .argument('<node>')
     .option('--force', forceHelp);
-  return onSession<ChangeFlags>(context, command, (session, flags, [node = '']) => {
+  return onRegionSession<ChangeFlags>(context, command, (session, flags, [node = '']) => {
     return change(session, flags, { add: [], remove: [nameOf(node)] });
   });
 }
@@ -105,7 +106,7 @@ function replaceCommand(context: CliContext): Command {
     .description('replace a member with a new node in a single membership change')
     .argument('<old>')
     .argument('<new>');
-  return onSession<AddressFlags>(context, command, (session, flags, [old = '', node = '']) => {
+  return onRegionSession<AddressFlags>(context, command, (session, flags, [old = '', node = '']) => {
     if (old === node)
       throw new CliError(
         'the old and new names are the same. To recover a node that lost its data, start it with skerry server --rebuild',
@@ -119,7 +120,7 @@ function transferCommand(context: CliContext): Command {
     .description('transfer partition leadership to another node')
     .argument('[node]', 'new leader; if omitted, the node that receives the request gives up its leaderships')
     .option('--partition <number>', 'transfer only this partition, as numbered by skerry status', parseIndex);
-  return onSession<CallFlags & { partition?: number }>(context, command, async (session, flags, [node]) => {
+  return onRegionSession<CallFlags & { partition?: number }>(context, command, async (session, flags, [node]) => {
     await session.db.transferLeadership({
       partition: flags.partition ?? null,
       to: node === undefined ? null : nameOf(node),

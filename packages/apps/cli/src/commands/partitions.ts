@@ -12,6 +12,7 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../session/command.ts';
+import { onRegionSession } from '../session/one-region.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 const progressEveryMs = 2_000;
@@ -30,8 +31,9 @@ Examples:
 
 function listCommand(context: CliContext): Command {
   const command = withConnection(new Command('ls')).description('list the partitions with their leaders and replicas');
-  return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
+  return onSession<ConnectionFlags>(context, command, async ({ db, checkOrigin, terminal, output }) => {
     const { partitions } = await db.status({ signal: terminal.interrupted });
+    checkOrigin({ region: db.connection?.region });
     const rows = partitions.map(({ partition, leader, voters, learners }) => ({ partition, leader, voters, learners }));
     terminal.out(
       output === 'json'
@@ -55,7 +57,7 @@ function splitCommand(context: CliContext): Command {
       'target number of partitions: the current number times 2, 4, 8 and so on',
       parseIndex,
     );
-  return onSession<ConnectionFlags & DeadlineFlags & { to: number }>(context, command, async (session, flags) => {
+  return onRegionSession<ConnectionFlags & DeadlineFlags & { to: number }>(context, command, async (session, flags) => {
     const { db, terminal, output } = session;
     const startMs = performance.now();
     const timer = setInterval(() => {

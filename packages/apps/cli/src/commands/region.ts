@@ -31,6 +31,7 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../session/command.ts';
+import { onRegionSession } from '../session/one-region.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 const pollMs = 500;
@@ -91,6 +92,7 @@ prints one row for each region's view; -o json still has every pair.`,
     );
   return onSession<ConnectionFlags & { all?: boolean }>(context, command, async (session, { all }) => {
     const regions = await session.db.regions({ signal: session.terminal.interrupted });
+    session.checkOrigin({ region: session.db.connection?.region });
     const views = all === true ? await fetchAllViews(regions, adminConnectionOf(context, session)) : [viewOf(regions)];
     const { terminal, output } = session;
     const voters = await votersOf(session);
@@ -199,6 +201,7 @@ function evictCommand(context: CliContext): Command {
     const regions = await (flags.yes === true || flags.dryRun === true
       ? read()
       : regionsOnceSettled(session, region, read));
+    session.checkOrigin({ region: session.db.connection?.region });
     const target = regions.find((one) => one.region === region && one.state !== 'self');
     const [losses, lockPrefixes] =
       target === undefined
@@ -271,7 +274,7 @@ function syncCommand(context: CliContext): Command {
   const command = withWaitRegions(withDeadline(withConnection(new Command('sync')))).description(
     'wait until all regions that are not evicted have everything that this region has committed',
   );
-  return onSession<CallFlags>(context, command, async (session, flags) => {
+  return onRegionSession<CallFlags>(context, command, async (session, flags) => {
     const { db, checkOrigin, terminal, output } = session;
     const result = checkOrigin(await db.replicated({ regions: 'all', ...callOptions(flags, terminal) }));
     const names = result.replicatedTo.join(', ');
@@ -327,7 +330,7 @@ function declareFirstCommand(context: CliContext): Command {
   const command = withConnection(new Command('declare-first')).description(
     'declare that no other region has data that this new region lacks, so that it counts as synchronized',
   );
-  return onSession<ConnectionFlags>(context, command, async (session) => {
+  return onRegionSession<ConnectionFlags>(context, command, async (session) => {
     const regions = await session.db.regions({ signal: session.terminal.interrupted });
     if (regions.some(({ synchronized }) => synchronized === false))
       await requestOwnRegion(

@@ -52,14 +52,14 @@ export function nodeUnit(template: string, { service }: PlannedNode): string {
   return template.replaceAll(/(?<=\/etc\/|\/var\/lib\/|Directory=)skerry\b/g, service);
 }
 
-/**
- * The settings of the `skerry` command, for its `--config`. They name only the first region's nodes and no `home`, which
- * would keep a command in that region even if `--endpoint` names another.
- */
+/** The settings of the `skerry` command, for its `--config`. `caFile` is relative to the profile's directory. */
 export function operatorProfile(plan: ClusterPlan, caFile: string, token: string): Record<string, unknown> {
   return {
     cluster: plan.cluster,
-    endpoints: plan.regions[0]?.nodes.map(({ address }) => urlsOf(address).clientUrl),
+    regions: plan.regions.map(({ name, nodes }) => ({
+      region: name,
+      endpoints: nodes.map(({ address }) => urlsOf(address).clientUrl),
+    })),
     tlsCa: caFile,
     accessToken: token,
   };

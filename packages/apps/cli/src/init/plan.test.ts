@@ -97,11 +97,14 @@ test('only nodes that share a machine get services and directories of their own'
   ]);
 });
 
-test('the profile names the first region only by its endpoints, so that --endpoint selects another', () => {
-  expect(operatorProfile(plan(['a=h1,h2:8000', south]), '/shop/ca.pem', token)).toEqual({
+test('the profile lists every region with all its nodes', () => {
+  expect(operatorProfile(plan(['a=h1,h2:8000', south]), 'ca.pem', token)).toEqual({
     cluster: 'shop',
-    endpoints: ['wss://h1:7110', 'wss://h2:8000'],
-    tlsCa: '/shop/ca.pem',
+    regions: [
+      { region: 'a', endpoints: ['wss://h1:7110', 'wss://h2:8000'] },
+      { region: 'south', endpoints: ['wss://10.0.2.1:7110', 'wss://10.0.2.2:7110', 'wss://10.0.2.3:7110'] },
+    ],
+    tlsCa: 'ca.pem',
     accessToken: token,
   });
 });

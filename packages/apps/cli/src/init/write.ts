@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { CliError } from '@skerry/processes';
 import { readBinaryFile, settingsBytesMax } from '../base/text-file.ts';
 import { authorityFiles, filesOf } from '../certs/files.ts';
@@ -25,7 +25,7 @@ export async function writeCluster(plan: ClusterPlan, paths: ClusterPaths, days:
     const token = randomBytes(24).toString('hex');
     writeNodes(plan, paths, token);
     await writeCertificates(plan, paths, days);
-    writeFileSync(paths.profile, jsonFile(operatorProfile(plan, resolve(paths.caCertificate), token)), secretFile);
+    writeFileSync(paths.profile, jsonFile(operatorProfile(plan, basename(paths.caCertificate), token)), secretFile);
     writeFileSync(paths.hosts, hostList(plan));
     writeFileSync(paths.deployScript, template('deploy.sh'), script);
   } catch (error) {

@@ -13,7 +13,7 @@ import { keyFromArgument } from '../output/key-text.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import { localTimeNotices } from './local-times.ts';
 import { originWarnings } from './origin-warnings.ts';
-import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
+import { allEndpointsOf, homeRegionOf, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 
 export interface ConnectOptions extends Credentials {
   /**
@@ -94,7 +94,7 @@ function addConnectionOptions(command: Command): void {
     )
     .option(
       '--home <region>',
-      'home region, which serves consistent calls (environment: SKERRY_HOME; default: the region of the endpoints)',
+      'home region, which serves consistent calls (environment: SKERRY_HOME; default: the first region of the profile, or the region of the endpoints)',
     )
     .addOption(new Option('--failover', 'fail over to another region when the home region is unreachable').hideHelp())
     .option(
@@ -293,21 +293,15 @@ export async function runSession(
 }
 
 /** The endpoints to connect to, and the region to stay in. */
-export function routeOf({
-  endpoints,
-  dev,
-  home,
-  failover,
-}: Settings): Pick<Settings, 'endpoints' | 'home' | 'failover'> {
+export function routeOf(settings: Settings): Pick<Settings, 'endpoints' | 'home' | 'failover'> {
+  const { endpoints, failover } = settings;
   // An unreachable region cannot announce the other regions, so add their endpoints here. Set the home region
   // explicitly, so that it remains the first region even then.
-  const others = failover ? (dev?.otherEndpoints ?? []) : [];
-  const first = others.length === 0 ? null : (dev?.firstRegion ?? null);
-  return { endpoints: [...endpoints, ...others], home: home ?? first, failover };
+  return { endpoints: failover ? allEndpointsOf(settings) : endpoints, home: homeRegionOf(settings), failover };
 }
 
 /** Returns the `timeout` flag reduced by `passedMs`. Less than 10 ms is ignored. */
-function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
+export function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
   return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
 }
 

@@ -1,14 +1,17 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { writeDevState, type DevState } from '../cluster/dev-state.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { localNodeEndpoint } from '../cluster/local-node.ts';
+import { routeOf } from './command.ts';
 import { resolveOutput, resolveSettings, type ConnectionFlags } from './settings.ts';
 
 const flag = 'ws://flag:1';
 const environment = 'ws://env:1';
 const file = 'ws://file:1';
+const north = { region: 'north', endpoints: ['ws://n:1', 'ws://n:2'] };
+const south = { region: 'south', endpoints: ['ws://s:1'] };
 
 function withConfig<Result>(content: unknown, use: (path: string) => Result): Result {
   using folder = temporaryFolder();
@@ -129,6 +132,14 @@ describe('settings', () => {
     [{ output: 'yaml' }, 'output must be json or table'],
     [{ endpoints: ['ws://a:1'], failover: 'no' }, 'failover must be true or false'],
     [{ endpoints: ['ws://a:1'], home: 1 }, 'home must be the name of a region'],
+    [{ regions: [] }, 'regions must list at least one region'],
+    [{ regions: { north: [file] } }, 'regions must list at least one region'],
+    [{ regions: [north, null] }, 'regions[1] must have only'],
+    [{ regions: [{ ...north, endpoints: [] }] }, 'regions[0] must have only'],
+    [{ regions: [{ ...north, home: true }] }, 'regions[0] must have only'],
+    [{ regions: [north, north] }, 'regions lists north twice'],
+    [{ regions: [north, { region: 'south', endpoints: ['s:1'] }] }, 's:1 is not an endpoint'],
+    [{ regions: [north], endpoints: [file] }, 'endpoints and regions cannot be used together'],
     [[], 'must contain a JSON object'],
     [{ endpoints: ['http://a:1'] }, 'http://a:1 is not an endpoint'],
   ])('a config file of %j is refused', (content, message) => {
@@ -154,5 +165,41 @@ describe('settings', () => {
 
   test('a missing config file is an error', () => {
     expect(() => resolveSettings({ config: '/nonexistent/x.json' }, {})).toThrow('cannot read the config file');
+  });
+});
+
+describe('a profile with regions', () => {
+  const all = [...north.endpoints, ...south.endpoints];
+  const route = (flags: ConnectionFlags, env: Record<string, string> = {}): object =>
+    withConfig({ regions: [north, south] }, (config) => routeOf(resolveSettings({ config, ...flags }, env)));
+
+  test('has its first region as the home, and adds the other regions only for failover', () => {
+    expect(route({})).toMatchObject({ home: 'north', endpoints: all });
+    expect(route({ failover: false })).toMatchObject({ home: 'north', endpoints: north.endpoints });
+  });
+
+  test('selects a region by its name, and looks for an unlisted one through all others', () => {
+    expect(route({ home: 'south' })).toMatchObject({ home: 'south', endpoints: ['ws://s:1', ...north.endpoints] });
+    expect(route({ home: 'south', failover: false })).toMatchObject({ home: 'south', endpoints: south.endpoints });
+    expect(route({ home: 'east', failover: false })).toMatchObject({ home: 'east', endpoints: all });
+  });
+
+  test('loses its home and its addresses to explicit endpoints', () => {
+    expect(route({ endpoint: [flag] })).toMatchObject({ home: null, endpoints: [flag] });
+    expect(route({}, { SKERRY_ENDPOINTS: environment })).toMatchObject({ home: null, endpoints: [environment] });
+  });
+
+  test('finds its CA after a move and through a link, whereas a file with endpoints looks in the working directory', () => {
+    using folder = temporaryFolder();
+    const at = (path: string): string => join(folder.path, path);
+    const caOf = (path: string): unknown => resolveSettings({ config: at(path) }, {}).credentials.tls?.ca;
+    mkdirSync(at('old'));
+    writeFileSync(at('old/ca.pem'), '-----BEGIN beside');
+    writeFileSync(at('old/regions.json'), JSON.stringify({ regions: [north], tlsCa: 'ca.pem' }));
+    writeFileSync(at('old/endpoints.json'), JSON.stringify({ endpoints: [file], tlsCa: 'ca.pem' }));
+    renameSync(at('old'), at('new'));
+    symlinkSync(at('new/regions.json'), at('link.json'));
+    expect([caOf('new/regions.json'), caOf('link.json')]).toEqual(['-----BEGIN beside', '-----BEGIN beside']);
+    expect(() => caOf('new/endpoints.json')).toThrow('cannot read ca.pem');
   });
 });

@@ -1,18 +1,13 @@
 import { resolve } from 'node:path';
-import { isName, shownName, tlsPolicyOf, withoutCredentials } from '@skerry/base';
+import { isName, tlsPolicyOf, withoutCredentials } from '@skerry/base';
 import { CliError } from '@skerry/processes';
-import { readSettingsFile } from '../base/text-file.ts';
-import {
-  credentialFields,
-  readCredentials,
-  type Credentials,
-  type CredentialSettings,
-} from '../cluster/credentials.ts';
+import { readCredentials, type Credentials, type CredentialSettings } from '../cluster/credentials.ts';
 import { readDevState, readRunningDevState, requireRunningDevState, type DevState } from '../cluster/dev-state.ts';
 import { localNodeEndpoint } from '../cluster/local-node.ts';
 import { accessTokenIn } from '../cluster/secret-variables.ts';
 import { withLogin } from '../login/login-token.ts';
 import type { OutputFormat } from '../output/format.ts';
+import { parseOutput, readConfigFile, type ConfigFile, type RegionEndpoints } from './config-file.ts';
 
 /** The flags of every command that connects to a cluster, as commander parses them. */
 export interface ConnectionFlags extends CredentialSettings {
@@ -26,12 +21,12 @@ export interface ConnectionFlags extends CredentialSettings {
 
 export interface Settings {
   readonly endpoints: readonly string[];
-  /** The home region, which serves consistent calls. If null, the region of the endpoints. */
+  /** The home region that the user named. If null, the first of `regions`, or else the region of the endpoints. */
   readonly home: string | null;
   /** Whether calls fail over to another region while the home region is unreachable. */
   readonly failover: boolean;
-  /** Set if the endpoints come from a dev cluster: its first region, and the endpoints of its remaining regions. */
-  readonly dev: { readonly firstRegion: string; readonly otherEndpoints: readonly string[] } | null;
+  /** All regions of the profile or the dev cluster from which `endpoints` were selected. Empty if the user listed the endpoints. */
+  readonly regions: readonly RegionEndpoints[];
   readonly output: OutputFormat;
   readonly credentials: Credentials;
 }
@@ -49,8 +44,8 @@ interface SettingsContext {
 /**
  * Resolves the settings. A flag overrides the environment, which overrides the config file.
  *
- * If no endpoints are set, uses those of the running dev cluster's first region, and of the home region in case the
- * first is down. Next comes the node that the environment describes, as in its container. Throws if there is none either,
+ * If no endpoints are set, uses those of the home region in the profile's `regions`. Without those, it uses the running
+ * dev cluster's first region, and the home region in case the first is down. Next comes the node that the environment describes, as in its container. Throws if there is none either,
  * because another cluster may listen on the default port.
  */
 export function resolveSettings(
@@ -59,20 +54,19 @@ export function resolveSettings(
   { interrupted, warn = () => {} }: SettingsContext = {},
 ): Settings {
   const file = configOf(flags, env);
-  const named =
+  const home = homeOf(flags, env, file);
+  const listed =
     requireSome('--endpoint', flags.endpoint) ??
     splitList(env['SKERRY_ENDPOINTS']) ??
-    requireSome('endpoints', file.endpoints) ??
-    localNode(env);
+    requireSome('endpoints', file.endpoints);
+  const profile = listed === undefined ? file.regions : undefined;
+  const named = listed ?? (profile === undefined ? localNode(env) : homeEndpoints(profile, home));
   const dev = named === undefined ? devState(env) : devStateWith(named, env);
-  const home = homeOf(flags, env, file);
-  const regions = dev?.regions.filter(({ name }, index) => index === 0 || name === home) ?? [];
-  const endpoints = named ?? regions.flatMap(({ nodes }) => nodes.map(({ client }) => client));
-  const firstRegion = named === undefined ? dev?.regions[0]?.name : undefined;
-  const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
+  const regions = profile ?? (named === undefined ? regionsOf(dev) : []);
+  const endpoints = named ?? endpointsOf(regions.filter(({ region }, index) => index === 0 || region === home));
   const sources = [flags, credentialsIn(env), file, credentialsFor(dev)];
   const scheme = sources.some(({ tlsCa, tlsCert }) => tlsCa || tlsCert) ? 'wss' : 'ws';
-  for (const endpoint of endpoints) requireEndpoint(endpoint, scheme);
+  for (const endpoint of [...endpoints, ...endpointsOf(regions)]) requireEndpoint(endpoint, scheme);
   const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
   const cluster = clusterOf(flags, env, file);
   const given = readCredentials(sources);
@@ -83,12 +77,31 @@ export function resolveSettings(
   };
   return {
     endpoints,
-    dev: firstRegion === undefined ? null : { firstRegion, otherEndpoints },
+    regions,
     home,
     failover,
     output: outputOf(flags, env, file),
     credentials: withLogin(credentials, endpoints, { env, ...(interrupted && { interrupted }) }),
   };
+}
+
+/** The region in which a command starts. Null if only the endpoints tell. */
+export function homeRegionOf({ home, regions }: Pick<Settings, 'home' | 'regions'>): string | null {
+  return home ?? regions[0]?.region ?? null;
+}
+
+/** The endpoints of the settings, followed by those of all other regions. */
+export function allEndpointsOf({ endpoints, regions }: Pick<Settings, 'endpoints' | 'regions'>): string[] {
+  return [...endpoints, ...endpointsOf(regions).filter((endpoint) => !endpoints.includes(endpoint))];
+}
+
+/** A region that was added after the profile was written is found through the others. */
+function homeEndpoints(regions: readonly RegionEndpoints[], home: string | null): readonly string[] {
+  return regions.find(({ region }) => region === homeRegionOf({ home, regions }))?.endpoints ?? endpointsOf(regions);
+}
+
+function endpointsOf(regions: readonly RegionEndpoints[]): string[] {
+  return regions.flatMap(({ endpoints }) => endpoints);
 }
 
 /** Resolves only the output format, for commands that do not connect to a cluster. */
@@ -132,10 +145,6 @@ export function dataDirOf(flag: string | undefined, env: Environment): string {
   return flag ?? (env['SKERRY_DATA'] || defaultDataDir);
 }
 
-type ConfigFile = Partial<Omit<Settings, 'credentials' | 'dev'>> &
-  CredentialSettings &
-  Pick<ConnectionFlags, 'cluster'>;
-
 export function credentialsIn(env: Environment): CredentialSettings {
   return {
     tlsCa: env['SKERRY_TLS_CA'] ?? '',
@@ -149,57 +158,6 @@ export function credentialsIn(env: Environment): CredentialSettings {
 export function credentialsFor(dev: DevState | null): CredentialSettings {
   const { ca = '', cert = '', key = '' } = dev?.tls ?? {};
   return { tlsCa: ca, tlsCert: cert, tlsKey: key };
-}
-
-const fileFields: ReadonlySet<string> = new Set<keyof ConfigFile>([
-  'endpoints',
-  'cluster',
-  'home',
-  'failover',
-  'output',
-  ...credentialFields,
-]);
-
-function readConfigFile(path: string): ConfigFile {
-  const raw = parseJson(path);
-  for (const field of Object.keys(raw)) {
-    if (!fileFields.has(field))
-      throw new CliError(
-        `${path}: unknown field ${shownName(field)}; the valid fields are ${[...fileFields].join(', ')}`,
-      );
-  }
-  const { endpoints, home, failover, output } = raw;
-  if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((item) => typeof item === 'string'))) {
-    throw new CliError(`${path}: endpoints must be a list of addresses`);
-  }
-  if (home !== undefined && typeof home !== 'string') throw new CliError(`${path}: home must be the name of a region`);
-  if (failover !== undefined && typeof failover !== 'boolean')
-    throw new CliError(`${path}: failover must be true or false`);
-  const format = parseOutput(output, `${path}: output`);
-  const texts = [...credentialFields, 'cluster'].filter((field) => raw[field] !== undefined);
-  const wrong = texts.find((field) => typeof raw[field] !== 'string');
-  if (wrong !== undefined) throw new CliError(`${path}: ${wrong} must be a string`);
-  return {
-    ...Object.fromEntries(texts.map((field) => [field, raw[field] as string])),
-    ...(home === undefined ? {} : { home }),
-    ...(failover === undefined ? {} : { failover }),
-    ...(endpoints === undefined ? {} : { endpoints: endpoints as string[] }),
-    ...(format === undefined ? {} : { output: format }),
-  };
-}
-
-function parseJson(path: string): Record<string, unknown> {
-  try {
-    return readSettingsFile(path);
-  } catch (error) {
-    throw new CliError(`cannot read the config file ${path}: ${(error as Error).message}`);
-  }
-}
-
-function parseOutput(value: unknown, where: string): OutputFormat | undefined {
-  if (value === undefined || value === '') return undefined;
-  if (value === 'json' || value === 'table') return value;
-  throw new CliError(`${where} must be json or table, not ${JSON.stringify(value)}`);
 }
 
 function parseSwitch(value: string | undefined, where: string): boolean | undefined {
@@ -244,11 +202,11 @@ function devState(env: Environment): DevState {
 /** Returns the dev cluster if all of `endpoints` belong to it, in any region, so that its certificates are used. */
 function devStateWith(endpoints: readonly string[], env: Environment): DevState | null {
   const dev = readDevState(resolve(dataDirOf(undefined, env)));
-  return endpoints.every((endpoint) => clientsOf(dev).includes(endpoint)) ? dev : null;
+  return endpoints.every((endpoint) => endpointsOf(regionsOf(dev)).includes(endpoint)) ? dev : null;
 }
 
-function clientsOf(dev: DevState | null): string[] {
-  return dev?.regions.flatMap(({ nodes }) => nodes.map(({ client }) => client)) ?? [];
+function regionsOf(dev: DevState | null): RegionEndpoints[] {
+  return dev?.regions.map(({ name, nodes }) => ({ region: name, endpoints: nodes.map(({ client }) => client) })) ?? [];
 }
 
 /** `scheme` is suggested for an address that has none. */
