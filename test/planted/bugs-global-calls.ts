@@ -412,8 +412,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/batch.ts`,
-        find: 'Math.max(timeMs, this.#options.majorityMs)',
-        replace: 'Math.min(timeMs, this.#options.majorityMs)',
+        find: 'Math.max(timeMs, this.#options.decisionMs)',
+        replace: 'Math.min(timeMs, this.#options.decisionMs)',
       },
     ],
     caughtBy: test(`${global}/retrying.test.ts`, 'a client that is a year ahead finds its outcome after the retention'),
@@ -421,7 +421,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-outcome-ignores-majority-time',
     what: 'The outcome of a client whose clock is behind is dropped early.',
-    edits: [{ file: `${global}/batch.ts`, find: 'Math.max(timeMs, this.#options.majorityMs)', replace: 'timeMs' }],
+    edits: [{ file: `${global}/batch.ts`, find: 'Math.max(timeMs, this.#options.decisionMs)', replace: 'timeMs' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a client that is behind finds its outcome after the horizon has passed its ID',
@@ -704,9 +704,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-steady-clocks-drop-new-outcome',
     what: 'Clocks that were steady before an outcome was stored let the horizon pass it at once.',
-    edits: [
-      { file: `${global}/retention.ts`, find: 'known?.oldestMs === oldestMs &&', replace: 'known !== undefined &&' },
-    ],
+    edits: [{ file: `${global}/retention.ts`, find: 'known?.oldestMs === oldestMs &&', replace: 'known !== null &&' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'an outcome that a slow voter has backdated is kept for the retention',

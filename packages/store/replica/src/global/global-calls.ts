@@ -8,7 +8,6 @@ import type { Responder } from '../turn/responder.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { GlobalCall } from './call.ts';
 import { Proposer } from './proposer.ts';
-import { expireOutcomes } from './retention.ts';
 
 /** Commits and exchanges continue a call at once. Its timers and its other conditions are checked at this interval. */
 const checkEveryMs = 50;
@@ -99,9 +98,10 @@ export class GlobalCalls {
     for (const replica of this.#replicas) {
       const { id, isLeader, state } = replica;
       if (!isLeader || !(state.values.global.isUsed || this.#proposers.has(id))) continue;
-      this.#proposerOf(replica).step();
+      const proposer = this.#proposerOf(replica);
+      proposer.step();
       if (!isExpiryDue && (this.#expiring.get(id) ?? state.applied) === state.applied) continue;
-      if (expireOutcomes(replica, this.#voters.view)) this.#expiring.set(id, state.applied);
+      if (proposer.retention.expireOutcomes(this.#voters.view)) this.#expiring.set(id, state.applied);
       else this.#expiring.delete(id);
     }
   }

@@ -19,7 +19,7 @@ import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Batch } from './batch.ts';
 import { hearsMajority } from './majority.ts';
 import { RequestQueue } from './request-queue.ts';
-import { decisionTimeMs } from './retention.ts';
+import { decisionTimeMs, Retention } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 import { turnRetriesMax, Turns } from './turns.ts';
 
@@ -44,6 +44,7 @@ interface Stall {
  */
 export class Proposer {
   readonly queue: RequestQueue;
+  readonly retention: Retention;
   readonly #replica: Replica;
   readonly #voters: VotingRegions;
   readonly #global: GlobalState;
@@ -64,6 +65,7 @@ export class Proposer {
     this.#voters = voters;
     this.#global = replica.state.values.global;
     this.queue = new RequestQueue(replica);
+    this.retention = new Retention(replica);
     this.#turns = new Turns(replica.nodeContext);
   }
 
@@ -122,9 +124,9 @@ export class Proposer {
   }
 
   #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {
-    const majorityMs = this.queue.isEmpty ? null : decisionTimeMs(this.#replica, this.#voters.view);
-    if (majorityMs === null) return [];
-    const batch = new Batch(this.#replica, { era, ballot, first, majorityMs, turns: this.#turns });
+    const decisionMs = this.queue.isEmpty ? null : decisionTimeMs(this.#replica, this.#voters.view);
+    if (decisionMs === null) return [];
+    const batch = new Batch(this.#replica, { era, ballot, first, decisionMs, turns: this.#turns });
     for (const { request } of this.queue.open()) {
       batch.add(request);
       if (batch.isFull) break;

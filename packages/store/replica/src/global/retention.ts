@@ -25,44 +25,52 @@ export function decisionTimeMs(replica: Replica, view: VoterView): number | null
   return majorityMs === null ? null : Math.max(majorityMs, Math.min(elapsedMs, majorityTimeMaxMs(replica, view)));
 }
 
-/** For each replica: its oldest outcome, the offset of a majority's clocks from cluster time, and since when both have held. */
-const anchors: WeakMap<Replica, { readonly oldestMs: number; readonly offsetMs: number; readonly sinceMs: number }> =
-  new WeakMap();
+/** Removes old outcomes on a partition's leader. */
+export class Retention {
+  readonly #replica: Replica;
+  /** The oldest outcome, the offset of a majority's clocks from cluster time, and the cluster time since which both have held. */
+  #anchor: { readonly oldestMs: number; readonly offsetMs: number; readonly sinceMs: number } | null = null;
 
-/** How long this node has seen a majority's clocks advance in step with cluster time, while this outcome was the oldest. */
-function steadyMs(replica: Replica, oldestMs: number, majorityMs: number): number {
-  const clusterMs = replica.proposals.clusterMs();
-  const offsetMs = majorityMs - clusterMs;
-  const known = anchors.get(replica);
-  if (known?.oldestMs === oldestMs && Math.abs(known.offsetMs - offsetMs) < horizonStepMs(replica))
-    return clusterMs - known.sinceMs;
-  anchors.set(replica, { oldestMs, offsetMs, sinceMs: clusterMs });
-  return 0;
-}
+  constructor(replica: Replica) {
+    this.#replica = replica;
+  }
 
-/**
- * Proposes the next step that removes old outcomes (I26), if one is due. Call it on the leader, and not again until its command can
- * have been applied. Returns true if it has proposed one.
- */
-export function expireOutcomes(replica: Replica, view: VoterView): boolean {
-  const { state, proposals, nodeContext } = replica;
-  const { outcomes } = state.values.global;
-  const oldest = outcomes.oldest();
-  if (oldest === null) return false;
-  if (oldest.timeMs <= outcomes.horizon.outcomesMs) {
-    proposals.proposeOwn({ kind: 'dropOutcomes', limit: dropCountMax });
+  /**
+   * Proposes the next step that removes old outcomes (I26), if one is due. Do not call it again until its command can
+   * have been applied. Returns true if it has proposed one.
+   */
+  expireOutcomes(view: VoterView): boolean {
+    const replica = this.#replica;
+    const { state, proposals, nodeContext } = replica;
+    const { outcomes } = state.values.global;
+    const oldest = outcomes.oldest();
+    if (oldest === null) return false;
+    if (oldest.timeMs <= outcomes.horizon.outcomesMs) {
+      proposals.proposeOwn({ kind: 'dropOutcomes', limit: dropCountMax });
+      return true;
+    }
+    const { sessionIdleMs: keepMs } = nodeContext.options.timing;
+    const stepMs = horizonStepMs(replica);
+    const majorityMs = majorityTimeMs(replica, view);
+    if (majorityMs === null) return false;
+    // Cluster time keeps the horizon right if all clocks jump. Steady clocks overrule it, because they may have been behind before.
+    const nowMs =
+      this.#steadyMs(oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs(replica));
+    const arrivalsMs = Math.floor(nowMs - stepMs);
+    const outcomesMs = arrivalsMs - keepMs;
+    if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;
+    proposals.proposeOwn(messageCommand({ kind: 'horizon', horizon: { outcomesMs, arrivalsMs } }));
     return true;
   }
-  const { sessionIdleMs: keepMs } = nodeContext.options.timing;
-  const stepMs = horizonStepMs(replica);
-  const majorityMs = majorityTimeMs(replica, view);
-  if (majorityMs === null) return false;
-  // Cluster time keeps the horizon right if all clocks jump. Steady clocks overrule it, because they may have been behind before.
-  const nowMs =
-    steadyMs(replica, oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs(replica));
-  const arrivalsMs = Math.floor(nowMs - stepMs);
-  const outcomesMs = arrivalsMs - keepMs;
-  if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;
-  proposals.proposeOwn(messageCommand({ kind: 'horizon', horizon: { outcomesMs, arrivalsMs } }));
-  return true;
+
+  /** How long this leader has seen a majority's clocks advance in step with cluster time, while this outcome was the oldest. */
+  #steadyMs(oldestMs: number, majorityMs: number): number {
+    const clusterMs = this.#replica.proposals.clusterMs();
+    const offsetMs = majorityMs - clusterMs;
+    const known = this.#anchor;
+    if (known?.oldestMs === oldestMs && Math.abs(known.offsetMs - offsetMs) < horizonStepMs(this.#replica))
+      return clusterMs - known.sinceMs;
+    this.#anchor = { oldestMs, offsetMs, sinceMs: clusterMs };
+    return 0;
+  }
 }
