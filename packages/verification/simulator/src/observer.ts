@@ -14,7 +14,7 @@ import { homeOf, type Machine } from '@skerry/testing/internal';
 import type { Plan } from './plan.ts';
 import type { Sometimes } from './sometimes.ts';
 import { headerFacts, type HeaderFacts } from './state-header.ts';
-import { recordAsWritten } from './shared-fate/wrong-bytes.ts';
+import { divergingPrefix, recordAsWritten } from './shared-fate/wrong-bytes.ts';
 import type { Shared } from './shared.ts';
 import type { RunViolation } from './violation.ts';
 
@@ -331,14 +331,17 @@ export class Observer {
   }
 
   #feed(machine: Machine, { partition, index, value }: { partition: number; index: number; value: Uint8Array }): void {
-    const applied = this.#logs.applied({ partition, index, hash: crc32(value), node: machine.label });
+    const changes = this.#plan.options.includes('divergence') ? this.#withoutRepairs(value, index) : null;
+    if (changes?.length === 0) return;
+    const hash = changes === null ? crc32(value) : hashText(JSON.stringify(changes));
+    const applied = this.#logs.applied({ partition, index, hash, node: machine.label });
     if (applied === 'known') return;
     if (applied !== 'first') return this.#judge(applied);
     if (!this.#fed.has(partition)) this.#inheritClamps(partition);
     const limitMs = this.#clamps.limitAt(partition, index);
     const entry = (): Uint8Array =>
       assertPresent(this.#entryData.get(`${machine.name}/${partition}/${index}`), 'an entry was written', { index });
-    for (const stored of decodeChanges(value)) {
+    for (const stored of changes ?? decodeChanges(value)) {
       const { key, stamp, typed, value: bytes } = resolveChange(stored, entry);
       const version = stampToText(stamp);
       const { wallMs } = stamp;
@@ -359,6 +362,18 @@ export class Observer {
         beforeAt: this.#position(),
       });
     }
+  }
+
+  /**
+   * Anti-entropy can merge the right bytes into the replica in which `--divergence` has planted wrong ones. That replica then tells its
+   * watchers the same version again, while the entry changes nothing on the others.
+   */
+  #withoutRepairs(feed: Uint8Array, index: number): ReturnType<typeof decodeChanges> {
+    return decodeChanges(feed).filter(
+      ({ key, stamp }) =>
+        !key.startsWith(divergingPrefix) ||
+        !this.committed.some((one) => one.key === key && one.version === stampToText(stamp) && one.index < index),
+    );
   }
 
   #inheritClamps(partition: number): void {

@@ -168,7 +168,7 @@ export class SlowLinksRun implements Workload {
     const problemOf = (): string | null => unrestIn(this.#system, live) ?? leftoverIn(live);
     await this.#expect('I27', problemOf, settleMsMax / lines.workingShare);
     lines.endPattern();
-    const situation = { links: this.#links, live, dead: null, writtenMs: 0 };
+    const situation = { links: this.#links, live, dead: null };
     await this.#expect('I27', () => problemOf() ?? falseStatusIn(this.#system, situation), settleMsMax);
     await this.#inRegion(this.#reader, ({ db }) => this.#localWrites.checkValues(db));
   }

@@ -21,8 +21,8 @@ export interface Situation {
   readonly links: Links;
   readonly live: readonly World[];
   readonly dead: DeadRegion | null;
-  /** The time of the only writes that some region may lack. */
-  readonly writtenMs: number;
+  /** The time of the first entry in this partition's log that some region may lack. Without it, no region may lack one. */
+  readonly writtenMs?: (world: World, partition: number) => number;
 }
 
 /** A report crosses up to seven links, and each may hold it for one beat. */
@@ -103,28 +103,31 @@ function falseState({ from, to, status }: Pair, { links, live, dead }: Situation
 
 function falseProgress({ machine, from, to, status }: Pair, { dead, writtenMs }: Situation): string | null {
   if (status.state === 'evicted') return null;
-  const ageMs = from.queue.nowMs - writtenMs;
+  const ageMsOf = (world: World, partition: number): number =>
+    Math.round(from.queue.nowMs - (writtenMs?.(world, partition) ?? 0));
   // Wall clocks and responses are rounded to milliseconds.
-  const isTrueAge = (ms: number | null | undefined, count: number): boolean =>
+  const isTrueAge = (ms: number | null | undefined, count: number, ageMs: number): boolean =>
     count === 0 ? ms === 0 : typeof ms === 'number' && ms >= ageMs - reportDelayMsMax && ms <= ageMs + 2;
   let writes = 0;
+  let oldestMs = 0;
   for (const { id, state: own } of partitionsOf(from)) {
     const other = assertPresent((to === dead?.world ? dead.replicas : partitionsOf(to))[id], 'a partition').state;
     const unacknowledged = own.regions.applied(own.header.origin) - other.regions.applied(own.header.origin);
     const [head, applied] = [other.regions.applied(other.header.origin), own.regions.applied(other.header.origin)];
     writes += unacknowledged;
+    if (unacknowledged > 0) oldestMs = Math.max(oldestMs, ageMsOf(from, id));
     // A node lists the partitions that it hosts, but counts the unconfirmed writes of all.
     if (!holds(machine, id)) continue;
     const reported = status.partitions.find(({ partition }) => partition === id);
     if (reported?.head !== head || reported.applied !== applied || reported.unacknowledged !== unacknowledged)
       return `partition ${id} has ${JSON.stringify({ head, applied, unacknowledged })}`;
-    if (!isTrueAge(reported.lagMs, head - applied))
-      return `partition ${id} lacks ${head - applied} entries of ${Math.round(ageMs)} ms ago`;
+    if (!isTrueAge(reported.lagMs, head - applied, ageMsOf(to, id)))
+      return `partition ${id} lacks ${head - applied} entries of ${ageMsOf(to, id)} ms ago`;
   }
   // Balancing transfers leaders without any fault. A node that lacks one for that moment must report the count as unknown.
   if (status.unconfirmed?.writes === null && lacksLeader(machine)) return null;
-  const isTrue = status.unconfirmed?.writes === writes && isTrueAge(status.unconfirmed.oldestMs, writes);
-  return isTrue ? null : `it lacks ${writes} writes of ${Math.round(ageMs)} ms ago`;
+  const isTrue = status.unconfirmed?.writes === writes && isTrueAge(status.unconfirmed.oldestMs, writes, oldestMs);
+  return isTrue ? null : `it lacks ${writes} writes of ${oldestMs} ms ago`;
 }
 
 function lacksLeader(machine: Machine): boolean {

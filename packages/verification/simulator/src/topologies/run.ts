@@ -8,6 +8,7 @@ import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';
 import type { World } from '../world.ts';
+import { watchFirstWrites } from './first-writes.ts';
 import { falseStatusIn, leftoverIn, partitionsOf, unrestIn, unretiredLogIn, type Situation } from './judge.ts';
 import { LocalWrites } from './local-writes.ts';
 import { Operator, Stalled } from './operator.ts';
@@ -113,7 +114,7 @@ export class TopologiesRun implements Workload {
   async #checkRecovery(): Promise<void> {
     const live = this.#topology.present;
     await this.#operator.awaitVoters();
-    await this.#settle({ links: this.#links, live, dead: null, writtenMs: 0 });
+    await this.#settle({ links: this.#links, live, dead: null });
     await this.#inRegions([randomPick(this.#random, live)], ({ db }) => this.#localWrites.checkValues(db));
   }
 
@@ -131,14 +132,15 @@ export class TopologiesRun implements Workload {
     const live = this.#topology.present;
     links.logs.stalls = true;
     links.starved.add(starved.region);
+    const writtenMs = watchFirstWrites(this.#system, live, () => !links.logs.stalls);
     await sleep(this.#system, outageMs.min / 2);
-    const writtenMs = queue.nowMs;
+    const startMs = queue.nowMs;
     await this.#inRegions(live, async ({ db }, region) => {
       const call = { failover: false, catchUpMs: 0 };
       await db.set(`local/last/${region}`, 'v', call);
       await db.delete(`local/last/${region}`, call);
     });
-    await sleep(this.#system, Math.max(0, writtenMs + outageMs.min - queue.nowMs));
+    await sleep(this.#system, Math.max(0, startMs + outageMs.min - queue.nowMs));
     await this.#expect(
       () => falseStatusIn(this.#system, { links, live, dead, writtenMs }),
       outageMs.max - outageMs.min + (this.#system.plan.slowLinks === undefined ? 0 : slowPathMsMax),
