@@ -5,6 +5,7 @@ import { scenarioNames, scenarios, type ScenarioName } from './fleet/scenarios.t
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';
 import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts';
+import { costParts, type CostPart } from './two-regions/costs-report.ts';
 
 export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [--workload set,get,…] [options]
 
@@ -57,8 +58,12 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         write --rate (1000) short sessions a second for --seconds (300), and check that stored bytes and
                         memory level off
   --experiment expiry-burst
-                        let --keys (100000) expire together, and check elections, a probe, reads and events for
+                        let --keys (100000) random keys expire together, and check elections, a probe, reads and events for
                         --seconds (120); accepts --profile
+  --experiment session-costs
+                        compare the cost of sessions with the previous release or --against, in --rounds (5) of
+                        --seconds (3); takes about ten minutes; --part selects among
+                        ${costParts.join(', ')}
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
   --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks, which
                         accepts only runs of committed code
@@ -110,6 +115,7 @@ const experiments = [
   'expiry-writes',
   'expiry-steady',
   'expiry-burst',
+  'session-costs',
   'scaling',
 ] as const;
 
@@ -128,6 +134,7 @@ const defaultTimes = {
   'expiry-writes': { ...usual, rounds: 21, seconds: 1, warmUpSeconds: 0.15, primeSeconds: 9 },
   'expiry-steady': { ...usual, seconds: 300 },
   'expiry-burst': { ...usual, seconds: 120 },
+  'session-costs': { ...usual, rounds: 5, seconds: 3, primeSeconds: 8 },
 };
 const defaultWorkloads: Readonly<Record<string, string>> = {
   allocation: 'set',
@@ -163,6 +170,7 @@ export interface Flags {
   readonly seconds: number;
   readonly warmUpSeconds: number;
   readonly parts: readonly QuickPart[];
+  readonly costParts: readonly CostPart[];
   readonly rate: number | null;
   readonly connections: number;
   readonly data: string | null;
@@ -282,8 +290,8 @@ export function readFlags(args: readonly string[]): Flags {
       oneOf('--distribution', name, ['uniform', 'zipf'] as const),
     ),
     nodes: countOf('--nodes', values.nodes),
-    parts:
-      values.part === undefined ? quickParts : listOf(values.part).map((name) => oneOf('--part', name, quickParts)),
+    parts: experiment === 'session-costs' ? [] : partsOf(values.part, quickParts),
+    costParts: experiment === 'session-costs' ? partsOf(values.part, costParts) : [],
     rate: values.rate === undefined ? null : countOf('--rate', values.rate),
     connections: countOf('--connections', values.connections),
     data: values.data ?? null,
@@ -333,10 +341,15 @@ function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['ex
 /** null: all. */
 function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['experiment']): string[] | null {
   if (experiment === 'fleet' || experiment === 'paging') return null;
-  if (experiment === 'regions' || experiment === 'expiry-writes' || (against !== undefined && !quick && !full))
+  if (experiment === 'regions' || experiment === 'expiry-writes' || experiment === 'session-costs')
     return ['skerry', 'baseline'];
+  if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
   if (experiment === 'ramp') return ['skerry', 'etcd'];
   return experiment === null ? null : ['skerry'];
+}
+
+function partsOf<T extends string>(text: string | undefined, all: readonly T[]): readonly T[] {
+  return text === undefined ? all : listOf(text).map((name) => oneOf('--part', name, all));
 }
 
 function listOf(text: string): string[] {

@@ -24,11 +24,13 @@ import {
   type ModeContext,
 } from './modes.ts';
 import { isCompared } from './quick/comparing.ts';
+import { measureSessionCosts } from './two-regions/costs.ts';
 
 const expiryExperiments = {
   'expiry-writes': measureExpiryWrites,
   'expiry-steady': measureSteadyExpiry,
   'expiry-burst': measureExpiryBurst,
+  'session-costs': measureSessionCosts,
 };
 
 const pagingSystems = ['skerry-etcd', 'baseline-etcd', 'etcd'];

@@ -1,3 +1,4 @@
+import type { RegionOptions } from '../../support/harness/region.ts';
 import type { Target } from '../sessions/session.ts';
 
 /** The durability that a system guarantees before it responds. Only systems with the same durability are compared. */
@@ -19,6 +20,8 @@ export interface SystemUnderTest {
   readonly runsOnNode?: boolean;
   /** Only for Skerry: the program that runs a node with these arguments for Node. */
   readonly binOf?: (nodeArgs: readonly string[]) => string;
+  /** Only for Skerry: the bundle, and the variables of its systemd unit. */
+  readonly launch?: Pick<RegionOptions, 'bin' | 'env'>;
   readonly start: (options: StartOptions) => Promise<RunningCluster>;
 }
 

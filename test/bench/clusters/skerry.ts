@@ -13,13 +13,15 @@ export interface SkerryOptions {
   readonly goGenerator?: string;
   /** The built checkout whose client library is used. Default: that of the nodes. */
   readonly clientDirectory?: string;
+  /** The variables of the nodes. Default: those of the checkout's systemd unit. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** The nodes and the client of the built checkout in `directory`. */
 export function skerrySystem(
   id: string,
   directory: string,
-  { partitions, settings: more = {}, goGenerator, clientDirectory = directory }: SkerryOptions,
+  { partitions, settings: more = {}, goGenerator, clientDirectory = directory, env }: SkerryOptions,
 ): SystemUnderTest {
   const bundle = join(directory, 'dist', 'skerry', 'skerry.cjs');
   const library = packagePath(clientDirectory, 'client', 'dist/index.js');
@@ -30,6 +32,7 @@ export function skerrySystem(
   // Profiles name source files only when the nodes run unbundled.
   const binOf = (nodeArgs: readonly string[]): string =>
     nodeArgs.length > 0 ? packagePath(directory, 'cli', 'bin/skerry.mjs') : bundle;
+  const launch = { bin: bundle, env: () => env ?? unitVariables(directory) };
   return {
     id,
     label: 'Skerry',
@@ -38,11 +41,20 @@ export function skerrySystem(
     settings: partitions === null ? 'defaults' : `${partitions} partitions`,
     runsOnNode: true,
     binOf,
+    launch,
     ...(goGenerator === undefined ? {} : { goGenerator, settings: 'etcd port; Go client, connected to the leader' }),
     start: async ({ nodes, folder, nodeArgs }) => {
       const settings = { ...more, unsafeFaultInjection: false, ...(partitions === null ? {} : { partitions }) };
       const frontEnds = goGenerator === undefined ? [] : (['etcd'] as const);
-      const region = await Region.start({ nodes, folder, nodeArgs, bin: binOf(nodeArgs), settings, frontEnds });
+      const region = await Region.start({
+        ...launch,
+        nodes,
+        folder,
+        nodeArgs,
+        bin: binOf(nodeArgs),
+        settings,
+        frontEnds,
+      });
       // Deadlines need the newest cluster version.
       if (directory === repositoryRoot) await region.finalized();
       return {
@@ -61,6 +73,13 @@ export function skerrySystem(
       };
     },
   };
+}
+
+function unitVariables(directory: string): Record<string, string> {
+  const path = join(directory, 'infra', 'systemd', 'skerry.service');
+  const lines = (existsSync(path) ? readFileSync(path, 'utf8') : '').matchAll(/^Environment=(.*)$/gm);
+  const assignments = [...lines].flatMap(([, line = '']) => line.split(' '));
+  return Object.fromEntries(assignments.map((assignment) => assignment.split('=') as [string, string]));
 }
 
 /** The state of the first partition. */

@@ -1,10 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { connect, type Client } from '@skerry/client';
 import { inParallel } from '../../scenarios/lib/in-parallel.ts';
 import { pause } from '../../support/harness/until.ts';
 import { skerrySystem } from '../clusters/skerry.ts';
 import { judged, type Figure } from '../figures.ts';
 import type { Flags } from '../flags.ts';
-import { keyOf } from '../lib/keys.ts';
 import { MeasuredSystem, type Measurement } from '../lib/measured-system.ts';
 import { repositoryRoot } from '../lib/programs.ts';
 import type { ModeContext } from '../modes.ts';
@@ -19,26 +19,27 @@ const controlMs = 3_000;
 const leadMs = 1_000;
 
 interface Burst {
-  readonly keys: number;
+  readonly keys: readonly string[];
   readonly valueBytes: number;
   readonly expiresAtMs: number;
 }
 
 export async function measureExpiryBurst(flags: Flags, { folder, say }: ModeContext): Promise<ExpiryData> {
   const { nodes, seconds, profile: profileFolder } = flags;
-  const [keys, valueBytes] = [flags.keys[0] as number, flags.valueBytes[0] as number];
+  const [count, valueBytes] = [flags.keys[0] as number, flags.valueBytes[0] as number];
   const settings = { timing: { tombstoneKeepMs: retentionMs } };
   const system = skerrySystem('skerry', repositoryRoot, { partitions: null, settings });
   const measured = await MeasuredSystem.start(system, { nodes, folder, profileFolder });
   const db = await connect({ endpoints: measured.cluster.target.endpoints });
   try {
-    const fillMs = await estimateFillMs(db, { keys, valueBytes });
+    const fillMs = await estimateFillMs(db, count, valueBytes);
+    const keys = randomKeys(prefix, count);
     const burst = { keys, valueBytes, expiresAtMs: Date.now() + fillMs + controlMs + 8_000 };
-    say(`Writing ${keys} keys that expire in ${Math.round((burst.expiresAtMs - Date.now()) / 1_000)} s…`);
-    await fill(db, prefix, burst);
+    say(`Writing ${count} keys that expire in ${Math.round((burst.expiresAtMs - Date.now()) / 1_000)} s…`);
+    await fill(db, keys, burst);
     return {
       method:
-        `In a region of ${nodes} nodes, ${keys.toLocaleString('en')} keys of ${valueBytes} bytes have the same deadline. The measurement lasts for ${seconds} s after it, and includes their deletion after a retention of ${retentionMs / 1_000} s. ` +
+        `In a region of ${nodes} nodes, ${count.toLocaleString('en')} random keys of ${valueBytes} bytes have the same deadline. The measurement lasts for ${seconds} s after it, and includes their deletion after a retention of ${retentionMs / 1_000} s. ` +
         'A probe makes one consistent write after another. A second process watches the keys, and repeatedly gets and lists them, both locally and consistently.',
       figures: await observe(measured, db, { ...burst, endMs: burst.expiresAtMs + seconds * 1_000 }),
     };
@@ -48,21 +49,28 @@ export async function measureExpiryBurst(flags: Flags, { folder, say }: ModeCont
   }
 }
 
+function randomKeys(under: string, length: number): string[] {
+  return Array.from({ length }, () => under + randomUUID());
+}
+
 /** The deadline must follow the last write, so a tenth as many lasting keys warm the nodes up, and another tenth times them. */
-async function estimateFillMs(db: Client, { keys, valueBytes }: Omit<Burst, 'expiresAtMs'>): Promise<number> {
-  const tenth = { keys: Math.ceil(keys / 10), valueBytes, expiresAtMs: Date.now() + 86_400_000 };
-  await fill(db, 'cold/', tenth);
+async function estimateFillMs(db: Client, count: number, valueBytes: number): Promise<number> {
+  const [tenth, lasting] = [Math.ceil(count / 10), { valueBytes, expiresAtMs: Date.now() + 86_400_000 }];
+  await fill(db, randomKeys('cold/', tenth), lasting);
   const startMs = Date.now();
-  await fill(db, 'warm/', tenth);
+  await fill(db, randomKeys('warm/', tenth), lasting);
   return 12 * (Date.now() - startMs);
 }
 
-async function fill(db: Client, under: string, { keys, valueBytes, expiresAtMs }: Burst): Promise<void> {
+export async function fill(
+  db: Client,
+  keys: readonly string[],
+  { valueBytes, expiresAtMs }: Omit<Burst, 'keys'>,
+): Promise<void> {
   const value = 'v'.repeat(valueBytes);
-  await inParallel({ count: Math.ceil(keys / keysPerTransaction), open: 8 }, async (batch) => {
-    const first = batch * keysPerTransaction;
-    const length = Math.min(keysPerTransaction, keys - first);
-    await db.txn({ then: Array.from({ length }, (_, at) => ({ set: under + keyOf(first + at), value, expiresAtMs })) });
+  await inParallel({ count: Math.ceil(keys.length / keysPerTransaction), open: 8 }, async (batch) => {
+    const batchKeys = keys.slice(batch * keysPerTransaction, (batch + 1) * keysPerTransaction);
+    await db.txn({ then: batchKeys.map((key) => ({ set: key, value, expiresAtMs })) });
   });
 }
 
@@ -120,7 +128,7 @@ async function eventFigures(db: Client, { keys, expiresAtMs, endMs }: Observed):
     if (!signal.aborted) throw error;
   }
   return [
-    judged('events-missing', atMost(0, 'count', 'Keys without an expiry event'), { value: keys - expired.size }),
+    judged('events-missing', atMost(0, 'count', 'Keys without an expiry event'), { value: keys.length - expired.size }),
     judged('events-extra', atMost(0, 'count', 'Other events'), { value: delaysMs.length - expired.size }),
     judged('event-first', atMost(null, 'ms', 'Delay of the first event'), { value: delaysMs[0] ?? null }),
     judged('event-last', atMost(null, 'ms', 'Delay of the last event'), { value: delaysMs.at(-1) ?? null }),
@@ -129,8 +137,9 @@ async function eventFigures(db: Client, { keys, expiresAtMs, endMs }: Observed):
 
 /** A read is as late as its start, if it still returns a value. The gets read the key that the sweep reaches last. */
 async function readFigures(db: Client, { keys, expiresAtMs, endMs }: Observed): Promise<Figure<string>[]> {
+  const last = keys.reduce((greatest, key) => (key > greatest ? key : greatest));
   const reads = [true, false].flatMap((consistent) => [
-    async () => (await db.get(prefix + keyOf(keys - 1), { consistent })).value !== null,
+    async () => (await db.get(last, { consistent })).value !== null,
     async () => (await db.list(prefix, { consistent, limit: 10 })).entries.length > 0,
   ]);
   let [lateMs, slowestMs, early] = [0, 0, 0];

@@ -5,6 +5,7 @@ const titles = {
   'expiry-writes': 'The cost of deadlines for writes',
   'expiry-steady': 'A steady stream of short sessions',
   'expiry-burst': 'Many keys that expire together',
+  'session-costs': 'The cost of sessions, relative to a baseline',
 } as const;
 
 export type ExpiryExperiment = keyof typeof titles;

@@ -48,6 +48,23 @@ export async function interleaved(
   return [...found].map(([{ system }, measurements]) => seriesOf(system.id, measurements));
 }
 
+/** Like {@link interleaved}, for any figure. `measure` gets the index of a system. Resolves to the values of each system, by its ID. */
+export async function alternating(
+  systems: readonly { readonly id: string }[],
+  measure: (index: number) => Promise<number>,
+  { rounds, say }: RoundOptions,
+): Promise<Record<string, number[]>> {
+  const found: Record<string, number[]> = {};
+  for (let round = 1; round <= rounds; round++) {
+    for (const [index, { id }] of round % 2 === 1 ? systems.entries() : [...systems.entries()].toReversed()) {
+      const value = await measure(index);
+      say(`round ${round}: ${id.padEnd(14)} ${Number(value.toPrecision(4))}`);
+      (found[id] ??= []).push(value);
+    }
+  }
+  return found;
+}
+
 function seriesOf(system: string, rounds: readonly Measurement[]): Series {
   return {
     system,
