@@ -7,9 +7,12 @@ const us = await connect({ endpoints: ['ws://127.0.0.1:7210'], timeoutMs: 30_000
 const visits = async (db) => Number((await db.counter('tour/visits').get({ consistent: false })).value);
 await eu.deletePrefix('tour/', { regions: 'all' });
 
+// Each call chooses its strength: one node, one region, or all regions.
+await eu.set('tour/mode', 'draft', { consistent: false });
 await eu.set('tour/mode', 'fast');
-const swap = () => eu.swap('tour/mode', 'slow', 'fast'); // only if it is still 'fast'
-console.log('two swaps:', (await swap()).outcome, (await swap()).outcome);
+await eu.replicated({ regions: 'all' }); // an ordinary write in transit could overwrite a global one
+const swap = async (db) => (await db.swap('tour/mode', 'slow', 'fast', { regions: 'global' })).outcome;
+console.log('two regions swap:', ...(await Promise.all([swap(eu), swap(us)])).sort());
 
 // region-1 loses its links and its quorum.
 await chaos('cut region-1 region-2', 'cut region-1 region-3', 'kill region-1-2 region-1-3');
