@@ -412,8 +412,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/batch.ts`,
-        find: 'Math.max(timeMs, this.#options.decisionMs)',
-        replace: 'Math.min(timeMs, this.#options.decisionMs)',
+        find: 'Math.max(timeMs, this.#options.time.maxMs)',
+        replace: 'Math.min(timeMs, this.#options.time.maxMs)',
       },
     ],
     caughtBy: test(`${global}/retrying.test.ts`, 'a client that is a year ahead finds its outcome after the retention'),
@@ -421,7 +421,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-outcome-ignores-majority-time',
     what: 'The outcome of a client whose clock is behind is dropped early.',
-    edits: [{ file: `${global}/batch.ts`, find: 'Math.max(timeMs, this.#options.decisionMs)', replace: 'timeMs' }],
+    edits: [{ file: `${global}/batch.ts`, find: 'Math.max(timeMs, this.#options.time.maxMs)', replace: 'timeMs' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a client that is behind finds its outcome after the horizon has passed its ID',
@@ -433,8 +433,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/retention.ts`,
-        find: 'Math.min(majorityMs, elapsedToMs(replica))',
-        replace: 'Math.max(majorityMs, elapsedToMs(replica))',
+        find: 'Math.min(majorityMs, elapsedToMs)',
+        replace: 'Math.max(majorityMs, elapsedToMs)',
       },
     ],
     caughtBy: test(
@@ -707,7 +707,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [{ file: `${global}/retention.ts`, find: 'known?.oldestMs === oldestMs &&', replace: 'known !== null &&' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
-      'an outcome that a slow voter has backdated is kept for the retention',
+      'the outcome of a write through a slow voter is kept for the retention while another voter is lost',
     ),
   },
   {
@@ -722,7 +722,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-outcome-dated-by-slowest-clock',
     what: 'With a bare majority, one slow voter backdates new outcomes.',
-    edits: [{ file: `${global}/retention.ts`, find: 'Math.min(elapsedMs, ', replace: 'Math.min(0 * elapsedMs, ' }],
+    edits: [{ file: `${global}/batch.ts`, find: 'this.#options.time.maxMs', replace: 'this.#options.time.minMs' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a slow voter does not backdate an outcome behind an older one while another voter is lost',

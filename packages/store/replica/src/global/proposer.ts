@@ -17,9 +17,9 @@ import {
 import { countsAsVoter } from '../voters/agreement.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Batch } from './batch.ts';
-import { hearsMajority } from './majority.ts';
+import { hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
 import { RequestQueue } from './request-queue.ts';
-import { decisionTimeMs, Retention } from './retention.ts';
+import { Retention } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 import { turnRetriesMax, Turns } from './turns.ts';
 
@@ -124,9 +124,11 @@ export class Proposer {
   }
 
   #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {
-    const decisionMs = this.queue.isEmpty ? null : decisionTimeMs(this.#replica, this.#voters.view);
-    if (decisionMs === null) return [];
-    const batch = new Batch(this.#replica, { era, ballot, first, decisionMs, turns: this.#turns });
+    const { view } = this.#voters;
+    const minMs = this.queue.isEmpty ? null : majorityTimeMs(this.#replica, view);
+    if (minMs === null) return [];
+    const time = { minMs, maxMs: majorityTimeMaxMs(this.#replica, view) };
+    const batch = new Batch(this.#replica, { era, ballot, first, time, turns: this.#turns });
     for (const { request } of this.queue.open()) {
       batch.add(request);
       if (batch.isFull) break;

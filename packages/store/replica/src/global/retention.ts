@@ -1,7 +1,7 @@
 import type { Replica } from '../replica.ts';
 import { messageCommand } from '../state/commands/global.ts';
 import type { VoterView } from '../voters/voter-view.ts';
-import { majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
+import { majorityTimeMs } from './majority.ts';
 
 /** The horizon rises this many times in one retention, and lags by one such step. By default, that is an hour. */
 const stepsPerRetention = 24;
@@ -10,19 +10,6 @@ const dropCountMax = 512;
 
 export function horizonStepMs({ nodeContext }: Replica): number {
   return Math.ceil(nodeContext.options.timing.sessionIdleMs / stepsPerRetention);
-}
-
-/** The time at which the oldest outcome was decided, plus the cluster time since. It follows no jump of a clock. Zero without outcomes. */
-function elapsedToMs({ state, proposals }: Replica): number {
-  const oldest = state.values.global.outcomes.oldest();
-  return oldest === null ? 0 : oldest.timeMs + proposals.clusterMs() - oldest.datedMs;
-}
-
-/** The time that new outcomes must not precede, or null without a majority. A bare majority has only the time of its slowest clock. */
-export function decisionTimeMs(replica: Replica, view: VoterView): number | null {
-  const majorityMs = majorityTimeMs(replica, view);
-  const elapsedMs = Math.floor(elapsedToMs(replica));
-  return majorityMs === null ? null : Math.max(majorityMs, Math.min(elapsedMs, majorityTimeMaxMs(replica, view)));
 }
 
 /** Removes old outcomes on a partition's leader. */
@@ -54,8 +41,9 @@ export class Retention {
     const majorityMs = majorityTimeMs(replica, view);
     if (majorityMs === null) return false;
     // Cluster time keeps the horizon right if all clocks jump. Steady clocks overrule it, because they may have been behind before.
-    const nowMs =
-      this.#steadyMs(oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs(replica));
+    // The time at which the oldest outcome was decided, plus the cluster time since. It follows no jump of a clock.
+    const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.datedMs;
+    const nowMs = this.#steadyMs(oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs);
     const arrivalsMs = Math.floor(nowMs - stepMs);
     const outcomesMs = arrivalsMs - keepMs;
     if (outcomesMs < oldest.timeMs || outcomesMs < outcomes.horizon.outcomesMs + stepMs) return false;

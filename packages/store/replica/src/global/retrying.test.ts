@@ -14,6 +14,7 @@ import {
   runToStep,
   startedWithHolder,
   wallMsOf,
+  writeAsHolder,
   writeGlobally,
   writeSteps,
 } from '../testing/global.ts';
@@ -328,7 +329,34 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
   });
 
-  it('an outcome that a slow voter has backdated is kept for the retention', () => {
+  it('a slow voter does not backdate an outcome after the holder was down for most of the retention', () => {
+    const hourMs = 2_000;
+    const world = startedWithHolder(3, { timing: { sessionIdleMs: 24 * hourMs } });
+    const writeFor = (region: string, hours: number): void => {
+      for (let hour = 0; hour < hours; hour++) {
+        writeGlobally(world, region, set('other', 'v'));
+        world.run(hourMs);
+      }
+    };
+    world.world('r2').setClock('n1', -20 * hourMs);
+    writeFor('r1', 4);
+    world.stopRegion('r1');
+    writeFor('r3', 14);
+    world.world('r1').start('n1');
+    world.run(1_500);
+    isolate(world, 'r3');
+    world.run(regionDownAfterMs + 500);
+    writeAsHolder(world, 'r1', set('other', 'v'));
+    const attempt = { ...create, with: { idempotencyKey: 'once' } };
+    expect(writeGlobally(world, 'r2', attempt)).toBe('applied');
+    writeGlobally(world, 'r1', del('k'));
+    world.heal();
+    world.run(23 * hourMs);
+    expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
+    expect(readGlobally(world, 'r1')).toBeNull();
+  });
+
+  it('the outcome of a write through a slow voter is kept for the retention while another voter is lost', () => {
     const world = startedWithHolder(3, { timing: followsJumps });
     runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
     world.run(4 * retentionMs);
