@@ -707,7 +707,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [{ file: `${global}/retention.ts`, find: 'known?.oldestMs === oldestMs &&', replace: 'known !== null &&' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
-      'the outcome of a write through a slow voter is kept for the retention while another voter is lost',
+      'an outcome that was decided while the clocks were behind for a moment is kept for the retention',
     ),
   },
   {

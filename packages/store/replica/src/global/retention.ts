@@ -40,9 +40,9 @@ export class Retention {
     const stepMs = horizonStepMs(replica);
     const majorityMs = majorityTimeMs(replica, view);
     if (majorityMs === null) return false;
-    // Cluster time keeps the horizon right if all clocks jump. Steady clocks overrule it, because they may have been behind before.
     // The time at which the oldest outcome was decided, plus the cluster time since. It follows no jump of a clock.
     const elapsedToMs = oldest.timeMs + proposals.clusterMs() - oldest.datedMs;
+    // Cluster time keeps the horizon right if all clocks jump. Steady clocks overrule it, because they may have been behind before.
     const nowMs = this.#steadyMs(oldest.timeMs, majorityMs) >= keepMs ? majorityMs : Math.min(majorityMs, elapsedToMs);
     const arrivalsMs = Math.floor(nowMs - stepMs);
     const outcomesMs = arrivalsMs - keepMs;

@@ -370,6 +370,18 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
   });
 
+  it('an outcome that was decided while the clocks were behind for a moment is kept for the retention', () => {
+    const world = startedWithHolder(1, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1');
+    world.run(4 * retentionMs);
+    world.world('r1').setClock('n1', -2 * retentionMs);
+    const attempt = { ...create, with: { idempotencyKey: 'once' } };
+    expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
+    world.world('r1').setClock('n1', 0);
+    world.run(retentionMs / 2);
+    expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
+  });
+
   it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     const write = beginWrite(world, 'r1', create);
