@@ -11,8 +11,8 @@ await eu.deletePrefix('tour/', { regions: 'all' });
 await eu.set('tour/mode', 'draft', { consistent: false });
 await eu.set('tour/mode', 'fast');
 await eu.replicated({ regions: 'all' }); // an ordinary write in transit could overwrite a global one
-const swap = async (db) => (await db.swap('tour/mode', 'slow', 'fast', { regions: 'global' })).outcome;
-console.log('two regions swap:', ...(await Promise.all([swap(eu), swap(us)])).sort());
+const swaps = await Promise.all([eu, us].map((db) => db.swap('tour/mode', 'slow', 'fast', { regions: 'global' })));
+console.log('winners of two swaps:', swaps.filter(({ outcome }) => outcome === 'applied').length);
 
 // region-1 loses its links and its quorum.
 await chaos('cut region-1 region-2', 'cut region-1 region-3', 'kill region-1-2 region-1-3');
