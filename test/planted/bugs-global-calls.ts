@@ -412,8 +412,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/batch.ts`,
-        find: 'Math.max(timeMs, this.#options.time.maxMs)',
-        replace: 'Math.min(timeMs, this.#options.time.maxMs)',
+        find: 'Math.max(timeMs, this.#options.decisionMs)',
+        replace: 'Math.min(timeMs, this.#options.decisionMs)',
       },
     ],
     caughtBy: test(`${global}/retrying.test.ts`, 'a client that is a year ahead finds its outcome after the retention'),
@@ -421,7 +421,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-outcome-ignores-majority-time',
     what: 'The outcome of a client whose clock is behind is dropped early.',
-    edits: [{ file: `${global}/batch.ts`, find: 'Math.max(timeMs, this.#options.time.maxMs)', replace: 'timeMs' }],
+    edits: [{ file: `${global}/batch.ts`, find: 'Math.max(timeMs, this.#options.decisionMs)', replace: 'timeMs' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a client that is behind finds its outcome after the horizon has passed its ID',
@@ -722,7 +722,18 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-outcome-dated-by-slowest-clock',
     what: 'With a bare majority, one slow voter backdates new outcomes.',
-    edits: [{ file: `${global}/batch.ts`, find: 'this.#options.time.maxMs', replace: 'this.#options.time.minMs' }],
+    edits: [
+      {
+        file: `${global}/proposer.ts`,
+        find: 'majorityTimeMaxMs(this.#replica, view)',
+        replace: '(majorityTimeMs(this.#replica, view) ?? Infinity)',
+      },
+      {
+        file: `${global}/proposer.ts`,
+        find: 'hearsMajority, majorityTimeMaxMs',
+        replace: 'hearsMajority, majorityTimeMs',
+      },
+    ],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'a slow voter does not backdate an outcome behind an older one while another voter is lost',

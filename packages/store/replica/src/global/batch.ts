@@ -40,8 +40,8 @@ interface BatchOptions {
   readonly ballot: Ballot;
   /** The sequence number of the first call. */
   readonly first: number;
-  /** The true time lies in this range, unless a majority's clocks are wrong. An outcome must not precede its end, or it is dropped early. */
-  readonly time: { readonly minMs: number; readonly maxMs: number };
+  /** The earliest time that a majority's clocks have not passed. An outcome with an earlier time could be dropped too soon. */
+  readonly decisionMs: number;
   readonly turns: Turns;
 }
 
@@ -122,14 +122,14 @@ export class Batch {
     this.#names.add(outcomeName(key, id.name));
     this.#bytes += result.kind === 'refused' ? (result.value?.length ?? 0) : 0;
     const timeMs = this.#outcomeTimeMs(id);
-    const postdatedMs = Math.max(0, timeMs - this.#options.time.minMs);
+    const postdatedMs = Math.max(0, timeMs - this.#options.decisionMs);
     this.#push({ key, op, note, region, outcome: { name: id.name, timeMs, postdatedMs, fingerprint, result } });
   }
 
   /** The setting of an idempotency key can ask for more than the usual retention, so such an outcome is postdated. */
   #outcomeTimeMs({ timeMs, idempotency }: RequestId): number {
     const extraMs = (idempotency?.keepMs ?? 0) - this.#replica.nodeContext.options.timing.sessionIdleMs;
-    return Math.min(2 ** 48 - 2, Math.max(timeMs, this.#options.time.maxMs) + Math.max(0, extraMs));
+    return Math.min(2 ** 48 - 2, Math.max(timeMs, this.#options.decisionMs) + Math.max(0, extraMs));
   }
 
   #push(call: EvaluatedCall): void {

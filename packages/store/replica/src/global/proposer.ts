@@ -17,7 +17,7 @@ import {
 import { countsAsVoter } from '../voters/agreement.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Batch } from './batch.ts';
-import { hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
+import { hearsMajority, majorityTimeMaxMs } from './majority.ts';
 import { RequestQueue } from './request-queue.ts';
 import { Retention } from './retention.ts';
 import { Task, type Steps } from './task.ts';
@@ -125,10 +125,9 @@ export class Proposer {
 
   #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {
     const { view } = this.#voters;
-    const minMs = this.queue.isEmpty ? null : majorityTimeMs(this.#replica, view);
-    if (minMs === null) return [];
-    const time = { minMs, maxMs: majorityTimeMaxMs(this.#replica, view) };
-    const batch = new Batch(this.#replica, { era, ballot, first, time, turns: this.#turns });
+    const decisionMs = this.queue.isEmpty ? Number.POSITIVE_INFINITY : majorityTimeMaxMs(this.#replica, view);
+    if (!Number.isFinite(decisionMs)) return [];
+    const batch = new Batch(this.#replica, { era, ballot, first, decisionMs, turns: this.#turns });
     for (const { request } of this.queue.open()) {
       batch.add(request);
       if (batch.isFull) break;

@@ -382,6 +382,20 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
   });
 
+  it('a voter that was a year behind delays the removal of no outcome', () => {
+    const world = startedWithHolder(3, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
+    isolate(world, 'r3');
+    world.world('r2').setClock('n1', -yearMs);
+    world.run(regionDownAfterMs + 500);
+    expect(writeGlobally(world, 'r1', create)).toBe('applied');
+    world.run(retentionMs);
+    world.world('r2').setClock('n1', 0);
+    world.heal();
+    world.run(retentionMs / 2);
+    expect(globalStateOf(world, 'r1').outcomes.bytes).toBe(0);
+  });
+
   it('a sole region whose clock jumps a year ahead for a moment keeps its outcomes, and accepts later writes', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     const write = beginWrite(world, 'r1', create);
