@@ -236,6 +236,9 @@ importers:
       '@skerry/delivery-records':
         specifier: workspace:*
         version: link:../../store/delivery-records
+      '@skerry/diagnosis':
+        specifier: workspace:*
+        version: link:../diagnosis
       '@skerry/processes':
         specifier: workspace:*
         version: link:../../shared/processes
@@ -294,6 +297,9 @@ importers:
       '@skerry/delivery-records':
         specifier: workspace:*
         version: link:../../store/delivery-records
+      '@skerry/diagnosis':
+        specifier: workspace:*
+        version: link:../diagnosis
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -325,6 +331,8 @@ importers:
       vite:
         specifier: 'catalog:'
         version: 8.3.8(@types/node@20.19.43)(yaml@2.9.1)
+
+  packages/apps/diagnosis: {}
 
   packages/apps/node:
     dependencies:
@@ -859,6 +867,9 @@ importers:
       '@skerry/delivery-records':
         specifier: workspace:*
         version: link:../packages/store/delivery-records
+      '@skerry/diagnosis':
+        specifier: workspace:*
+        version: link:../packages/apps/diagnosis
       '@skerry/express':
         specifier: workspace:*
         version: link:../packages/store/express

@@ -9,6 +9,7 @@ const stampFile = join(folder, 'dist', '.built-from');
 /** What the page is made of: itself, and the client with what that needs. */
 const sources = [
   'console',
+  'diagnosis',
   'client',
   'delivery',
   'delivery-records',

@@ -1,9 +1,8 @@
 // The console derives its incidents from the warnings that the server words, so this file joins the two.
 import { nodeId, partitionId, regionId } from '@skerry/base';
+import { diagnose, type NodeStatus } from '@skerry/diagnosis';
+import { clusterOf, partitionOf } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { diagnose } from '../../../packages/apps/console/src/model/incidents/diagnose.ts';
-import type { NodeStatus } from '../../../packages/apps/console/src/model/status.ts';
-import { clusterOf, partitionOf } from '../../../packages/apps/console/src/testing/statuses.ts';
 import { awaitsCopies } from '../../../packages/apps/node/src/lifecycle/not-ready-reason.ts';
 import { differingPeersWarnings } from '../../../packages/apps/server/src/admin/differing-peers.ts';
 import { mismatchWarning, mismatchWarnings } from '../../../packages/apps/server/src/admin/mismatch-warning.ts';

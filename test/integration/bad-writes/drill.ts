@@ -112,6 +112,11 @@ export class Drill {
     await this.#connect();
     await this.#set(1, 'data/pending', 'new', local);
     await this.#order(1, local);
+    const { stderr } = await this.#run(`skerry status --endpoint ${first.clientUrl}`);
+    for (const region of ['region-2', 'region-3'])
+      expect(stderr).toMatch(
+        new RegExp(`^Trouble in ${region}: .*\\n.* on ${region}-1 has halted .*"shop/limit"`, 'm'),
+      );
   }
 
   /** Restarts a halted node, and checks everything that must work there without a consistent read. */

@@ -1,6 +1,6 @@
+import { type Faults, statusWith } from '@skerry/diagnosis/testing';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { type Faults, statusWith } from '../../../packages/apps/console/src/testing/faults.ts';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { chromiumPath, launch } from '../../support/chromium.ts';
 import { freeBasePort } from '../../support/ports.ts';

@@ -84,4 +84,12 @@ test('the commands of the guide lead to three secured regions and a protected se
   expect(readFileSync(join(operator.directory, 'config', 'app.yaml'), 'utf8')).toBe('timeoutMs: 500');
   const write = `SKERRY_ACCESS_TOKEN_FILE=shop/ci.token skerry kv set prod/shop/app.yaml x ${inWest}`;
   expect(await refusalOf(write)).toMatch(/^PROTECTED/);
+
+  // The profile still works after its directory has moved and its first region is lost.
+  await type('mv shop moved; export SKERRY_CONFIG=moved/operator.json SKERRY_ACCESS_TOKEN_FILE=moved/ops.token');
+  for (const node of nodes.slice(0, 3)) node.signal('SIGKILL');
+  const status = await type('skerry status 2>&1');
+  expect(status).toMatch(/^Warning: north is unreachable, so this response comes from (south|west)/);
+  expect(status).toMatch(/^Could not ask north, .*north-1: .*ECONNREFUSED/m);
+  expect(await refusalOf('skerry backup save --local saved.jsonl')).toContain('nothing was saved');
 });

@@ -1,12 +1,12 @@
+import { answers, type Cluster, countText, guideOf, isForTrying } from '@skerry/diagnosis';
 import type { ComponentType, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { tokenWanted } from './io/access.ts';
 import { linkTo, route } from './io/route.ts';
 import { type Store, useStore } from './io/store.ts';
-import { answers, type Cluster, guideOf, isForTrying } from './model/cluster.ts';
 import { concernsOf, type Fleet } from './model/fleet.ts';
 import type { Incident } from './model/incidents/tracker.ts';
-import { countText, timeText } from './model/text.ts';
+import { timeText } from './model/text.ts';
 import { BypassDialog } from './parts/bypass-dialog.tsx';
 import { FleetBanner } from './parts/fleet-banner.tsx';
 import { SignedInAs, TokenForm } from './parts/token.tsx';

@@ -1,11 +1,12 @@
 import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
-import { locate } from '../cluster/admin.ts';
+import { locate, type AdminConnection } from '../cluster/admin.ts';
 import { connectedMembers } from '../cluster/client-session.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import { conditionsOf, fewRegionsMax, regionSummary } from '../regions/summary.ts';
-import { onSession, withConnection, type CliContext } from '../session/command.ts';
+import { askOtherRegions, troubleText, type NodeReply } from '../regions/trouble.ts';
+import { onSession, withConnection, type CliContext, type Session } from '../session/command.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 interface DetailedNodeStatus extends NodeStatus {
@@ -20,9 +21,12 @@ interface DetailedNodeStatus extends NodeStatus {
 type Reply = DetailedNodeStatus | { readonly problem: string };
 type PartitionStatus = NodeStatus['partitions'][number];
 
-interface Row {
+interface MemberReply {
   readonly member: Member;
   readonly reply: Reply;
+}
+
+interface Row extends MemberReply {
   /** Null for a node that returned no status. */
   readonly partition: PartitionStatus | null;
 }
@@ -31,8 +35,9 @@ export function statusCommand(context: CliContext): Command {
   const command = withConnection(new Command('status')).addHelpText(
     'after',
     `
-The text also lists the unhealthy, missing and waiting instances, the open rollouts and the freezes that the token may see.
-They do not change the exit code. To get them as JSON, run skerry rollout ls -o json.
+The text also names the trouble of other regions, such as a halt or a full disk, and the regions that could not be asked.
+It lists the unhealthy, missing and waiting instances, the open rollouts and the freezes that the token may see.
+None of that changes the exit code. To get the instances and rollouts as JSON, run skerry rollout ls -o json.
 
 Example:
   skerry status -o json`,
@@ -42,12 +47,12 @@ Example:
     const members = connectedMembers(session);
     const region = db.connection?.region ?? null;
     const connection = { db, signal: terminal.interrupted, credentials: context.credentials };
-    const replies = await Promise.all(
-      members.map(async (member): Promise<{ readonly member: Member; readonly reply: Reply }> => {
-        const located = await locate({ ...member, region: region ?? '' }, connection);
-        return { member, reply: 'problem' in located ? located : (located.status as DetailedNodeStatus) };
-      }),
-    );
+    const asked = members.map(async (member): Promise<MemberReply> => {
+      const located = await locate({ ...member, region: region ?? '' }, connection);
+      return { member, reply: 'problem' in located ? located : (located.status as DetailedNodeStatus) };
+    });
+    const trouble = output === 'json' ? '' : troubleElsewhere(asked, connection);
+    const replies = await Promise.all(asked);
     const repliedAtMs = Date.now();
     const isAvailable = hasQuorum(replies.map(({ reply }) => reply));
     if (output === 'json') {
@@ -82,8 +87,29 @@ Example:
         repliedAtMs,
       ),
     );
+    terminal.err(await trouble);
     return isAvailable ? exitCode.valid : exitCode.refused;
   });
+}
+
+/** Asks the other regions as soon as one member has listed them, so that a silent member does not delay that. */
+async function troubleElsewhere(
+  asked: readonly Promise<MemberReply>[],
+  connection: AdminConnection & Pick<Session, 'db'>,
+): Promise<string> {
+  const region = connection.db.connection?.region ?? '';
+  const own = asked.map(async (each) => {
+    const { member, reply } = await each;
+    return { region, node: member.node, reply: reply as NodeReply['reply'] };
+  });
+  const first = await Promise.any(
+    own.map((each) =>
+      each.then(({ reply }) => ('problem' in reply ? Promise.reject(new Error(reply.problem)) : reply)),
+    ),
+  ).catch(() => null);
+  if ((first?.regions ?? connection.db.knownRegions).length <= 1) return '';
+  const others = first === null ? [] : await askOtherRegions(first, connection);
+  return troubleText(region, [...(await Promise.all(own)), ...others]);
 }
 
 /** The limit allows for the time that the slowest node takes to respond. */
@@ -113,7 +139,7 @@ function otherRegionsText(replies: readonly Reply[]): string {
   return `\n${regionSummary(regions, votingRegions?.voters.map(({ region }) => region) ?? null)}`;
 }
 
-function rowsOf({ member, reply }: { readonly member: Member; readonly reply: Reply }): Row[] {
+function rowsOf({ member, reply }: MemberReply): Row[] {
   if ('problem' in reply) return [{ member, reply, partition: null }];
   return reply.partitions.map((partition) => ({ member, reply, partition }));
 }

@@ -1,4 +1,4 @@
-import { answers, type NodeFact } from '../model/cluster.ts';
+import { answers, type NodeFact } from '@skerry/diagnosis';
 import type { Nodes } from './nodes.ts';
 
 export type NodeAction = 'kill' | 'restart' | 'pause' | 'resume' | 'remove';

@@ -1,5 +1,5 @@
 import { type Client } from '@skerry/client';
-import { answers, type NodeFact } from '../model/cluster.ts';
+import { answers, type NodeFact } from '@skerry/diagnosis';
 import { access } from './access.ts';
 import type { Nodes } from './nodes.ts';
 

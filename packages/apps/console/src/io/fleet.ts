@@ -1,5 +1,5 @@
 import { followOverview } from '@skerry/delivery';
-import { guideOf } from '../model/cluster.ts';
+import { guideOf } from '@skerry/diagnosis';
 import { type Fleet, scopeOf } from '../model/fleet.ts';
 import { tokenWanted } from './access.ts';
 import type { Databases } from './databases.ts';

@@ -1,4 +1,4 @@
-import { answers, type NodeFact } from '../model/cluster.ts';
+import { answers, type NodeFact } from '@skerry/diagnosis';
 import type { NodeHistory, Sample } from '../model/traffic.ts';
 import type { Nodes } from './nodes.ts';
 

@@ -1,7 +1,15 @@
-import { type Cluster, type ClusterEvent, emptyCluster, idOf, type NodeFact, told } from '../model/cluster.ts';
+import {
+  type Cluster,
+  type ClusterEvent,
+  emptyCluster,
+  idOf,
+  type NodeEvent,
+  type NodeFact,
+  type NodeStatus,
+  told,
+} from '@skerry/diagnosis';
 import { type Incidents, noIncidents, track } from '../model/incidents/tracker.ts';
 import { isNews, nodesOfRound } from '../model/polling.ts';
-import type { NodeEvent, NodeStatus } from '../model/status.ts';
 import { access } from './access.ts';
 import { pageUrl } from './page-url.ts';
 import { Store } from './store.ts';

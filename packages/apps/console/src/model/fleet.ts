@@ -1,5 +1,5 @@
 import type { Overview, PrefixOverview } from '@skerry/delivery';
-import { countText } from './text.ts';
+import { countText } from '@skerry/diagnosis';
 
 /** The response of `/v1/access/self`. */
 export interface Caller {

@@ -1,8 +1,6 @@
+import { diagnose, overviewOf } from '@skerry/diagnosis';
+import { clusterOf, clusterWith, type Faults, type Shape, statusWith } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { clusterWith, type Faults, statusWith } from '../testing/faults.ts';
-import { clusterOf, type Shape } from '../testing/statuses.ts';
-import { diagnose } from './incidents/diagnose.ts';
-import { overviewOf } from './overview.ts';
 import { isNews, nodesOfRound } from './polling.ts';
 import { rosterOf } from './roster.ts';
 import { tilesOf } from './summary.ts';

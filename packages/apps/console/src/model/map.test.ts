@@ -1,9 +1,14 @@
+import { overviewOf, type PartitionStatus, regionsOf, toleratedFailures } from '@skerry/diagnosis';
+import {
+  clusterOf,
+  clusterWith,
+  type Faults,
+  nodesOf,
+  partitionOf,
+  type Shape,
+  statusOf,
+} from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { clusterWith, type Faults } from '../testing/faults.ts';
-import { clusterOf, nodesOf, partitionOf, type Shape, statusOf } from '../testing/statuses.ts';
-import { regionsOf, toleratedFailures } from './map.ts';
-import { overviewOf } from './overview.ts';
-import type { PartitionStatus } from './status.ts';
 import { tilesOf } from './summary.ts';
 
 const five = { a: 5 };

@@ -1,5 +1,12 @@
-import { type Cluster, type ClusterEvent, guideOf, idOf, type NodeFact, regionNames } from './cluster.ts';
-import type { NodeStatus } from './status.ts';
+import {
+  type Cluster,
+  type ClusterEvent,
+  guideOf,
+  idOf,
+  type NodeFact,
+  type NodeStatus,
+  regionNames,
+} from '@skerry/diagnosis';
 
 /** Each status lists all regions, so polling all of them in every round would cost the square of their number. */
 const regionsPerRound = 8;

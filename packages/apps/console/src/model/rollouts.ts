@@ -1,5 +1,6 @@
 import type { EndReason, InstanceGroup, OpenRollout, RolloutSummary } from '@skerry/delivery';
-import { countText, numberText } from './text.ts';
+import { countText } from '@skerry/diagnosis';
+import { numberText } from './text.ts';
 
 /** The kinds of instances, from the most to the least urgent. Each has a symbol, so that none depends on its color. */
 export const instanceKinds = [

@@ -1,8 +1,16 @@
-import { compareNames } from './cluster.ts';
-import { attribute, canLink, groupsOf, linkFaultsOf } from './link-faults.ts';
-import { isBroken, type LinkView, type RegionView } from './map.ts';
-import type { Overview } from './overview.ts';
-import { durationText, shortListText } from './text.ts';
+import {
+  attribute,
+  canLink,
+  compareNames,
+  durationText,
+  groupsOf,
+  isBroken,
+  linkFaultsOf,
+  type LinkView,
+  type Overview,
+  type RegionView,
+  shortListText,
+} from '@skerry/diagnosis';
 
 /** The worst condition comes first. */
 export const conditions = [

@@ -1,6 +1,6 @@
+import { regionsOf } from '@skerry/diagnosis';
+import { clusterOf, partitionOf } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { clusterOf, partitionOf } from '../testing/statuses.ts';
-import { regionsOf } from './map.ts';
 import { sharesOf } from './shares.ts';
 
 test("the placement table prefers the leader's report of a partition to that of a node without a replica", () => {

@@ -1,4 +1,4 @@
-import type { RegionView } from './map.ts';
+import type { RegionView } from '@skerry/diagnosis';
 
 /** A node's role in a partition. A learner receives the data and does not vote yet. */
 export type Part = 'leads' | 'follows' | 'learns' | 'none';

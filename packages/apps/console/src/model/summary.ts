@@ -1,6 +1,14 @@
-import { majorityOf, toleratedFailures } from './map.ts';
-import { isServing, type Overview, votersReachedFrom } from './overview.ts';
-import { countText, numberText, orUnknown, secondsText, shortListText } from './text.ts';
+import {
+  countText,
+  isServing,
+  lagSecondsMax,
+  majorityOf,
+  type Overview,
+  shortListText,
+  toleratedFailures,
+  votersReachedFrom,
+} from '@skerry/diagnosis';
+import { numberText, orUnknown, secondsText } from './text.ts';
 
 export interface Tile {
   readonly label: string;
@@ -8,9 +16,6 @@ export interface Tile {
   readonly detail: string;
   readonly tone: 'well' | 'soon' | 'wrong' | 'quiet';
 }
-
-/** An unconfirmed write that is older than this suggests a problem, because replication normally takes one round trip. */
-export const lagSecondsMax = 5;
 
 const namesMax = 3;
 

@@ -12,12 +12,6 @@ export function secondsText(seconds: number): string {
   return Math.abs(seconds) < 1 ? `${whole.format(seconds * 1_000)} ms` : `${tenth.format(seconds)} s`;
 }
 
-export function durationText(seconds: number): string {
-  if (seconds < 90) return `${whole.format(seconds)} s`;
-  if (seconds < 5_400) return `${whole.format(seconds / 60)} min`;
-  return seconds < 129_600 ? `${whole.format(seconds / 3_600)} h` : `${whole.format(seconds / 86_400)} days`;
-}
-
 export function bytesText(bytes: number): string {
   if (bytes < 1_024) return `${whole.format(bytes)} B`;
   return bytes < 1_048_576 ? `${tenth.format(bytes / 1_024)} KiB` : `${tenth.format(bytes / 1_048_576)} MiB`;
@@ -29,20 +23,6 @@ export function timeText(wallMs: number): string {
   // Clients write the times in rollout and apply records, and formatting an invalid date throws.
   if (Number.isNaN(at.getTime())) return 'an unknown time';
   return (at.toDateString() === new Date().toDateString() ? time : date).format(at);
-}
-
-export function countText(count: number, one: string, many = `${one}s`): string {
-  return `${whole.format(count)} ${count === 1 ? one : many}`;
-}
-
-/** `a`, `a and b`, or `a, b and c`. */
-export function listText(names: readonly string[]): string {
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}
-
-/** Like {@link listText}, but a list of more than `max` names ends in a count, as in `a, b and 20 others`. */
-export function shortListText(names: readonly string[], max = 5): string {
-  return listText(names.length <= max ? names : [...names.slice(0, max - 1), `${names.length - max + 1} others`]);
 }
 
 /** Formats a figure that may not have been measured. */

@@ -1,6 +1,6 @@
+import type { NodeEvent } from '@skerry/diagnosis';
+import { clusterWith } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { clusterWith } from '../testing/faults.ts';
-import type { NodeEvent } from './status.ts';
 import { timelineOf } from './timeline.ts';
 
 const texts = (events: Readonly<Record<string, readonly NodeEvent[]>>): string[] =>

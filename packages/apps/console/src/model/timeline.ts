@@ -1,6 +1,4 @@
-import { compareNames, type NodeFact } from './cluster.ts';
-import type { NodeEvent } from './status.ts';
-import { listText, shortListText } from './text.ts';
+import { compareNames, listText, type NodeEvent, type NodeFact, shortListText } from '@skerry/diagnosis';
 
 export const topics = ['elections', 'nodes', 'links', 'regions'] as const;
 export type Topic = (typeof topics)[number];

@@ -1,5 +1,4 @@
-import { compareNames } from './cluster.ts';
-import { fewRegionsMax } from './overview.ts';
+import { compareNames, fewRegionsMax } from '@skerry/diagnosis';
 
 /** The fields of a node's `/admin/history` sample that the console reads. Totals count from the node's start. */
 export interface Sample {

@@ -1,10 +1,11 @@
 import type { SkerryError } from '@skerry/client';
+import { durationText } from '@skerry/diagnosis';
 import { bypassProblem } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type BypassRequest, bypassWanted } from '../io/bypass.ts';
 import { useStore } from '../io/store.ts';
-import { durationText, timeText } from '../model/text.ts';
+import { timeText } from '../model/text.ts';
 import { fieldOf } from './field.ts';
 import { Shown } from './shown.tsx';
 

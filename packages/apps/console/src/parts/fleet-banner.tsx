@@ -1,8 +1,9 @@
+import { countText } from '@skerry/diagnosis';
 import { Fragment, type JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
 import { blindnessOf, type Concern, concernsOf, type Fleet } from '../model/fleet.ts';
 import { queryOf } from '../model/prefixes.ts';
-import { countText, numberText } from '../model/text.ts';
+import { numberText } from '../model/text.ts';
 import { Preview } from './shown.tsx';
 
 const prefixesShownMax = 4;

@@ -1,6 +1,7 @@
+import { durationText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import type { Incident } from '../model/incidents/tracker.ts';
-import { durationText, timeText } from '../model/text.ts';
+import { timeText } from '../model/text.ts';
 import { State } from './state.tsx';
 
 export function IncidentList({ incidents }: { readonly incidents: readonly Incident[] }): JSX.Element {

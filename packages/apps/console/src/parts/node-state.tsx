@@ -1,5 +1,5 @@
+import { hasQuorum, type NodeView, outOfServiceRole } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
-import { hasQuorum, type NodeView, outOfServiceRole } from '../model/map.ts';
 import { State } from './state.tsx';
 
 export function NodeState({ node: { presence, status } }: { readonly node: NodeView }): JSX.Element {

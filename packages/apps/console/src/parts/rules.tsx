@@ -1,9 +1,10 @@
 import type { Client } from '@skerry/client';
 import { hasEnded, isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import { durationText } from '@skerry/diagnosis';
 import { prefixInterval } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { durationText, timeText } from '../model/text.ts';
+import { timeText } from '../model/text.ts';
 import { type Asked, useAsked } from './asked.ts';
 import { Shown } from './shown.tsx';
 import { State } from './state.tsx';

@@ -1,6 +1,6 @@
+import { guideOf, regionNames } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { guideOf, regionNames } from '../model/cluster.ts';
 import { useDebounced } from '../parts/debounced.ts';
 import { RegionFilter } from '../parts/region-filter.tsx';
 import { ChangeList } from './history/list.tsx';

@@ -1,11 +1,10 @@
 import type { Client, Conflict, ConflictPage } from '@skerry/client';
+import { countText, guideOf, regionNames } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { secretKeys } from '../io/validation.ts';
-import { guideOf, regionNames } from '../model/cluster.ts';
 import { useAsked } from '../parts/asked.ts';
 import { RegionFilter } from '../parts/region-filter.tsx';
-import { countText } from '../model/text.ts';
 import { Records } from './conflicts/records.tsx';
 import type { ViewProps } from './props.ts';
 

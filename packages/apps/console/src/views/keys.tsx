@@ -1,8 +1,8 @@
+import { guideOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Databases } from '../io/databases.ts';
 import { goTo } from '../io/route.ts';
-import { guideOf } from '../model/cluster.ts';
 import { KeyView } from './keys/key.tsx';
 import { NewKey } from './keys/new-key.tsx';
 import { Search } from './keys/search.tsx';

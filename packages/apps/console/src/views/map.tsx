@@ -1,11 +1,9 @@
+import { countText, fewRegionsMax, guideOf, type Overview, overviewOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
-import { guideOf } from '../model/cluster.ts';
 import { verdictOf } from '../model/fleet.ts';
-import { fewRegionsMax, type Overview, overviewOf } from '../model/overview.ts';
 import { rosterOf } from '../model/roster.ts';
 import { type Tile, tilesOf } from '../model/summary.ts';
-import { countText } from '../model/text.ts';
 import { timelineOf } from '../model/timeline.ts';
 import { IncidentList } from '../parts/incidents.tsx';
 import { Timeline } from '../parts/timeline.tsx';

@@ -1,8 +1,14 @@
+import {
+  durationText,
+  listText,
+  type NodeStatus,
+  type NodeView,
+  type PartitionStatus,
+  regionsOf,
+} from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
-import { type NodeView, regionsOf } from '../model/map.ts';
-import type { NodeStatus, PartitionStatus } from '../model/status.ts';
-import { durationText, listText, numberText, timeText } from '../model/text.ts';
+import { numberText, timeText } from '../model/text.ts';
 import { timelineOf } from '../model/timeline.ts';
 import { IncidentList } from '../parts/incidents.tsx';
 import { NodeState } from '../parts/node-state.tsx';

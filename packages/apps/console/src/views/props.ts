@@ -1,6 +1,6 @@
+import type { Cluster } from '@skerry/diagnosis';
 import type { Databases } from '../io/databases.ts';
 import type { Nodes } from '../io/nodes.ts';
-import type { Cluster } from '../model/cluster.ts';
 import type { Fleet } from '../model/fleet.ts';
 import type { Incidents } from '../model/incidents/tracker.ts';
 

@@ -1,6 +1,6 @@
+import { guideOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
-import { guideOf } from '../model/cluster.ts';
 import type { Fleet } from '../model/fleet.ts';
 import { AppliedBy, OnCommit } from '../parts/last-apply.tsx';
 import { RuleNotices } from '../parts/rules.tsx';

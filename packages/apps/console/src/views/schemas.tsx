@@ -1,9 +1,9 @@
+import { guideOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Nodes } from '../io/nodes.ts';
 import { linkTo } from '../io/route.ts';
 import { listSchemas, readSchema, type SchemaSummary } from '../io/schemas.ts';
-import { guideOf } from '../model/cluster.ts';
 import { numberText } from '../model/text.ts';
 import { contentOf } from '../model/value.ts';
 import { useAsked } from '../parts/asked.ts';

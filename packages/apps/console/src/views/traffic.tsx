@@ -1,6 +1,6 @@
+import { regionNames } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { goTo } from '../io/route.ts';
-import { regionNames } from '../model/cluster.ts';
 import type { ViewProps } from './props.ts';
 import { Charts } from './traffic/charts.tsx';
 

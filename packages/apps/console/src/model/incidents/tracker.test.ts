@@ -1,6 +1,6 @@
+import type { NodeEvent } from '@skerry/diagnosis';
+import { clusterWith, type Faults } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { clusterWith, type Faults } from '../../testing/faults.ts';
-import type { NodeEvent } from '../status.ts';
 import { type Incidents, noIncidents, track } from './tracker.ts';
 
 const shape = { a: 3, b: 1, c: 1 };

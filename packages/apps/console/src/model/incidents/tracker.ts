@@ -1,6 +1,4 @@
-import type { Cluster } from '../cluster.ts';
-import { diagnose } from './diagnose.ts';
-import type { Finding } from './finding.ts';
+import { type Cluster, diagnose, type Finding } from '@skerry/diagnosis';
 
 export interface Incident extends Finding {
   readonly firstSeenMs: number;

@@ -1,8 +1,8 @@
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { type ChangeFilter, readChanges } from '../../io/changes.ts';
 import type { Databases } from '../../io/databases.ts';
-import { countText } from '../../model/text.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { ChangeLine } from './change.tsx';
 

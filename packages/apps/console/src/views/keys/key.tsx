@@ -1,10 +1,10 @@
 import type { Client, Entry } from '@skerry/client';
+import type { Cluster } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { readKey } from '../../io/keys.ts';
 import { isSecretKey } from '../../io/validation.ts';
-import type { Cluster } from '../../model/cluster.ts';
 import { typeNameOf, viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Deadline } from '../../parts/deadline.tsx';

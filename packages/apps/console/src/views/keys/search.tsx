@@ -1,10 +1,11 @@
 import type { Client } from '@skerry/client';
+import { countText } from '@skerry/diagnosis';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { listKeys, searchKeys } from '../../io/keys.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Shown } from '../../parts/shown.tsx';
-import { countText, numberText } from '../../model/text.ts';
+import { numberText } from '../../model/text.ts';
 
 interface SearchProps {
   readonly database: () => Promise<Client>;

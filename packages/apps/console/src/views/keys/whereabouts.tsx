@@ -1,11 +1,11 @@
 import type { Client, Entry, View } from '@skerry/client';
+import { answers, type Cluster, regionNames } from '@skerry/diagnosis';
 import { isSameEntry } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { readKey } from '../../io/keys.ts';
 import { isSecretKey } from '../../io/validation.ts';
-import { answers, type Cluster, regionNames } from '../../model/cluster.ts';
 import { isEncryptedFile, viewOf } from '../../model/views.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
 import { useLineOf } from '../../parts/encrypted.tsx';

@@ -1,6 +1,6 @@
+import { isBroken, ledBy, type LinkView, type NodeView, type RegionView } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { around, between, type Point } from '../../model/chart.ts';
-import { isBroken, ledBy, type LinkView, type NodeView, type RegionView } from '../../model/map.ts';
 import { numberText } from '../../model/text.ts';
 import { useWidth } from '../../parts/width.ts';
 import { linkStates } from './links.tsx';

@@ -1,8 +1,7 @@
+import { countText, type RegionView } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { linkTo } from '../../io/route.ts';
-import type { RegionView } from '../../model/map.ts';
 import { type Condition, conditions, type RosterEntry } from '../../model/roster.ts';
-import { countText } from '../../model/text.ts';
 import { State, type Tone } from '../../parts/state.tsx';
 import { kindOf, nodeTitles } from './chart.tsx';
 import { Legend } from './legend.tsx';

@@ -1,10 +1,8 @@
+import { countText, isLate, linksBetween, type LinkView, listText, type Overview } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
-import { isLate } from '../../model/link-faults.ts';
-import type { LinkView } from '../../model/map.ts';
-import { linksBetween, type Overview } from '../../model/overview.ts';
 import { State, type Tone } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { countText, listText, numberText, orUnknown, secondsText } from '../../model/text.ts';
+import { numberText, orUnknown, secondsText } from '../../model/text.ts';
 
 export const linkStates: Readonly<Record<LinkView['state'], { readonly tone: Tone; readonly word: string }>> = {
   up: { tone: 'well', word: 'up' },

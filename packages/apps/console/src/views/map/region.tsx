@@ -1,12 +1,19 @@
+import {
+  answers,
+  countText,
+  durationText,
+  ledBy,
+  type NodeView,
+  type PartitionView,
+  type RegionView,
+  type VotingRegions,
+} from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { linkTo } from '../../io/route.ts';
-import { answers } from '../../model/cluster.ts';
-import { ledBy, type NodeView, type PartitionView, type RegionView } from '../../model/map.ts';
-import type { VotingRegions } from '../../model/status.ts';
 import { NodeState } from '../../parts/node-state.tsx';
 import { State, type Tone } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { countText, durationText, numberText } from '../../model/text.ts';
+import { numberText } from '../../model/text.ts';
 
 /** A list with more partitions than this starts collapsed. */
 const partitionsOpenMax = 4;

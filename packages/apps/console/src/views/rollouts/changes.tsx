@@ -1,9 +1,9 @@
 import { encryptionOfValues, type ChangeStatus, type OpenRollout, type RolloutSummary } from '@skerry/delivery';
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useId, useMemo, useState } from 'preact/hooks';
 import { readChanges, type RolloutSource } from '../../io/rollouts.ts';
 import { secretKeys } from '../../io/validation.ts';
-import { countText } from '../../model/text.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Secret } from '../../parts/secret.tsx';
 import { Shown } from '../../parts/shown.tsx';

@@ -1,9 +1,10 @@
 import { backlogText, troubleNotes, type Backlog, type InstanceGroup, type RegionInstances } from '@skerry/delivery';
 import type { Trouble } from '@skerry/delivery-records';
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { instanceCount, type InstanceKind, instanceKinds, kindOf } from '../../model/rollouts.ts';
-import { countText, numberText, timeText } from '../../model/text.ts';
+import { numberText, timeText } from '../../model/text.ts';
 import { Names } from '../../parts/names.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';

@@ -1,5 +1,6 @@
 import type { Client } from '@skerry/client';
 import type { Overview } from '@skerry/delivery';
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { route, setQuery } from '../../io/route.ts';
@@ -14,7 +15,7 @@ import {
   queryOf,
   tableOf,
 } from '../../model/prefixes.ts';
-import { countText, numberText, shortHash } from '../../model/text.ts';
+import { numberText, shortHash } from '../../model/text.ts';
 import { CommitHash } from '../../parts/last-apply.tsx';
 import { useRules } from '../../parts/rules.tsx';
 import { Preview } from '../../parts/shown.tsx';

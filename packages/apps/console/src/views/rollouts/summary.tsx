@@ -1,8 +1,9 @@
 import type { FailedInstance, OpenRollout, RolloutState, RolloutSummary } from '@skerry/delivery';
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { rolloutCommand } from '../../model/commands.ts';
 import { reasonText, type Step, stepsOf } from '../../model/rollouts.ts';
-import { countText, secondsText, timeText } from '../../model/text.ts';
+import { secondsText, timeText } from '../../model/text.ts';
 import { Names } from '../../parts/names.tsx';
 import { Shown } from '../../parts/shown.tsx';
 import { State, type Tone } from '../../parts/state.tsx';

@@ -1,9 +1,9 @@
 import type { RolloutSummary, UndoPlan } from '@skerry/delivery';
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { readUndoPlan, type RolloutSource, sendUndo } from '../../io/rollouts.ts';
 import { rolloutCommand } from '../../model/commands.ts';
-import { countText } from '../../model/text.ts';
 import { Names } from '../../parts/names.tsx';
 import { Shown } from '../../parts/shown.tsx';
 import { ChangeList } from './changes.tsx';

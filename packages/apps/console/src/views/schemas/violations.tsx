@@ -1,9 +1,9 @@
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Nodes } from '../../io/nodes.ts';
 import { linkTo } from '../../io/route.ts';
 import { readViolations, type ViolationPage } from '../../io/schemas.ts';
-import { countText } from '../../model/text.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Shown } from '../../parts/shown.tsx';
 

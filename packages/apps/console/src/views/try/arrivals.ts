@@ -1,5 +1,5 @@
+import type { NodeFact } from '@skerry/diagnosis';
 import type { Databases } from '../../io/databases.ts';
-import type { NodeFact } from '../../model/cluster.ts';
 
 /** Watches a key on every node, over separate connections, and reports when each node delivers a value. */
 export class Arrivals {

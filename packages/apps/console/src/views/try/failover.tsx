@@ -1,9 +1,8 @@
+import { answers, listText, regionsOf, toleratedFailures } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { answers } from '../../model/cluster.ts';
-import { regionsOf, toleratedFailures } from '../../model/map.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
-import { listText, secondsText } from '../../model/text.ts';
+import { secondsText } from '../../model/text.ts';
 import type { DemonstrationProps } from './props.ts';
 
 const key = 'console/failover';

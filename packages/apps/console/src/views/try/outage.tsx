@@ -1,10 +1,8 @@
+import { guideOf, isBroken, type Overview, overviewOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { linkTo } from '../../io/route.ts';
 import { useStore } from '../../io/store.ts';
-import { guideOf } from '../../model/cluster.ts';
-import { isBroken } from '../../model/map.ts';
-import { type Overview, overviewOf } from '../../model/overview.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Terms, Writes } from './outage/results.tsx';
 import { OutageRun, type OutageState } from './outage/run.ts';

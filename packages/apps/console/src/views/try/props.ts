@@ -1,7 +1,7 @@
+import type { Cluster } from '@skerry/diagnosis';
 import type { Chaos } from '../../io/chaos.ts';
 import type { Databases } from '../../io/databases.ts';
 import type { Nodes } from '../../io/nodes.ts';
-import type { Cluster } from '../../model/cluster.ts';
 
 export interface DemonstrationProps {
   readonly cluster: Cluster;

@@ -1,7 +1,6 @@
+import { answers, guideOf, type NodeFact, regionsOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { answers, guideOf, type NodeFact } from '../../model/cluster.ts';
-import { regionsOf } from '../../model/map.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { State } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';

@@ -1,8 +1,7 @@
+import { guideOf, regionsOf, type RegionView } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Processes } from '../../io/chaos.ts';
-import { guideOf } from '../../model/cluster.ts';
-import { regionsOf, type RegionView } from '../../model/map.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
 import { numberText } from '../../model/text.ts';
 import type { DemonstrationProps } from './props.ts';

@@ -1,5 +1,5 @@
+import { clusterOf } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
-import { clusterOf } from '../../testing/statuses.ts';
 import { isCutOff, nameOf, targetsOf } from './sides.ts';
 
 const shape = { a: 3, b: 1, c: 1 };

@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
+import { answers, type Cluster, type NodeFact, regionNames } from '@skerry/diagnosis';
 import type { Databases } from '../../io/databases.ts';
-import { answers, type Cluster, type NodeFact, regionNames } from '../../model/cluster.ts';
 
 /** The part of the cluster to isolate: a whole region, or one node from its region. */
 export type Target =

@@ -1,6 +1,6 @@
+import { countText, listText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import type { SyntaxProblem } from '../../../model/json-syntax.ts';
-import { countText, listText } from '../../../model/text.ts';
 import { Shown } from '../../../parts/shown.tsx';
 import type { Check } from './check.ts';
 

@@ -1,9 +1,9 @@
 import type { Client } from '@skerry/client';
+import { listText } from '@skerry/diagnosis';
 import { election } from '@skerry/recipes';
 import type { Chaos } from '../../../io/chaos.ts';
 import type { Databases } from '../../../io/databases.ts';
 import { Store } from '../../../io/store.ts';
-import { listText } from '../../../model/text.ts';
 import { whyOf } from '../../../parts/asked.ts';
 
 export const electionTtlMs = 3_000;

@@ -1,7 +1,7 @@
+import type { RegionView } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { historiesOf } from '../../../io/histories.ts';
 import type { Nodes } from '../../../io/nodes.ts';
-import type { RegionView } from '../../../model/map.ts';
 import { type Part, type Share, sharesOf } from '../../../model/shares.ts';
 import { diskWrites, latestOf } from '../../../model/traffic.ts';
 import { useAsked } from '../../../parts/asked.ts';

@@ -1,9 +1,10 @@
+import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Databases } from '../../../io/databases.ts';
 import { useStore } from '../../../io/store.ts';
 import { Writer } from '../../../io/writer.ts';
-import { countText, numberText, secondsText } from '../../../model/text.ts';
+import { numberText, secondsText } from '../../../model/text.ts';
 
 const prefix = 'console/scaling/';
 

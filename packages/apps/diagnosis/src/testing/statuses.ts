@@ -1,5 +1,5 @@
-import { emptyCluster, idOf, told, type Cluster } from '../model/cluster.ts';
-import type { NodeStatus, PartitionStatus, RegionStatus } from '../model/status.ts';
+import { emptyCluster, idOf, told, type Cluster } from '../cluster.ts';
+import type { NodeStatus, PartitionStatus, RegionStatus } from '../status.ts';
 
 /** The number of nodes in each region. For example, `a: 3` means the nodes a-1, a-2 and a-3. */
 export type Shape = Readonly<Record<string, number>>;

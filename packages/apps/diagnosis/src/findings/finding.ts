@@ -18,11 +18,13 @@ export interface Finding {
   readonly startedAtMs: number | null;
   /** True if the same reports appear briefly during a failover or a recovery, or before the real cause shows. */
   readonly mayBeTransient?: boolean;
+  /** The region in which the fault lies. It is absent for a fault between regions, or of the whole cluster. */
+  readonly region?: string;
   /** The ids of the nodes that are at fault. */
   readonly nodes?: readonly string[];
 }
 
-export const healStep = 'Heal the partition under “Try it”, or run `skerry chaos heal`.';
+export const healStep = 'Heal the partition under “Try it” in the console, or run `skerry chaos heal`.';
 
 /** The times at which responding nodes recorded the start of a fault that has not ended since. */
 export function faultStarts(observers: readonly NodeFact[], kind: NodeEvent['kind'], subject = ''): number[] {

@@ -1,5 +1,5 @@
-import { type Cluster, emptyCluster, told } from '../model/cluster.ts';
-import type { NodeEvent, NodeStatus, RegionStatus } from '../model/status.ts';
+import { type Cluster, emptyCluster, told } from '../cluster.ts';
+import type { NodeEvent, NodeStatus, RegionStatus } from '../status.ts';
 import { clusterOf, nodesOf, partitionOf, regionNameOf, type Shape, silence, statusOf } from './statuses.ts';
 
 /** Faults of a cluster. {@link clusterWith} derives what each node then reports. */

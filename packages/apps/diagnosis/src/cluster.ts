@@ -16,7 +16,7 @@ export interface NodeFact {
   readonly events: readonly NodeEvent[];
 }
 
-/** Everything that the console knows about the cluster. {@link told} builds it from poll results. */
+/** Everything that the console or `skerry status` knows about the cluster. {@link told} builds it from poll results. */
 export interface Cluster {
   /** Sorted by region, then by name. */
   readonly nodes: readonly NodeFact[];

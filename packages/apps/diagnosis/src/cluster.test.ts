@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { clusterOf, nodesOf, silence, statusOf } from '../testing/statuses.ts';
+import { clusterOf, nodesOf, silence, statusOf } from './testing/statuses.ts';
 import { emptyCluster, isForTrying, regionNames, told } from './cluster.ts';
 
 const shape = { a: 3, b: 1 };

@@ -10,7 +10,9 @@ export function diagnose(cluster: Cluster): Finding[] {
   if (cluster.lostSinceMs !== null) return [noResponse(cluster.lostSinceMs)];
   const overview = overviewOf(cluster);
   const found = [
-    ...overview.regions.flatMap((region) => regionFindings(region, overview)),
+    ...overview.regions.flatMap((region) =>
+      regionFindings(region, overview).map((finding) => ({ ...finding, region: region.name })),
+    ),
     ...linkFindings(overview),
     ...pendingVoters(overview),
     ...exposure(overview),
@@ -89,7 +91,7 @@ function hiddenNodes({ regions }: Overview): Finding[] {
       severity: 'warning',
       title: `This browser cannot reach ${namesOf(named)}`,
       effect: 'No effect on applications is known, but the console’s figures are incomplete.',
-      nextStep: `Open the console from a network that reaches every admin address, such as ${first.adminUrl}. Behind a proxy, add the page’s origin to \`allowedOrigins\`. A page with HTTPS skips addresses without TLS.`,
+      nextStep: `Open this page from a network that reaches every admin address, such as ${first.adminUrl}. Behind a proxy, add the page’s origin to \`allowedOrigins\`. A page with HTTPS skips addresses without TLS.`,
       startedAtMs: null,
       mayBeTransient: true,
       nodes: nodes.map(({ id }) => id),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { clusterWith, type Faults } from '../../testing/faults.ts';
-import { nodesOf, type Shape, statusOf } from '../../testing/statuses.ts';
+import { clusterWith, type Faults } from '../testing/faults.ts';
+import { nodesOf, type Shape, statusOf } from '../testing/statuses.ts';
 import type { NodeStatus, RegionStatus } from '../status.ts';
 import { diagnose } from './diagnose.ts';
 import type { Finding } from './finding.ts';

@@ -1,6 +1,8 @@
 import { isBroken, type LinkView, type RegionView } from './map.ts';
 import { isServing, linksBetween, type Overview } from './overview.ts';
-import { lagSecondsMax } from './summary.ts';
+
+/** An unconfirmed write that is older than this suggests a problem, because replication normally takes one round trip. */
+export const lagSecondsMax = 5;
 
 /** Two regions, and both directions between them. */
 export interface Pair {
