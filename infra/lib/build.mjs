@@ -56,7 +56,8 @@ function isBundled() {
   ]);
   const page = join(root, 'packages', 'apps', 'console', 'dist', '.built-from');
   const tools = [join(packing, '.tsbuildinfo'), join(root, 'node_modules', '.skerry-install')];
-  const inputs = [page, ...tools, ...filesIn(join(root, 'infra', 'systemd')), ...parts];
+  const templates = ['systemd', 'nats'].flatMap((name) => filesIn(join(root, 'infra', name)));
+  const inputs = [page, ...tools, ...templates, ...parts];
   const bundledMs = timeOf(join(root, 'dist', 'bundled'));
   return inputs.every((file) => timeOf(file) < bundledMs);
 }

@@ -12,7 +12,7 @@ import { cacheDirectory } from './process.mjs';
  * @property {string} package
  * @property {boolean} [isReleaseOnly] Only `npm run test:release` needs it, so CI does not install it.
  * @property {boolean} [isService] Installing the package would enable a service.
- * @property {boolean} [isSecondBuild] The tests need this conda-forge build in addition to the system's program of that name.
+ * @property {boolean} [isSecondBuild] The tests need this build in `.cache`, in addition to another program of that name.
  * @property {string} [variable] An environment variable that names another build of the program.
  */
 
@@ -53,6 +53,15 @@ export const systemPrograms = [
     source: 'Go',
     package: 'github.com/nats-io/nats-server/v2@v2.15.3',
     variable: 'SKERRY_NATS_SERVER',
+  },
+  {
+    name: 'nats-server',
+    tests: 'the oldest version of NATS',
+    source: 'Debian',
+    package: 'nats-server',
+    isService: true,
+    isSecondBuild: true,
+    isReleaseOnly: true,
   },
   { name: 'promtool', tests: 'alert rules', source: 'Debian', package: 'prometheus', isService: true },
   {
@@ -104,8 +113,8 @@ export function extendPath() {
 
 /** @param {readonly SystemProgram[]} programs */
 export function missingPrograms(programs) {
-  return programs.filter(({ name, variable, isSecondBuild }) => {
-    const prefix = isSecondBuild === true ? localPrefixes['conda-forge'] : '';
+  return programs.filter(({ name, source, variable, isSecondBuild }) => {
+    const prefix = isSecondBuild === true ? localPrefixes[source] : '';
     return !isOnPath(name, prefix) && !(variable && process.env[variable]);
   });
 }

@@ -6,8 +6,8 @@ import type { BundledPackages } from './bundled-packages.ts';
 /** What is there as a package of its own: a native module, and WebAssembly beside the code. */
 const packagesApart = [/^lmdb($|\/)/, /^@automerge\/automerge($|\/)/];
 
-/** The files that `skerry cluster init` copies. The bundle has them in its directory `systemd`. */
-const templates = join('infra', 'systemd');
+/** The directories of `infra` whose files `skerry cluster init` copies. The bundle has them under the same names. */
+const templates = ['systemd', 'nats'];
 
 /**
  * The command line and the server as a few CommonJS files, with all that is private and all pure JavaScript of others inside:
@@ -57,7 +57,7 @@ export async function bundleProgram(repository: string, folder: string, bundled:
     if (name !== 'skerry.cjs')
       await build(file, basename(name, '.mjs'), { codeSplitting: false, format: 'esm', entryFileNames: '[name].mjs' });
   }
-  cpSync(join(repository, templates), join(folder, 'systemd'), { recursive: true });
+  for (const name of templates) cpSync(join(repository, 'infra', name), join(folder, name), { recursive: true });
   const consoleBuild = join(repository, 'packages', 'apps', 'console', 'dist');
   cpSync(join(consoleBuild, 'page'), join(folder, 'console'), { recursive: true });
   const consoleModules = JSON.parse(readFileSync(join(consoleBuild, 'modules.json'), 'utf8')) as string[];
@@ -109,7 +109,8 @@ function separatePrograms({ repository, folder, programs }: Programs): Plugin {
       if (id.includes('node_modules') || !code.includes('import.meta.url')) return null;
       return code.replace(pathOfProgram, (_, path: string) => {
         const file = resolve(id, '..', path);
-        if (file === join(repository, templates)) return `new URL('./systemd/', import.meta.url)`;
+        const template = templates.find((name) => file === join(repository, 'infra', name));
+        if (template !== undefined) return `new URL('./${template}/', import.meta.url)`;
         // What only a clone has stays where it is.
         if (!file.startsWith(join(repository, 'packages')))
           return `new URL('${relative(folder, file)}', import.meta.url)`;

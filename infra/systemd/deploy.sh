@@ -1,12 +1,14 @@
 #!/bin/sh
-# Copies each node's directory to its machine over SSH, and runs install.sh there. The file hosts lists the machines.
+# Copies the directory of each node and NATS server to its machine over SSH, and runs install.sh there. The file hosts lists the machines.
 # The SSH user must be root, or be able to use sudo without a password. After a failure, run the script again.
 set -eu
+# With CDPATH, cd can choose another directory, and prints its name.
+unset CDPATH
 
 usage='usage: deploy.sh [--user NAME] [--replace] [ARCHIVE]
   ARCHIVE      unpack this archive of Skerry into /usr/local on each machine that has no skerry command
   --user NAME  log in as this user
-  --replace    replace the files of installed nodes, and reload them'
+  --replace    replace the files of installed nodes and NATS servers, and reload them'
 
 fail() {
   echo "deploy.sh: $*" >&2
@@ -42,19 +44,37 @@ unpack='copy=$(mktemp -d); trap "rm -rf $copy" EXIT; cat > $copy/archive; gzip -
 # shellcheck disable=SC2016
 install='copy=$(mktemp -d); trap "rm -rf $copy" EXIT; tar -xf - -C $copy --no-same-owner; sh $copy/*/install.sh'
 
-deploy() {
+provide_skerry() {
   found=$(as_root "$find_skerry" < /dev/null) || return
   case $found in *missing)
     [ -n "$archive" ] || fail "$host has no skerry command. Give this script the archive of Skerry"
-    as_root "$unpack" < "$archive" || return
+    as_root "$unpack" < "$archive"
   esac
-  # Only these files are sent, and not a data directory from a trial run.
-  (cd "$cluster/nodes" && find "$node" -maxdepth 1 -type f | tar -cf - -T -) | as_root "$install $replace"
 }
 
-while read -r node host <&3 || [ -n "$node" ]; do
-  case $node in '' | '#'*) continue ;; esac
-  [ -d "$cluster/nodes/$node" ] || fail "$cluster/hosts lists $node, but $cluster/nodes/$node does not exist"
-  echo "$node on $host"
-  deploy || fail "cannot install $node on $host. Fix the error above, and run this script again"
+# Only files are sent, and not a data directory from a trial run.
+install_from() {
+  (cd "$cluster/$1" && find "$name" -maxdepth 1 -type f | tar -cf - -T -) | as_root "$install $replace"
+}
+
+deploy() {
+  if [ -d "$cluster/nats/$name" ]; then
+    install_from nats
+  elif [ -d "$cluster/nodes/$name" ]; then
+    provide_skerry && install_from nodes
+  else
+    fail "$cluster/hosts lists $name, but neither $cluster/nodes nor $cluster/nats has that directory"
+  fi
+}
+
+skipped=''
+while read -r name host <&3 || [ -n "$name" ]; do
+  case $name in '' | '#'*) continue ;; esac
+  echo "$name on $host"
+  deploy || case $? in
+    # install.sh has found no nats-server. The other servers do not need it to start.
+    69) skipped="$skipped $host" ;;
+    *) fail "cannot install $name on $host. Fix the error above, and run this script again" ;;
+  esac
 done 3< "$cluster/hosts"
+[ -z "$skipped" ] || fail "nats-server is missing on$skipped. Install it from https://nats.io/download, and run this script again"

@@ -1,7 +1,9 @@
 #!/bin/sh
-# Installs the node in this directory as a systemd service, and starts it. Run it as root on the node's machine.
-# With --replace, it replaces the files of the same node and reloads it. It never changes the data directory.
+# Installs the node or NATS server in this directory as a systemd service, and starts it. Run it as root on its machine.
+# With --replace, it replaces the files of the same server and reloads it. It never changes the data directory.
 set -eu
+# With CDPATH, cd can choose another directory.
+unset CDPATH
 
 fail() {
   echo "install.sh: $*" >&2
@@ -14,7 +16,13 @@ case "$*" in
   *) fail 'usage: install.sh [--replace]' ;;
 esac
 cd "$(dirname "$0")"
-[ -f node.json ] || fail "$PWD has no node.json; use a node's directory from skerry cluster init"
+if [ -f node.json ]; then
+  config=node.json user=skerry kind=node
+elif [ -f nats.conf ]; then
+  config=nats.conf user=skerry-nats kind='NATS server'
+else
+  fail "$PWD has no node.json or nats.conf; use a server's directory from skerry cluster init"
+fi
 [ "$(id -u)" = 0 ] || fail 'run this script as root'
 
 set -- *.service
@@ -22,12 +30,14 @@ unit=$1
 # As in a Makefile, DESTDIR installs below another root.
 settings=${DESTDIR:-}/etc/${unit%.service}
 units=${DESTDIR:-}/etc/systemd/system
-set -- node.json *.pem
-if [ -f nats.creds ]; then set -- "$@" nats.creds; fi
+set -- "$config" *.pem
+for file in nats.creds permissions.conf; do
+  if [ -f "$file" ]; then set -- "$@" "$file"; fi
+done
 
-# The name of the key file identifies the node.
+# The name of the key file identifies a node.
 identity() {
-  grep -Eo '"(cluster|tlsKey)": *"[^"]*"' "$1" | tr -d ' ' | sort
+  grep -Eo '"(cluster|tlsKey)": *"[^"]*"|^server_name:.*|"skerry-cluster:[^"]*"' "$1" | tr -d ' ' | sort
 }
 
 refuse_change() {
@@ -36,21 +46,38 @@ refuse_change() {
   fi
 }
 
-if [ -e "$settings/node.json" ] && [ "$(identity node.json)" != "$(identity "$settings/node.json")" ]; then
-  fail "$settings/node.json belongs to another node or cluster, so nothing was changed." \
-    'Give nodes that share a machine the same host and different ports'
+# Only these services hold back time-sync.target until the clock is synchronized.
+waits_for_clock() {
+  for service in systemd-time-wait-sync chrony-wait ntpsec-wait ntp-wait; do
+    if systemctl --quiet is-enabled "$service.service" 2> /dev/null; then return; fi
+  done
+  return 1
+}
+
+if [ "$config" = nats.conf ]; then
+  # This is the path of a systemd service.
+  if ! program=$(PATH=${DESTDIR:-}/usr/local/sbin:${DESTDIR:-}/usr/local/bin:${DESTDIR:-}/usr/sbin:${DESTDIR:-}/usr/bin; command -v nats-server); then
+    echo 'install.sh: nats-server is not installed. Get it from https://nats.io/download, and put it into /usr/local/bin' >&2
+    exit 69
+  fi
+  # systemd would report success, although the server exits or keeps its old files.
+  verdict=$(NATS_STORE=data "$program" -t --config nats.conf 2>&1) || fail "nothing was changed, because of this error: $verdict"
+fi
+if [ -e "$settings/$config" ] && [ "$(identity "$config")" != "$(identity "$settings/$config")" ]; then
+  fail "$settings/$config belongs to another $kind or cluster, so nothing was changed." \
+    'Give servers that share a machine the same host and different ports'
 fi
 if ! $replace; then
   for file; do refuse_change "$file" "$settings/$file"; done
   refuse_change "$unit" "$units/$unit"
 fi
 
-id skerry > /dev/null 2>&1 || useradd --system --user-group --no-create-home --shell /usr/sbin/nologin skerry
+id "$user" > /dev/null 2>&1 || useradd --system --user-group --no-create-home --shell /usr/sbin/nologin "$user"
 install -d -m 755 "$settings" "$units"
 # A running node watches its certificates, so each file gets its name only once the node can read it.
 for file; do
   install -m 600 "$file" "$settings/$file.new"
-  chown skerry:skerry "$settings/$file.new"
+  chown "$user:$user" "$settings/$file.new"
   mv "$settings/$file.new" "$settings/$file"
 done
 # Agents and other clients on this machine need the CA's certificate too.
@@ -60,3 +87,7 @@ systemctl daemon-reload
 systemctl --quiet enable "$unit"
 if $replace; then systemctl reload-or-restart "$unit"; else systemctl start "$unit"; fi
 echo "installed $unit; its log is in: journalctl --unit $unit"
+if [ "$kind" = node ] && ! waits_for_clock; then
+  echo 'install.sh: warning: after a boot, the node can start before the clock is synchronized.' \
+    'Unless this machine must boot without a time server, enable systemd-time-wait-sync.service or chrony-wait.service' >&2
+fi

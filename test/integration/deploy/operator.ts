@@ -1,6 +1,6 @@
 // An operator's shell, and the machines that it deploys to. Each machine is a directory, which `DESTDIR` makes its root.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { writeSkerryScript } from '../../support/harness/cli.ts';
@@ -19,10 +19,10 @@ const standIns = {
     echo "ssh $2" >> "$DESTDIR/calls"
     exec sh -c "$3"`,
   sudo: 'shift; USER_ID=0 exec "$@"',
-  id: 'if [ "$1" = -u ]; then echo "${USER_ID:-1000}"; else grep -qs ^useradd "$DESTDIR/calls"; fi',
+  id: 'if [ "$1" = -u ]; then echo "${USER_ID:-1000}"; else grep -qs "^useradd .* $1$" "$DESTDIR/calls"; fi',
   useradd: recordCall,
   chown: recordCall,
-  systemctl: recordCall,
+  systemctl: `if [ "$2" = is-enabled ]; then test -e "$DESTDIR/enabled/$3"; else ${recordCall}; fi`,
 };
 
 export class Operator {
@@ -51,6 +51,20 @@ export class Operator {
 
   pathOn(host: string, path: string): string {
     return join(this.directory, 'machines', host, path);
+  }
+
+  /** The machines that exist. */
+  get hosts(): string[] {
+    const machines = join(this.directory, 'machines');
+    return existsSync(machines) ? readdirSync(machines) : [];
+  }
+
+  /** Gives a machine a nats-server that runs `command`. */
+  installNats(host: string, command: string): void {
+    mkdirSync(this.pathOn(host, '/usr/local/bin'), { recursive: true });
+    writeFileSync(this.pathOn(host, '/usr/local/bin/nats-server'), `#!/bin/sh\nexec ${command} "$@"\n`, {
+      mode: 0o755,
+    });
   }
 
   /** The calls of one stand-in on a machine, without its name. */

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { outputOf, type ProgramResult } from '../../support/harness/program.ts';
 import { archive, Operator } from './operator.ts';
 
@@ -77,10 +77,69 @@ test('wrong use of the scripts is explained, and installs nothing', async () => 
   expect(await run('find machines -type f ! -name calls')).toBe('');
 });
 
+test('the scripts work with CDPATH exported', async () => {
+  await run(`mkdir -p other/shop/nodes; CDPATH=$PWD/other:. shop/deploy.sh ${archive}`);
+  expect(operator.callsOn('a.test', 'systemctl')).toContain('start skerry.service');
+  const { stderr } = await attempt('mkdir other/shop/nodes/north-1; CDPATH=$PWD/other shop/nodes/north-1/install.sh');
+  expect(stderr).toContain('run this script as root');
+});
+
+test('install.sh warns on each machine that does not wait for its clock at boot', async () => {
+  const { code, stderr } = await attempt(
+    `mkdir -p machines/b.test/enabled; touch machines/b.test/enabled/chrony-wait.service; shop/deploy.sh ${archive}`,
+  );
+  expect(code).toBe(0);
+  expect(stderr).toMatch(/^install\.sh: warning: .* enable systemd-time-wait-sync\.service.*\n$/);
+});
+
+describe('with NATS servers', () => {
+  const init = (name: string): string =>
+    `skerry cluster init ${name} --region a=a.test --region b=b.test --nats-server a=a.test --nats-server b=n.test`;
+  const serviceCalls = (host: string): string[] =>
+    operator.callsOn(host, 'systemctl').filter((call) => /^(?:start|reload-or-restart) /.test(call));
+
+  beforeEach(async () => {
+    await run(init('linked'));
+    operator.installNats('n.test', 'true');
+  });
+
+  test('deploy.sh installs all that it can without nats-server, and says where to get it', async () => {
+    expect(await attempt(`linked/deploy.sh ${archive}`)).toMatchObject(
+      failure('nats-server is missing on a.test. Install it from https://nats.io/download'),
+    );
+    expect(['a.test', 'n.test'].map(serviceCalls)).toEqual([['start skerry.service'], ['start skerry-nats.service']]);
+    expect(existsSync(operator.pathOn('n.test', '/usr/local/bin/skerry'))).toBe(false);
+
+    operator.installNats('a.test', 'true');
+    await run('linked/deploy.sh');
+    expect(statSync(operator.pathOn('a.test', '/etc/skerry-nats/nats.conf')).mode & 0o777).toBe(0o600);
+    expect(operator.callsOn('a.test', 'useradd').map((call) => call.split(' ').at(-1))).toEqual([
+      'skerry',
+      'skerry-nats',
+    ]);
+    expect(operator.callsOn('a.test', 'chown')).toContainEqual(expect.stringMatching(/^skerry-nats:.*nats\.conf/));
+  });
+
+  test('--replace installs no files of another cluster, and none that nats-server refuses', async () => {
+    operator.installNats('a.test', 'true');
+    await run(`linked/deploy.sh ${archive}`);
+    expect(await attempt(`${init('other')}; other/deploy.sh --replace`)).toMatchObject(
+      failure('belongs to another NATS server or cluster'),
+    );
+    operator.installNats('a.test', 'false');
+    expect(await attempt('linked/deploy.sh --replace')).toMatchObject(
+      failure('nothing was changed, because of this error'),
+    );
+    expect(serviceCalls('a.test')).toEqual(['start skerry-nats.service', 'start skerry.service']);
+  });
+});
+
 // Only systemd itself can check a unit.
 test.skipIf(spawnSync('systemd-analyze', ['--version']).status !== 0)(
-  'the unit of a node that shares its machine is valid (skipped without systemd-analyze)',
+  'the units of a NATS server and of a node that shares its machine are valid (skipped without systemd-analyze)',
   async () => {
-    expect(await run('systemd-analyze verify shop/nodes/north-2/skerry-north-2.service 2>&1')).toBe('');
+    await run('skerry cluster init linked --region a=a --region b=b --nats-server a=a --nats-server b=b');
+    const units = 'shop/nodes/north-2/skerry-north-2.service linked/nats/a-nats1/skerry-nats.service';
+    expect(await run(`systemd-analyze verify ${units} 2>&1`)).toBe('');
   },
 );

@@ -6,7 +6,7 @@ import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { freePorts } from '../../support/ports.ts';
-import { startLeafNodes } from './leaf-nodes.ts';
+import { startLeafNodes } from './samples.ts';
 import { hasHandshakeFirst, hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, twoRegions, until } from './party.ts';
 

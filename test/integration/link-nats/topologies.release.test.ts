@@ -1,10 +1,9 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePorts } from '../../support/ports.ts';
-import { startLeafNodes } from './leaf-nodes.ts';
-import { hasNatsServer, NatsServer, removeServers, samples } from './nats-server.ts';
+import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, range, until, type PartyOptions } from './party.ts';
+import { expectGuarded } from './ports.ts';
+import { logins, startLeafNodes, startSharedCluster } from './samples.ts';
 
 afterEach(async () => {
   await closeParties();
@@ -16,9 +15,10 @@ const regions = ['region-1', 'region-2', 'region-3'];
 /** The files of `infra/nats`, as real servers. */
 describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', () => {
   test('on a shared cluster of three servers exchange frames and logs, and continue when one server dies', async () => {
-    const servers = await startCluster();
+    const { servers, options } = await startSharedCluster();
+    const urls = options.flatMap((each) => each.servers);
     const limits = { streamReplicas: 3 };
-    const parties = await exchange(servers.map((_, i) => ({ servers: rotated(servers, i), limits })));
+    const parties = await exchange(options.map((each) => ({ ...each, servers: urls, limits })));
     await servers[0]?.kill();
     for (const party of parties) party.publishEach(101, 110);
     await until(
@@ -45,26 +45,16 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
       }
   });
 
-  test('with their own NATS servers, joined by gateways, exchange frames and logs with minimal permissions', async () => {
-    const [sample, permissions] = ['gateway.conf', 'permissions.conf'].map((name) =>
-      readFileSync(join(samples, name), 'utf8'),
-    );
-    const config = `${sample}authorization { users: [{ user: me, password: a, permissions: {\n${permissions}} }] }`;
-    const ports = await freePorts(6);
-    const gateways = regions.map((name, i) => `{name: ${name}, url: "nats://127.0.0.1:${ports[3 + i]}"}`);
-    const servers = await Promise.all(
-      regions.map((name, i) => {
-        const env = {
-          NATS_REGION: name,
-          NATS_ROUTE_PORT: String(ports[i]),
-          NATS_ROUTES: `["nats-route://127.0.0.1:${ports[i]}"]`,
-          NATS_GATEWAY_PORT: String(ports[3 + i]),
-          NATS_GATEWAYS: `[${gateways.join(', ')}]`,
-        };
-        return NatsServer.start({ config, name, env });
-      }),
-    );
-    await exchange(servers.map(({ port }) => ({ servers: [`nats://me:a@127.0.0.1:${port}`] })));
+  test('need a certificate and a password on every port of the shared cluster and of the hub', async () => {
+    const host = '127.0.0.1';
+    for (const [kind, { servers, serverPort, tls }] of [
+      ['route', await startSharedCluster()],
+      ['leaf', await startLeafNodes(regions)],
+    ] as const) {
+      for (const { port } of servers)
+        await expectGuarded({ kind: 'client', host, port }, tls, [logins.skerry, logins[kind]]);
+      await expectGuarded({ kind, host, port: serverPort, cluster: 'shared' }, tls, [logins[kind], logins.skerry]);
+    }
   });
 });
 
@@ -122,19 +112,4 @@ function has(party: Party | undefined, other: Party | undefined, entry: number):
 
 function others(party: Party | undefined, parties: readonly Party[]): Party[] {
   return parties.filter((other) => other !== party);
-}
-
-async function startCluster(): Promise<NatsServer[]> {
-  const ports = await freePorts(3);
-  const routes = `[${ports.map((port) => `"nats-route://127.0.0.1:${port}"`).join(', ')}]`;
-  return Promise.all(
-    ports.map((port, i) => {
-      const env = { NATS_ROUTE_PORT: String(port), NATS_ROUTES: routes };
-      return NatsServer.start({ config: 'cluster.conf', name: `nats-${i + 1}`, env });
-    }),
-  );
-}
-
-function rotated(servers: readonly NatsServer[], by: number): string[] {
-  return [...servers.slice(by), ...servers.slice(0, by)].map(({ url }) => url);
 }

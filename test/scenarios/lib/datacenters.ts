@@ -100,7 +100,7 @@ export async function withDatacenters<T extends Pick<Report, 'violations'>>(
   }
 }
 
-/** The topology of infra/nats/gateway.conf, which has no server that all regions depend on. */
+/** The topology of `skerry cluster init --nats-server`, which has no server that all regions depend on. */
 async function startGateway(
   directory: string,
   name: string,

@@ -155,7 +155,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       load: async () => (await import('./commands/access.ts')).accessCommand,
     },
     certs: {
-      about: 'create and inspect TLS certificates',
+      about: 'create, renew and inspect TLS certificates',
       load: async () => (await import('./commands/certs.ts')).certsCommand,
     },
   },

@@ -15,7 +15,7 @@ export interface CertificateRequest {
   readonly name: string;
   /** The host names and IP addresses of a server. Empty for a client. */
   readonly hosts: readonly string[];
-  /** The URI that identifies a node, or null for a client. */
+  /** The URI that identifies a node, or null for a client or a NATS server. */
   readonly uri: string | null;
   readonly days: number;
 }
@@ -84,6 +84,11 @@ export async function issue(
 /** The certificate's expiry time. Once a CA expires, all certificates that it signed are invalid too. */
 export function expiryMsOf({ cert }: CertificateAndKey): number {
   return Date.parse(new X509Certificate(cert).validTo);
+}
+
+/** The number of days for which a certificate was issued. */
+export function lifetimeDaysOf({ validFrom, validTo }: X509Certificate): number {
+  return Math.max(1, Math.round((Date.parse(validTo) - Date.parse(validFrom)) / dayMs));
 }
 
 /** Loads the X.509 library on demand, because that takes 0.3 s. */

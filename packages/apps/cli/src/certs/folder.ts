@@ -19,6 +19,8 @@ export interface NodeCertificateRequest extends NodeName {
 export interface CertificateSetRequest {
   readonly folder: string;
   readonly nodes: readonly NodeCertificateRequest[];
+  /** NATS servers. Their certificates name no node, so that no node accepts them as peers. */
+  readonly servers?: readonly Pick<CertificateRequest, 'name' | 'hosts'>[];
   /** The names of the applications and users that need client certificates. */
   readonly clients: readonly string[];
   readonly days: number;
@@ -37,10 +39,11 @@ export const loopback: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 export async function makeCertificates({
   folder,
   nodes,
+  servers = [],
   clients,
   days,
 }: CertificateSetRequest): Promise<CertificateFiles[]> {
-  const names = [...nodes.map(({ node }) => node), ...clients];
+  const names = [...nodes.map(({ node }) => node), ...servers.map(({ name }) => name), ...clients];
   const twice = names.find((name, i) => names.indexOf(name) !== i || name === 'ca');
   if (twice !== undefined)
     throw new CliError(
@@ -48,23 +51,29 @@ export async function makeCertificates({
     );
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const authority = await authorityIn(folder);
-  const restDays = Math.floor((expiryMsOf(authority) - Date.now()) / 86_400_000);
-  if (days > restDays)
-    throw new CliError(
-      `the CA in ${folder} expires in ${restDays} days. Use a smaller --days, or create a new CA in another directory`,
-    );
+  requireLifetime(authority, folder, days);
   const orders: CertificateRequest[] = [
     ...nodes.map(({ hosts, ...name }) => ({ name: name.node, hosts, uri: nodeUri(name), days })),
+    ...servers.map((server) => ({ ...server, uri: null, days })),
     ...clients.map((name) => ({ name, hosts: [], uri: null, days })),
   ];
   const made: CertificateFiles[] = [];
   for (const order of orders) {
     const files = filesOf(folder, order.name);
-    write(files, await issue(authority, order));
+    writeCertificate(files, await issue(authority, order));
     readCertificates(files);
     made.push(files);
   }
   return made;
+}
+
+/** Refuses certificates that would outlive the CA in `folder`. */
+export function requireLifetime(authority: CertificateAndKey, folder: string, days: number): void {
+  const restDays = Math.floor((expiryMsOf(authority) - Date.now()) / 86_400_000);
+  if (days > restDays)
+    throw new CliError(
+      `the CA in ${folder} expires in ${restDays} days. Use a smaller --days, or create a new CA in another directory`,
+    );
 }
 
 async function authorityIn(folder: string): Promise<CertificateAndKey> {
@@ -73,12 +82,12 @@ async function authorityIn(folder: string): Promise<CertificateAndKey> {
     throw new CliError(`${folder} contains only one of ca.pem and ca-key.pem. Both are needed to sign certificates`);
   if (existsSync(files.cert)) return readAuthority(files);
   const authority = await makeAuthority('Skerry authority', authorityDays);
-  write(files, authority);
+  writeCertificate(files, authority);
   return authority;
 }
 
 /** While a CA is rotated, its file holds several certificates. The one that matches the key signs. */
-function readAuthority(files: Omit<CertificateFiles, 'ca'>): CertificateAndKey {
+export function readAuthority(files: Omit<CertificateFiles, 'ca'>): CertificateAndKey {
   const key = readPem(files.key);
   const privateKey = parseKey(files.key, key);
   const signer = parseAll(files.cert, readPem(files.cert)).find((each) => each.checkPrivateKey(privateKey));
@@ -88,7 +97,7 @@ function readAuthority(files: Omit<CertificateFiles, 'ca'>): CertificateAndKey {
 }
 
 /** Replaces each file atomically, so that a node reads either the old or the new version. */
-function write(files: Omit<CertificateFiles, 'ca'>, { cert, key }: CertificateAndKey): void {
+export function writeCertificate(files: Omit<CertificateFiles, 'ca'>, { cert, key }: CertificateAndKey): void {
   writeAtomically(files.key, key, 0o600);
   writeAtomically(files.cert, cert, 0o644);
 }

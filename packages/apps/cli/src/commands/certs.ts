@@ -1,20 +1,27 @@
 import type { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { isName } from '@skerry/base';
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { isName, shellWord } from '@skerry/base';
 import { dateOf, parseAll, splitNames } from '@skerry/sockets';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { loopback, makeCertificates, type NodeCertificateRequest } from '../certs/folder.ts';
+import { renewCertificates, subdirectoriesOf } from '../certs/renew.ts';
+import { clusterPaths } from '../init/paths.ts';
 import { formatJson, formatTable, type OutputFormat } from '../output/format.ts';
 import { collect, onRun, parseCount, withOutput, type CliContext } from '../session/command.ts';
 import { resolveOutput } from '../session/settings.ts';
 
 export function certsCommand(context: CliContext): Command {
-  return new Command('certs').addCommand(createCommand(context)).addCommand(showCommand(context));
+  return new Command('certs')
+    .addCommand(createCommand(context))
+    .addCommand(renewCommand(context))
+    .addCommand(showCommand(context));
 }
 
 interface CreateFlags {
   readonly node?: readonly string[];
+  readonly natsServer?: readonly string[];
   readonly client?: readonly string[];
   readonly cluster: string;
   readonly days: number;
@@ -30,6 +37,7 @@ function createCommand(context: CliContext): Command {
       'create a node certificate for these comma-separated host names and IP addresses (default: localhost); repeatable',
       collect,
     )
+    .option('--nats-server <name=hosts>', 'create a certificate for a NATS server; repeatable', collect)
     .option('--client <name>', 'create a client certificate for this user or application; repeatable', collect)
     .option('--cluster <name>', 'name of the cluster that the nodes belong to', 'skerry')
     .option('--days <count>', 'days until the certificates expire', parseCount, 365)
@@ -37,10 +45,7 @@ function createCommand(context: CliContext): Command {
       'after',
       `
 The command writes NAME.pem and NAME-key.pem for each node and client. Copy ca.pem and the node's own two files to
-each machine. Keep ca-key.pem, the CA's signing key, off the nodes.
-
-To rotate certificates, run the same command again. Running nodes reload changed files within a second, without
-dropping connections. See docs/security.md.
+each machine. Keep ca-key.pem, the CA's signing key, off the nodes. See docs/security.md.
 
 Examples:
   skerry certs create certs --node north/a=a.example.com,10.0.0.1 --node north/b=b.example.com --client deploy
@@ -48,13 +53,14 @@ Examples:
     );
   return onRun<CreateFlags>(context, command, async (flags, [folder = '']) => {
     const nodes = (flags.node ?? []).map((text) => nodeOf(text, flags.cluster));
+    const servers = (flags.natsServer ?? []).map(natsServerOf);
     const clients = flags.client ?? [];
-    if (nodes.length + clients.length === 0)
+    if (nodes.length + servers.length + clients.length === 0)
       throw new CliError('specify at least one certificate, such as --node north/a=a.example.com or --client deploy');
     const wrong = [flags.cluster, ...clients].find((name) => !isName(name));
     if (wrong !== undefined)
       throw new CliError(`${wrong} is not a valid name: use 1 to 64 characters from A-Z a-z 0-9 . _ -`);
-    const made = await makeCertificates({ folder, nodes, clients, days: flags.days });
+    const made = await makeCertificates({ folder, nodes, servers, clients, days: flags.days });
     return show(
       context,
       resolveOutput(flags, context.terminal.env),
@@ -68,6 +74,55 @@ function nodeOf(text: string, cluster: string): NodeCertificateRequest {
   if (!isName(region) || !isName(node))
     throw new CliError(`invalid --node ${text}: expected REGION/NODE=HOSTS, such as north/a=a.example.com,10.0.0.1`);
   return { cluster, region, node, hosts: hosts === '' ? loopback : hosts.split(',').map((host) => host.trim()) };
+}
+
+function natsServerOf(text: string): { name: string; hosts: string[] } {
+  const [, name = '', hosts = ''] = /^([^=]+)=(.+)$/.exec(text) ?? [];
+  if (!isName(name)) throw new CliError(`invalid --nats-server ${text}: expected NAME=HOSTS, such as nats-1=10.0.1.9`);
+  return { name, hosts: hosts.split(',').map((host) => host.trim()) };
+}
+
+interface RenewFlags {
+  readonly ca?: string;
+  readonly days?: number;
+  readonly output?: OutputFormat;
+}
+
+function renewCommand(context: CliContext): Command {
+  const command = withOutput(new Command('renew'))
+    .description('replace all certificates and keys in a directory of skerry cluster init or skerry certs create')
+    .argument('<directory>')
+    .option('--ca <directory>', "directory with the CA's key, if you have moved it")
+    .option('--days <count>', 'days until the certificates expire (default: their previous lifetime)', parseCount)
+    .addHelpText(
+      'after',
+      `
+The certificates keep their names. The CA and all other files stay as they are.
+
+Examples:
+  skerry certs renew shop --ca /media/offline/ca`,
+    );
+  return onRun<RenewFlags>(context, command, async (flags, [directory = '']) => {
+    const output = resolveOutput(flags, context.terminal.env);
+    if (!existsSync(directory)) throw new CliError(`the directory ${directory} does not exist`);
+    const paths = clusterPaths(directory);
+    const servers = [paths.natsServers, paths.nodes].flatMap(subdirectoriesOf);
+    const renewed = await renewCertificates({
+      directories: [directory, paths.authority, ...servers],
+      authority: flags.ca ?? (servers.length > 0 ? paths.authority : directory),
+      days: flags.days ?? null,
+    });
+    if (renewed.length === 0)
+      throw new CliError(`${directory} contains no certificate with its key, so nothing was renewed`);
+    const code = show(
+      context,
+      output,
+      renewed.map(({ cert }) => cert),
+    );
+    if (existsSync(paths.deployScript))
+      context.terminal.err(`To install the certificates, run: ${shellWord(resolve(paths.deployScript))} --replace\n`);
+    return code;
+  });
 }
 
 function showCommand(context: CliContext): Command {

@@ -1,6 +1,7 @@
-import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { runCli } from '../program.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
@@ -14,10 +15,14 @@ beforeEach(() => {
   return () => removeTestDirectory(parent);
 });
 
-async function init(directory: string, ...flags: string[]): Promise<{ code: number; out: string; err: string }> {
+async function skerry(...args: string[]): Promise<{ code: number; out: string; err: string }> {
   const terminal = testTerminal();
-  const code = await runCli(['cluster', 'init', directory, '--region', 'north=10.0.1.1', ...flags], terminal);
+  const code = await runCli(args, terminal);
   return { code, out: terminal.printed(), err: terminal.errors() };
+}
+
+function init(directory: string, ...flags: string[]): ReturnType<typeof skerry> {
+  return skerry('cluster', 'init', directory, '--region', 'north=10.0.1.1', ...flags);
 }
 
 const read = (path: string): string => readFileSync(join(shop, path), 'utf8');
@@ -102,4 +107,87 @@ test.each([
 test('a missing parent directory is reported, and not created', async () => {
   expect((await init(join(shop, 'inner'))).err).toContain(`${shop} does not exist`);
   expect(readdirSync(parent)).toEqual([]);
+});
+
+describe('a directory with NATS servers', () => {
+  const contents = (): Record<string, string> => Object.fromEntries(filesIn(shop).map((path) => [path, read(path)]));
+  const certificate = (path: string): X509Certificate => new X509Certificate(read(`${path}.pem`));
+  const daysLeft = (path: string): number =>
+    Math.round((Date.parse(certificate(path).validTo) - Date.now()) / 86_400_000);
+  const holders = [
+    'ca/ops',
+    'nats/north-nats1/north-nats1',
+    'nats/south-nats1/south-nats1',
+    'nodes/north-1/north-1',
+    'nodes/south-1/south-1',
+  ];
+
+  beforeEach(async () => {
+    const nats = ['--nats-server', 'north=nats.example.com', '--nats-server', 'south=fd00::9'];
+    await init(shop, '--region', 'south=10.0.2.1', ...nats, '--days', '30');
+    await skerry('certs', 'create', join(shop, 'ca'), '--client', 'ops', '--days', '7');
+  });
+
+  test("has the passwords of routes and gateways only in the servers' private files, and gives them no node's identity", () => {
+    const config = read('nats/north-nats1/nats.conf');
+    const passwords = Array.from(
+      config.matchAll(/user: (?:route|gateway), password: "(\w{48})"/g),
+      ([, password = '']) => password,
+    );
+    expect(new Set(passwords).size).toBe(2);
+    const files = filesIn(shop).filter((path) => passwords.some((password) => read(path).includes(password)));
+    expect(files).toEqual(['nats/north-nats1/nats.conf', 'nats/south-nats1/nats.conf']);
+    expect(files.map((path) => statSync(join(shop, path)).mode & 0o777)).toEqual([0o600, 0o600]);
+    expect(certificate('nats/north-nats1/north-nats1').subjectAltName).toBe('DNS:nats.example.com');
+  });
+
+  test('gets new certificates with the same names and lifetimes from certs renew, and no other change', async () => {
+    const namesOf = (path: string): unknown[] => [
+      certificate(path).subject,
+      certificate(path).subjectAltName,
+      certificate(path).keyUsage,
+    ];
+    const [before, names] = [contents(), holders.map(namesOf)];
+    expect(await skerry('certs', 'renew', shop)).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('deploy.sh --replace'),
+    });
+    expect(filesIn(shop).filter((path) => read(path) !== before[path])).toEqual(
+      holders.flatMap((path) => [`${path}-key.pem`, `${path}.pem`]),
+    );
+    expect(holders.map(namesOf)).toEqual(names);
+    expect(holders.map(daysLeft)).toEqual([7, 30, 30, 30, 30]);
+  });
+
+  test('is renewed with a CA that has moved, and stays as it is after each failure', async () => {
+    const [offline, other] = [join(parent, 'offline'), join(parent, 'other')];
+    renameSync(join(shop, 'ca'), offline);
+    await skerry('certs', 'create', other, '--client', 'ops');
+    const last = join(shop, 'nodes', 'south-1', 'south-1.pem');
+    renameSync(last, `${last}.old`);
+    const before = contents();
+    for (const [message, ...args] of [
+      ['name its directory with --ca', shop],
+      [`does not contain the CA of ${other}`, shop, '--ca', other],
+      ['Use a smaller --days', shop, '--ca', offline, '--days', '5000'],
+      ['south-1.pem: the file does not exist', shop, '--ca', offline],
+      ['missing does not exist', join(shop, 'missing')],
+      ['contains no certificate', parent, '--ca', offline],
+    ])
+      expect(await skerry('certs', 'renew', ...args)).toEqual({
+        code: 1,
+        out: '',
+        err: expect.stringContaining(message ?? ''),
+      });
+    expect(contents()).toEqual(before);
+
+    renameSync(`${last}.old`, last);
+    expect(await skerry('certs', 'renew', shop, '--ca', offline, '--days', '90')).toMatchObject({ code: 0 });
+    expect(daysLeft('nodes/south-1/south-1')).toBe(90);
+    expect(await skerry('certs', 'renew', other)).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('ops.pem'),
+      err: '',
+    });
+  });
 });

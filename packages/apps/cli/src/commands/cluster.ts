@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { exitCode } from '@skerry/processes';
 import { Command, Option } from 'commander';
+import type { NatsPasswords } from '../init/nats.ts';
 import { clusterPaths } from '../init/paths.ts';
 import { planCluster, uniqueClusterName } from '../init/plan.ts';
 import { reportJson, reportText } from '../init/report.ts';
@@ -17,6 +18,7 @@ export function clusterCommand(context: CliContext): Command {
 
 interface InitFlags {
   readonly region?: readonly string[];
+  readonly natsServer?: readonly string[];
   readonly nats?: readonly string[];
   readonly natsCredentials?: readonly string[];
   readonly cluster?: string;
@@ -27,12 +29,12 @@ interface InitFlags {
 }
 
 const helpText = `
-An address is HOST, HOST:PORT or [IPV6]:PORT. The port is the client port (default: 7110), and the node also uses the
-next two. The command contacts no machine, and does not set up NATS. See docs/deploy.md.
+An address is HOST, HOST:PORT or [IPV6]:PORT. The port is the client port (default: 7110, or 4222 for a NATS server),
+and the next two are used too. The command contacts no machine. See docs/deploy.md and docs/nats.md.
 
 Examples:
   skerry cluster init shop --region north=10.0.1.1,10.0.1.2,10.0.1.3 --region south=10.0.2.1,10.0.2.2,10.0.2.3
-  skerry cluster init shop --region a=a.example.com --region b=b.example.com --nats tls://nats.example.com:4222
+  skerry cluster init shop --region a=a1 --region b=b1 --region c=c1 --nats-server a=a1 --nats-server b=b1 --nats-server c=c1
   skerry cluster init trial --region north=localhost:7110,localhost:7120,localhost:7130`;
 
 function initCommand(context: CliContext): Command {
@@ -41,8 +43,13 @@ function initCommand(context: CliContext): Command {
     .argument('<directory>', 'directory to create; it must not exist')
     .option('--region <name=addresses>', 'a region and the comma-separated addresses of its nodes; repeatable', collect)
     .option(
+      '--nats-server <region=addresses>',
+      "link the regions through new NATS servers at a region's comma-separated addresses; repeat it for each region",
+      collect,
+    )
+    .option(
       '--nats <urls>',
-      'link the regions through these comma-separated NATS servers; repeat it as REGION=URLS for the servers of each region',
+      'link the regions through these existing, comma-separated NATS servers; repeat it as REGION=URLS for the servers of each region',
       collect,
     )
     .option(
@@ -69,6 +76,7 @@ async function init({ terminal }: CliContext, flags: InitFlags, directory: strin
     cluster: flags.cluster ?? uniqueClusterName(basename(resolve(directory)), randomBytes(4).toString('hex')),
     regions: flags.region ?? [],
     nats: { servers: flags.nats ?? [], credentials: flags.natsCredentials ?? [] },
+    ownNats: flags.natsServer === undefined ? null : { regions: flags.natsServer, passwords: newNatsPasswords() },
     partitions: flags.partitions,
     listen: flags.listen ?? null,
   });
@@ -78,4 +86,9 @@ async function init({ terminal }: CliContext, flags: InitFlags, directory: strin
   for (const warning of warnings) terminal.err(`Warning: ${warning}\n`);
   terminal.out(output === 'json' ? formatJson(reportJson(plan, paths, warnings)) : reportText(plan, paths));
   return exitCode.valid;
+}
+
+function newNatsPasswords(): NatsPasswords {
+  const [skerry, route, gateway] = [randomBytes(24), randomBytes(24), randomBytes(24)];
+  return { skerry: skerry.toString('hex'), route: route.toString('hex'), gateway: gateway.toString('hex') };
 }

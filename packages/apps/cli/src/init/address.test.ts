@@ -9,6 +9,9 @@ test.each([
   ['10.0.0.1:7120', '10.0.0.1', 7120],
   ['DB-1.Example.com:65533', 'db-1.example.com', 65_533],
   ['3com:1024', '3com', 1_024],
+  ['163.com', '163.com', 7110],
+  ['10.0.1.1.nip.io', '10.0.1.1.nip.io', 7110],
+  ['10-0-1-1.pod.k8s', '10-0-1-1.pod.k8s', 7110],
   ['fd00::1', 'fd00::1', 7110],
   ['fd00::1:7120', 'fd00::1:7120', 7110],
   ['[FD00:0:0::01]', 'fd00::1', 7110],
@@ -23,6 +26,10 @@ test.each([
     .map((text) => [text, 'expected a host name or an IP address']),
   ...['a:', 'a:80', 'a:65534', 'a:1e4', 'a:-7110', '[::1]:x'].map((text) => [text, 'the port must be from 1024']),
   ...['0.0.0.0', '::', '[0::0]:7110'].map((text) => [text, 'give an address that other machines can connect to']),
+  ...['10.0.1.1-3', '10.0.1.l', '10.0.1.lO:7120', '10.0.1.1o', '10.0.l.x', '10.0.1-3'].map((text) => [
+    text,
+    'it looks like a mistyped IP address or a range',
+  ]),
   ['wss://a:7110', 'give only the host and an optional port'],
 ])('%j is refused with "%s"', (text = '', remedy) => {
   expect(() => parseAddress(text)).toThrow(`invalid address ${JSON.stringify(text)}: ${remedy}`);
@@ -41,7 +48,7 @@ test('every host and port is accepted, and keeps its meaning in a URL', () => {
   const hosts = fc
     .oneof(
       fc.ipV4(),
-      fc.domain(),
+      fc.domain().filter((name) => !/^(?:\d+\.){3}[^.]*$/.test(name)),
       fc.ipV6().map((ip) => `[${ip}]`),
     )
     .filter((host) => !['0.0.0.0', '[::]'].includes(new URL(`wss://${host}`).hostname));

@@ -2,13 +2,13 @@
 import type { ServerConfig } from '@skerry/server';
 import { filesOf } from '../certs/files.ts';
 import { portsOf, urlsOf } from './address.ts';
-import { nodesOf, type ClusterPlan, type PlannedNode } from './plan.ts';
+import { nodesOf, serversOf, type ClusterPlan, type PlannedServer } from './plan.ts';
 
 /** `install.sh` knows this name too. */
 export const natsCredentialsName = 'nats.creds';
 
 /** Its paths of certificates and credentials are relative, so a node's directory works wherever it is copied to. */
-export function nodeSettings(plan: ClusterPlan, node: PlannedNode, token: string): Partial<ServerConfig> {
+export function nodeSettings(plan: ClusterPlan, node: PlannedServer, token: string): Partial<ServerConfig> {
   const members = nodesOf(plan).filter(({ region }) => region === node.region);
   const nats = plan.regions.find(({ name }) => name === node.region)?.nats ?? null;
   const { clientUrl, peerUrl, adminUrl } = urlsOf(node.address);
@@ -47,9 +47,9 @@ export function nodeSettings(plan: ClusterPlan, node: PlannedNode, token: string
   };
 }
 
-/** Gives the unit of `infra/systemd` the directories of the node's service. */
-export function nodeUnit(template: string, { service }: PlannedNode): string {
-  return template.replaceAll(/(?<=\/etc\/|\/var\/lib\/|Directory=)skerry\b/g, service);
+/** Gives a unit of `infra/systemd` the directories of the server's service. */
+export function serviceUnit(template: string, { service }: PlannedServer): string {
+  return template.replaceAll(/(?<=\/etc\/|\/var\/lib\/|Directory=)skerry(?:-nats)?\b/g, service);
 }
 
 /** The settings of the `skerry` command, for its `--config`. `caFile` is relative to the profile's directory. */
@@ -67,6 +67,6 @@ export function operatorProfile(plan: ClusterPlan, caFile: string, token: string
 
 /** The list that `deploy.sh` reads. */
 export function hostList(plan: ClusterPlan): string {
-  const lines = nodesOf(plan).map(({ name, address }) => `${name} ${address.host}\n`);
-  return `# Each node, and the SSH destination at which deploy.sh installs it.\n${lines.join('')}`;
+  const lines = serversOf(plan).map(({ name, address }) => `${name} ${address.host}\n`);
+  return `# Each node or NATS server, and the SSH destination at which deploy.sh installs it.\n${lines.join('')}`;
 }

@@ -1,9 +1,22 @@
 import { CliError } from '@skerry/processes';
+import { formatAddress, natsPortsOf, type NodeAddress } from './address.ts';
 
 /** The values of `--nats` and `--nats-credentials`. A value applies to one region if it starts with `REGION=`. */
 export interface NatsRequest {
   readonly servers: readonly string[];
   readonly credentials: readonly string[];
+}
+
+/** The password of each user of the NATS servers that `skerry cluster init` sets up. Nodes get only that of `skerry`. */
+export interface NatsPasswords {
+  readonly skerry: string;
+  readonly route: string;
+  readonly gateway: string;
+}
+
+/** The URL at which a user connects to such a server. The passwords need no percent-encoding. */
+export function natsUrl(server: NodeAddress, user: keyof NatsPasswords, passwords: NatsPasswords): string {
+  return `tls://${user}:${passwords[user]}@${formatAddress({ host: server.host, port: natsPortsOf(server)[user] })}`;
 }
 
 export interface NatsAccess {
@@ -29,7 +42,7 @@ export function planNats(request: NatsRequest, regions: readonly string[]): Map<
       if (!servers.every(isNatsUrl))
         throw new CliError(
           `invalid --nats for the region ${region}: expected URLs such as tls://nats.example.com:4222, ` +
-            'with a port up to 65535, and any password percent-encoded',
+            'with a port up to 65535, and any password percent-encoded. To set up new servers, use --nats-server',
         );
       return [region, { servers, credentialsFile: credentialsOf(region) ?? null }];
     }),

@@ -9,7 +9,11 @@ export interface ClusterPaths {
   readonly profile: string;
   readonly deployScript: string;
   readonly hosts: string;
+  /** The parents of the servers' directories. `deploy.sh` knows them too. */
+  readonly nodes: string;
+  readonly natsServers: string;
   readonly node: (name: string) => string;
+  readonly natsServer: (name: string) => string;
 }
 
 export function clusterPaths(root: string): ClusterPaths {
@@ -20,6 +24,9 @@ export function clusterPaths(root: string): ClusterPaths {
     profile: join(root, 'operator.json'),
     deployScript: join(root, 'deploy.sh'),
     hosts: join(root, 'hosts'),
+    nodes: join(root, 'nodes'),
+    natsServers: join(root, 'nats'),
     node: (name) => join(root, 'nodes', name),
+    natsServer: (name) => join(root, 'nats', name),
   };
 }

@@ -2,9 +2,17 @@ import { isName } from '@skerry/base';
 import { loadConfig, type ServerConfig } from '@skerry/server';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { nodeSettings, nodeUnit, operatorProfile } from './contents.ts';
+import { nodeSettings, serviceUnit, operatorProfile } from './contents.ts';
+import { natsConfig } from './nats-config.ts';
 import { clusterPaths } from './paths.ts';
-import { nodesOf, planCluster, uniqueClusterName, type ClusterPlan, type ClusterRequest } from './plan.ts';
+import {
+  natsServersOf,
+  nodesOf,
+  planCluster,
+  uniqueClusterName,
+  type ClusterPlan,
+  type ClusterRequest,
+} from './plan.ts';
 import { reportJson, reportText } from './report.ts';
 import { planWarnings } from './warnings.ts';
 
@@ -14,11 +22,18 @@ const south = 'south=10.0.2.1,10.0.2.2,10.0.2.3';
 
 function plan(regions: readonly string[], more: Partial<ClusterRequest> = {}): ClusterPlan {
   const nats = { servers: [], credentials: [] };
-  return planCluster({ cluster: 'shop', regions, nats, partitions: 1, listen: null, ...more });
+  return planCluster({ cluster: 'shop', regions, nats, ownNats: null, partitions: 1, listen: null, ...more });
 }
 
 function overNats(servers: readonly string[], credentials: readonly string[] = []): ClusterPlan {
   return plan([north, south], { nats: { servers, credentials } });
+}
+
+const passwords = { skerry: 'for-nodes', route: 'for-routes', gateway: 'for-gateways' };
+
+/** The regions a, b and c, with these NATS servers. */
+function withOwnNats(regions: readonly string[], more: Partial<ClusterRequest> = {}): ClusterPlan {
+  return plan(['a=a1,a2,a3', 'b=b1,b2,b3', 'c=c1,c2,c3'], { ownNats: { regions, passwords }, ...more });
 }
 
 /** The settings of each node, as the node itself reads them. */
@@ -81,6 +96,51 @@ describe('the settings', () => {
   });
 });
 
+describe('new NATS servers', () => {
+  const cluster = withOwnNats(['c=c9', 'a=a1,[fd00::9]:5000', 'b=b9,b9:4225']);
+
+  test("are used by their region's nodes, which hold no password of routes or gateways", () => {
+    expect(settingsOf(cluster)[0]).toMatchObject({
+      link: 'nats',
+      natsServers: ['tls://skerry:for-nodes@a1:4222', 'tls://skerry:for-nodes@[fd00::9]:5000'],
+    });
+    expect(JSON.stringify(settingsOf(cluster))).not.toMatch(/for-routes|for-gateways/);
+  });
+
+  test('have routes within their region, and gateways to every server', () => {
+    const [config] = natsServersOf(cluster).map((server) => natsConfig(cluster, server, passwords));
+    const addressesOf = (user: string): string[] | undefined =>
+      config?.match(new RegExp(`(?<=//${user}:[^@]+@)[^"]+`, 'g'))?.slice();
+    expect(addressesOf('route')).toEqual(['a1:4223', '[fd00::9]:5001']);
+    expect(addressesOf('gateway')).toEqual(['a1:4224', '[fd00::9]:5002', 'b9:4224', 'b9:4227', 'c9:4224']);
+    expect(config).toContain('listen: "0.0.0.0:4224"\n  advertise: "a1:4224"');
+  });
+
+  test('get services of their own only if they share a machine with each other', () => {
+    const template = '/etc/skerry-nats User=skerry-nats';
+    expect(
+      natsServersOf(cluster)
+        .map((server) => serviceUnit(template, server))
+        .slice(0, 3),
+    ).toEqual([template, template, '/etc/skerry-b-nats1 User=skerry-nats']);
+    expect(nodesOf(cluster)[0]?.service).toBe('skerry');
+  });
+
+  test('have no password in the report', () => {
+    const paths = clusterPaths('shop');
+    expect(reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, []))).not.toMatch(/for-[nrg]/);
+  });
+});
+
+test('the report suggests SSH unless all addresses are on loopback', () => {
+  const [here, elsewhere] = ['a=localhost,[::1]:7120', north].map((region) =>
+    reportText(plan([region]), clusterPaths('/my shop')),
+  );
+  expect(here).toContain("(cd '/my shop/nodes/a-2' && exec skerry ");
+  expect(here).not.toMatch(/SSH|deploy\.sh/);
+  expect(elsewhere).toContain("'/my shop/deploy.sh' ARCHIVE");
+});
+
 test('only nodes that share a machine get services and directories of their own', () => {
   const nodes = nodesOf(plan(['a=h1,h2,127.0.0.1', 'b=H1:7113,[::1]']));
   expect(nodes.map(({ service }) => service)).toEqual([
@@ -91,7 +151,7 @@ test('only nodes that share a machine get services and directories of their own'
     'skerry-b-2',
   ]);
   const template = 'skerry server /etc/skerry/node.json /var/lib/skerry\nUser=skerry\nStateDirectory=skerry\n';
-  expect(nodes.slice(0, 2).map((node) => nodeUnit(template, node))).toEqual([
+  expect(nodes.slice(0, 2).map((node) => serviceUnit(template, node))).toEqual([
     'skerry server /etc/skerry-a-1/node.json /var/lib/skerry-a-1\nUser=skerry\nStateDirectory=skerry-a-1\n',
     template,
   ]);
@@ -139,12 +199,20 @@ test.each<[string, () => unknown]>([
   ['--nats names the region east, but the regions are north, south', () => overNats(['east=tls://a'])],
   ['--nats is given twice for all regions', () => overNats(['tls://a', 'tls://b'])],
   ['invalid --nats for the region north', () => overNats(['http://a'])],
+  ['the region c has no NATS server. All regions need one: add --nats-server c=', () => withOwnNats(['a=h1', 'b=h2'])],
+  ['--nats-server names the region d, but the regions are a, b, c', () => withOwnNats(['d=h'])],
+  ['List all its NATS servers in one --nats-server', () => withOwnNats(['a=h1', 'a=h2'])],
+  ['invalid --nats-server h: expected NAME=ADDRESSES', () => withOwnNats(['h'])],
+  ['a-nats1 (a1:7108) and a-1 (a1:7110) would use the same port', () => withOwnNats(['a=a1:7108', 'b=h2', 'c=h3'])],
+  ['it excludes --nats', () => withOwnNats(['a=h'], { nats: { servers: ['tls://h'], credentials: [] } })],
+  ['NATS only links regions', () => withOwnNats(['a=h'], { regions: ['a=a1'] })],
 ])('bad input is refused: %s', (message, attempt) => {
   expect(attempt).toThrow(message);
 });
 
 test('no message shows the password of NATS', () => {
   expect(() => overNats(['tls://u:secret/1@a'])).toThrow(/^(?!.*secret).*percent-encoded/);
+  expect(() => withOwnNats(['a=tls://u:secret@a'])).toThrow(/^(?!.*secret).*use --nats URL/);
   const [cluster, paths] = [overNats(['nats://u:secret@a']), clusterPaths('shop')];
   const printed = reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, planWarnings(cluster)));
   expect(printed).toContain('1. Set up NATS');
@@ -159,6 +227,13 @@ test.each<[string, ClusterPlan, string[]]>([
   ['a shared machine', plan(['a=h1,h1:7120,h2']), ['nodes of a share a machine']],
   ['loopback among other addresses', plan(['a=h1,h2,localhost']), ['cannot reach the loopback address of a-3']],
   ['NATS without TLS', overNats(['nats://a']), ['may travel unencrypted']],
+  ['a NATS server in each of three regions', withOwnNats(['a=h1', 'b=h2', 'c=h3']), []],
+  ['half of the NATS servers in one region', withOwnNats(['a=h1', 'b=h2,h4', 'c=h3']), ['losing b would leave 2 of 4']],
+  [
+    'NATS servers in two regions',
+    withOwnNats(['north=h1,h2', 'south=h3'], { regions: [north, south] }),
+    ['losing north would leave 1 of 3 NATS servers'],
+  ],
 ])('a cluster with %s gets the warnings that apply to it', (_, cluster, warnings) => {
   expect(planWarnings(cluster)).toEqual(warnings.map((text) => expect.stringContaining(text)));
 });

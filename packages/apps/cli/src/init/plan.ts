@@ -2,21 +2,31 @@
 import { isIP } from 'node:net';
 import { isLoopbackHost, isName } from '@skerry/base';
 import { CliError } from '@skerry/processes';
-import { formatAddress, parseAddress, portsOf, type NodeAddress } from './address.ts';
-import { planNats, type NatsAccess, type NatsRequest } from './nats.ts';
+import {
+  defaultClientPort,
+  defaultNatsPort,
+  formatAddress,
+  parseAddress,
+  portsOf,
+  type NodeAddress,
+} from './address.ts';
+import { natsUrl, planNats, type NatsAccess, type NatsPasswords, type NatsRequest } from './nats.ts';
 
 export interface ClusterRequest {
   readonly cluster: string;
   /** Each region as `NAME=ADDRESS,ADDRESS,…`. */
   readonly regions: readonly string[];
   readonly nats: NatsRequest;
+  /** The NATS servers to set up, with each region as `NAME=ADDRESS,ADDRESS,…`. */
+  readonly ownNats: { readonly regions: readonly string[]; readonly passwords: NatsPasswords } | null;
   readonly partitions: number;
   /** The wildcard address that all nodes listen on. If null, it depends on the address of each node. */
   readonly listen: string | null;
 }
 
-export interface PlannedNode {
-  /** Unique in the whole cluster, because it names the node's directory and certificate. */
+/** A node or a NATS server. */
+export interface PlannedServer {
+  /** Unique in the whole cluster, because it names the server's directory and certificate. */
   readonly name: string;
   readonly region: string;
   readonly address: NodeAddress;
@@ -27,7 +37,9 @@ export interface PlannedNode {
 
 export interface PlannedRegion {
   readonly name: string;
-  readonly nodes: readonly PlannedNode[];
+  readonly nodes: readonly PlannedServer[];
+  /** Empty unless the command sets up NATS. */
+  readonly natsServers: readonly PlannedServer[];
   /** Null if the regions are linked directly. */
   readonly nats: NatsAccess | null;
 }
@@ -36,12 +48,44 @@ export interface ClusterPlan {
   readonly cluster: string;
   readonly partitions: number;
   readonly regions: readonly PlannedRegion[];
+  /** Null unless the command sets up NATS. */
+  readonly natsPasswords: NatsPasswords | null;
+}
+
+interface ServerKind {
+  readonly flag: string;
+  readonly plural: string;
+  readonly example: string;
+  readonly defaultPort: number;
+  /** Stands between the region's name and the server's number. */
+  readonly infix: string;
+  /** The service of a server that is the only one of its kind on its machine. */
+  readonly service: string;
 }
 
 interface RegionAddresses {
   readonly name: string;
   readonly addresses: readonly NodeAddress[];
 }
+
+const nodeKind: ServerKind = {
+  flag: '--region',
+  plural: 'nodes',
+  example: 'north=10.0.1.1,10.0.1.2,10.0.1.3',
+  defaultPort: defaultClientPort,
+  infix: '-',
+  service: 'skerry',
+};
+
+/** No node can have a name such as north-nats1, whatever the regions are called. */
+const natsKind: ServerKind = {
+  flag: '--nats-server',
+  plural: 'NATS servers',
+  example: 'north=10.0.1.9',
+  defaultPort: defaultNatsPort,
+  infix: '-nats',
+  service: 'skerry-nats',
+};
 
 const nameRule = 'use letters, digits and . _ -, and begin and end with a letter or a digit';
 /** Leaves room for a suffix within the 64 characters of a name. */
@@ -56,31 +100,43 @@ export function uniqueClusterName(directoryName: string, suffix: string): string
   return `${words.join('-').slice(0, stemLengthMax)}-${suffix}`;
 }
 
-export function planCluster({ cluster, partitions, listen, ...request }: ClusterRequest): ClusterPlan {
+export function planCluster({ cluster, partitions, listen, ownNats, ...request }: ClusterRequest): ClusterPlan {
   if (!isName(cluster))
     throw new CliError(`invalid cluster name ${JSON.stringify(cluster)}: ${nameRule}, with at most 64 characters`);
   if (partitions < 1 || partitions > partitionsMax)
     throw new CliError(`--partitions must be from 1 to ${partitionsMax}, not ${partitions}`);
-  const given = parseRegions(request.regions);
-  const names = given.map(({ name }) => name);
-  const nats = planNats(request.nats, names);
-  const machines = given.flatMap(({ addresses }) => addresses.map(machineOf));
-  const regions = given.map(({ name: region, addresses }): PlannedRegion => {
-    const nodes = addresses.map((address, i): PlannedNode => {
-      const name = `${region}-${i + 1}`;
-      const isShared = machines.filter((machine) => machine === machineOf(address)).length > 1;
-      const listenHost = listen ?? listenHostOf(address);
-      return { name, region, address, listenHost, service: isShared ? `skerry-${name}` : 'skerry' };
-    });
-    return { name: region, nodes, nats: nats.get(region) ?? null };
+  if (request.regions.length === 0)
+    throw new CliError(`specify at least one region, such as --region ${nodeKind.example}`);
+  if (ownNats !== null && request.nats.servers.length + request.nats.credentials.length > 0)
+    throw new CliError(
+      '--nats-server sets up new servers, so it excludes --nats and --nats-credentials, which use existing ones',
+    );
+  const nodesIn = planServers(request.regions, nodeKind, listen);
+  const natsServersIn = planServers(ownNats?.regions ?? [], natsKind, listen);
+  if (ownNats !== null) requireNatsInEachRegion([...natsServersIn.keys()], [...nodesIn.keys()]);
+  const existingNats = planNats(request.nats, [...nodesIn.keys()]);
+  const regions = Array.from(nodesIn, ([name, nodes]): PlannedRegion => {
+    const natsServers = natsServersIn.get(name) ?? [];
+    if (ownNats === null) return { name, nodes, natsServers, nats: existingNats.get(name) ?? null };
+    const servers = natsServers.map(({ address }) => natsUrl(address, 'skerry', ownNats.passwords));
+    return { name, nodes, natsServers, nats: { servers, credentialsFile: null } };
   });
-  const plan = { cluster, partitions, regions };
-  requireDistinctPorts(nodesOf(plan));
+  const plan = { cluster, partitions, regions, natsPasswords: ownNats?.passwords ?? null };
+  requireDistinctPorts(serversOf(plan));
   return plan;
 }
 
-export function nodesOf({ regions }: ClusterPlan): PlannedNode[] {
+export function nodesOf({ regions }: ClusterPlan): PlannedServer[] {
   return regions.flatMap(({ nodes }) => nodes);
+}
+
+export function natsServersOf({ regions }: ClusterPlan): PlannedServer[] {
+  return regions.flatMap(({ natsServers }) => natsServers);
+}
+
+/** The NATS servers come first, because that is the order in which they should start. */
+export function serversOf(plan: ClusterPlan): PlannedServer[] {
+  return [...natsServersOf(plan), ...nodesOf(plan)];
 }
 
 /** Returns the same text for addresses that are certain to be on one machine. */
@@ -88,33 +144,63 @@ export function machineOf({ host }: NodeAddress): string {
   return isLoopbackHost(host) ? 'localhost' : host;
 }
 
-function parseRegions(texts: readonly string[]): RegionAddresses[] {
-  if (texts.length === 0)
-    throw new CliError('specify at least one region, such as --region north=10.0.1.1,10.0.1.2,10.0.1.3');
-  const regions = texts.map(parseRegion);
+function planServers(texts: readonly string[], kind: ServerKind, listen: string | null): Map<string, PlannedServer[]> {
+  const given = parseRegions(texts, kind);
+  const machines = given.flatMap(({ addresses }) => addresses.map(machineOf));
+  return new Map(
+    given.map(({ name: region, addresses }) => [
+      region,
+      addresses.map((address, i): PlannedServer => {
+        const name = `${region}${kind.infix}${i + 1}`;
+        const isShared = machines.filter((machine) => machine === machineOf(address)).length > 1;
+        const listenHost = listen ?? listenHostOf(address);
+        return { name, region, address, listenHost, service: isShared ? `skerry-${name}` : kind.service };
+      }),
+    ]),
+  );
+}
+
+function requireNatsInEachRegion(withNats: readonly string[], regions: readonly string[]): void {
+  const unknown = withNats.find((name) => !regions.includes(name));
+  if (unknown !== undefined)
+    throw new CliError(`--nats-server names the region ${unknown}, but the regions are ${regions.join(', ')}`);
+  const without = regions.find((name) => !withNats.includes(name));
+  if (without !== undefined)
+    throw new CliError(
+      `the region ${without} has no NATS server. All regions need one: add --nats-server ${without}=ADDRESS`,
+    );
+  if (regions.length === 1)
+    throw new CliError('NATS only links regions, and this cluster has one. Add a region, or omit --nats-server');
+}
+
+function parseRegions(texts: readonly string[], kind: ServerKind): RegionAddresses[] {
+  const regions = texts.map((text) => parseRegion(text, kind));
   // Some file systems ignore case, and would give the nodes of North and north the same directories.
   const names = regions.map(({ name }) => name.toLowerCase());
   const repeated = regions.find(({ name }, i) => names.indexOf(name.toLowerCase()) !== i);
   if (repeated !== undefined)
     throw new CliError(
-      `the region ${repeated.name} is given twice, ignoring case. List all its nodes in one --region, with commas`,
+      `the region ${repeated.name} is given twice, ignoring case. List all its ${kind.plural} in one ${kind.flag}, with commas`,
     );
   return regions;
 }
 
-function parseRegion(text: string): RegionAddresses {
+function parseRegion(text: string, { flag, plural, example, defaultPort }: ServerKind): RegionAddresses {
+  // A URL may contain a password, which the other messages would print.
+  if (text.includes('://'))
+    throw new CliError(
+      `${flag} takes addresses such as ${example}, not URLs. For existing NATS servers, use --nats URL`,
+    );
   const [, name, list] = /^([^=]*)=(.+)$/s.exec(text) ?? [];
   if (name === undefined || list === undefined)
-    throw new CliError(`invalid --region ${text}: expected NAME=ADDRESSES, such as north=10.0.1.1,10.0.1.2,10.0.1.3`);
+    throw new CliError(`invalid ${flag} ${text}: expected NAME=ADDRESSES, such as ${example}`);
   if (!isName(name) || name.length > stemLengthMax)
     throw new CliError(
       `invalid region name ${JSON.stringify(name)}: ${nameRule}, with at most ${stemLengthMax} characters`,
     );
-  const addresses = list.split(',').map((address) => parseAddress(address.trim()));
+  const addresses = list.split(',').map((address) => parseAddress(address.trim(), defaultPort));
   if (addresses.length > regionNodesMax)
-    throw new CliError(
-      `the region ${name} has ${addresses.length} nodes. Start with at most ${regionNodesMax}, and use skerry member add`,
-    );
+    throw new CliError(`the region ${name} has ${addresses.length} ${plural}. Start with at most ${regionNodesMax}`);
   return { name, addresses };
 }
 
@@ -124,18 +210,18 @@ function listenHostOf({ host }: NodeAddress): string {
   return isIP(host) === 0 ? '0.0.0.0' : host;
 }
 
-function requireDistinctPorts(nodes: readonly PlannedNode[]): void {
-  for (const [i, node] of nodes.entries()) {
-    const other = nodes.slice(0, i).find((earlier) => sharePort(earlier, node));
+function requireDistinctPorts(servers: readonly PlannedServer[]): void {
+  for (const [i, server] of servers.entries()) {
+    const other = servers.slice(0, i).find((earlier) => sharePort(earlier, server));
     if (other === undefined) continue;
     throw new CliError(
-      `${other.name} (${formatAddress(other.address)}) and ${node.name} (${formatAddress(node.address)}) would use the same port. ` +
-        'A node uses its port and the next two, so give the nodes of one host ports such as 7110 and 7120',
+      `${other.name} (${formatAddress(other.address)}) and ${server.name} (${formatAddress(server.address)}) would use the same port. ` +
+        'Each uses its port and the next two, so give the servers of one host ports such as 7110 and 7120',
     );
   }
 }
 
-function sharePort(a: PlannedNode, b: PlannedNode): boolean {
+function sharePort(a: PlannedServer, b: PlannedServer): boolean {
   if (machineOf(a.address) !== machineOf(b.address) || a.listenHost !== b.listenHost) return false;
   const taken = Object.values(portsOf(a.address));
   return Object.values(portsOf(b.address)).some((port) => taken.includes(port));

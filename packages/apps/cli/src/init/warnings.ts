@@ -1,16 +1,28 @@
 import { isLoopbackHost, usesTls } from '@skerry/base';
-import { machineOf, nodesOf, type ClusterPlan, type PlannedRegion } from './plan.ts';
+import { machineOf, natsServersOf, serversOf, type ClusterPlan, type PlannedRegion } from './plan.ts';
 
 /** Describes the parts of a plan that work, but are unlikely to be intended in production. */
 export function planWarnings(plan: ClusterPlan): string[] {
   const warnings = plan.regions.flatMap(regionWarnings);
-  const nodes = nodesOf(plan);
-  const local = nodes.filter(({ address }) => isLoopbackHost(address.host)).map(({ name }) => name);
-  if (local.length > 0 && local.length < nodes.length)
+  const servers = serversOf(plan);
+  const local = servers.filter(({ address }) => isLoopbackHost(address.host)).map(({ name }) => name);
+  if (local.length > 0 && local.length < servers.length)
     warnings.push(`other machines cannot reach the loopback address of ${local.join(', ')}`);
   if (plan.regions.some(({ nats }) => nats?.servers.some((url) => !usesTls(url))))
     warnings.push('a nats:// address does not require TLS, so all writes may travel unencrypted; use tls://');
-  return warnings;
+  return [...warnings, ...majorityWarnings(plan)];
+}
+
+/** JetStream has one Raft group for all servers behind the gateways. */
+function majorityWarnings(plan: ClusterPlan): string[] {
+  const total = natsServersOf(plan).length;
+  return plan.regions
+    .filter(({ natsServers }) => total > 0 && 2 * natsServers.length >= total)
+    .map(
+      ({ name, natsServers }) =>
+        `losing ${name} would leave ${total - natsServers.length} of ${total} NATS servers, and JetStream needs a majority ` +
+        'to create streams and consumers; use at least three regions, each with fewer than half of the servers',
+    );
 }
 
 function regionWarnings({ name, nodes }: PlannedRegion): string[] {

@@ -5,12 +5,14 @@ import { CliError } from '@skerry/processes';
 import { readBinaryFile, settingsBytesMax } from '../base/text-file.ts';
 import { authorityFiles, filesOf } from '../certs/files.ts';
 import { makeCertificates } from '../certs/folder.ts';
-import { hostList, natsCredentialsName, nodeSettings, nodeUnit, operatorProfile } from './contents.ts';
+import { hostList, natsCredentialsName, nodeSettings, operatorProfile, serviceUnit } from './contents.ts';
+import { natsConfig, natsConfigName, natsPermissionsName } from './nats-config.ts';
 import type { ClusterPaths } from './paths.ts';
-import { nodesOf, type ClusterPlan } from './plan.ts';
+import { natsServersOf, nodesOf, type ClusterPlan, type PlannedServer } from './plan.ts';
 
-/** The bundler redirects this path to its own copy of the directory. */
+/** The bundler redirects these paths to its own copies of the directories. */
 const templates = new URL('../../../../../infra/systemd/', import.meta.url);
+const natsSamples = new URL('../../../../../infra/nats/', import.meta.url);
 
 const secretFile = { mode: 0o600 };
 const privateDirectory = { mode: 0o700 };
@@ -24,6 +26,7 @@ export async function writeCluster(plan: ClusterPlan, paths: ClusterPaths, days:
     writeFileSync(join(paths.root, '.gitignore'), '*\n');
     const token = randomBytes(24).toString('hex');
     writeNodes(plan, paths, token);
+    writeNatsServers(plan, paths);
     await writeCertificates(plan, paths, days);
     writeFileSync(paths.profile, jsonFile(operatorProfile(plan, basename(paths.caCertificate), token)), secretFile);
     writeFileSync(paths.hosts, hostList(plan));
@@ -46,7 +49,6 @@ function createRoot(root: string): void {
 }
 
 function writeNodes(plan: ClusterPlan, paths: ClusterPaths, token: string): void {
-  const [unit, installer] = [template('skerry.service'), template('install.sh')];
   // Each file is read once, because it may be a pipe.
   const credentialFiles = new Set(plan.regions.flatMap(({ nats }) => nats?.credentialsFile ?? []));
   const credentialsIn = new Map(Array.from(credentialFiles, (file) => [file, readNatsCredentials(file)]));
@@ -54,13 +56,29 @@ function writeNodes(plan: ClusterPlan, paths: ClusterPaths, token: string): void
     const credentials = credentialsIn.get(nats?.credentialsFile ?? '');
     for (const node of nodes) {
       const directory = paths.node(node.name);
-      mkdirSync(directory, { ...privateDirectory, recursive: true });
+      writeService(directory, node, 'skerry.service');
       writeFileSync(join(directory, 'node.json'), jsonFile(nodeSettings(plan, node, token)), secretFile);
-      writeFileSync(join(directory, `${node.service}.service`), nodeUnit(unit, node));
-      writeFileSync(join(directory, 'install.sh'), installer, script);
       if (credentials !== undefined) writeFileSync(join(directory, natsCredentialsName), credentials, secretFile);
     }
   }
+}
+
+function writeNatsServers(plan: ClusterPlan, paths: ClusterPaths): void {
+  if (plan.natsPasswords === null) return;
+  const permissions = readFileSync(new URL(natsPermissionsName, natsSamples));
+  for (const server of natsServersOf(plan)) {
+    const directory = paths.natsServer(server.name);
+    writeService(directory, server, 'skerry-nats.service');
+    writeFileSync(join(directory, natsConfigName), natsConfig(plan, server, plan.natsPasswords), secretFile);
+    writeFileSync(join(directory, natsPermissionsName), permissions);
+  }
+}
+
+/** Creates a server's directory, with its unit and the script that installs it. */
+function writeService(directory: string, server: PlannedServer, unit: string): void {
+  mkdirSync(directory, { ...privateDirectory, recursive: true });
+  writeFileSync(join(directory, `${server.service}.service`), serviceUnit(template(unit), server));
+  writeFileSync(join(directory, 'install.sh'), template('install.sh'), script);
 }
 
 async function writeCertificates(plan: ClusterPlan, paths: ClusterPaths, days: number): Promise<void> {
@@ -71,14 +89,17 @@ async function writeCertificates(plan: ClusterPlan, paths: ClusterPaths, days: n
     node: name,
     hosts: [address.host],
   }));
-  await makeCertificates({ folder: paths.authority, nodes, clients: [], days });
+  const servers = natsServersOf(plan).map(({ name, address }) => ({ name, hosts: [address.host] }));
+  await makeCertificates({ folder: paths.authority, nodes, servers, clients: [], days });
   copyFileSync(authorityFiles(paths.authority).cert, paths.caCertificate);
-  for (const { node } of nodes) {
-    const [from, to] = [filesOf(paths.authority, node), filesOf(paths.node(node), node)];
+  const move = (name: string, directory: string): void => {
+    const [from, to] = [filesOf(paths.authority, name), filesOf(directory, name)];
     copyFileSync(from.ca, to.ca);
     renameSync(from.cert, to.cert);
     renameSync(from.key, to.key);
-  }
+  };
+  for (const { node } of nodes) move(node, paths.node(node));
+  for (const { name } of servers) move(name, paths.natsServer(name));
 }
 
 function readNatsCredentials(file: string): Uint8Array {

@@ -1,0 +1,81 @@
+import type { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { CliError } from '@skerry/processes';
+import { parseAll, readPem, splitNames, type CertificateFiles } from '@skerry/sockets';
+import { issue, lifetimeDaysOf, type CertificateRequest } from './authority.ts';
+import { authorityFiles, filesOf } from './files.ts';
+import { readAuthority, requireLifetime, writeCertificate } from './folder.ts';
+
+export interface RenewalRequest {
+  /** The directories that contain the certificates. */
+  readonly directories: readonly string[];
+  /** The directory with the CA's certificate and key. */
+  readonly authority: string;
+  /** If null, each certificate is valid for as long as the one that it replaces was. */
+  readonly days: number | null;
+}
+
+/**
+ * Replaces each certificate and its key with new ones for the same names, and returns their paths. It writes nothing
+ * until it has issued all of them.
+ */
+export async function renewCertificates(request: RenewalRequest): Promise<CertificateFiles[]> {
+  const signing = authorityFiles(request.authority);
+  if (!existsSync(signing.key))
+    throw new CliError(
+      `the CA's key ${signing.key} does not exist. If you keep it elsewhere, name its directory with --ca`,
+    );
+  const authority = readAuthority(signing);
+  const renewed = [];
+  for (const files of request.directories.flatMap(certificatesIn)) {
+    if (!parseAll(files.ca, readPem(files.ca)).some((trusted) => trusted.toString() === authority.cert))
+      throw new CliError(
+        `${files.ca} does not contain the CA of ${request.authority}, so nothing was renewed. ` +
+          `Name the CA that signed the certificates in ${dirname(files.cert)} with --ca`,
+      );
+    const [old] = parseAll(files.cert, readPem(files.cert)) as [X509Certificate];
+    const days = request.days ?? lifetimeDaysOf(old);
+    requireLifetime(authority, request.authority, days);
+    renewed.push({ files, next: await issue(authority, { ...namesOf(files.cert, old), days }) });
+  }
+  for (const { files, next } of renewed) writeCertificate(files, next);
+  return renewed.map(({ files }) => files);
+}
+
+/** Returns nothing if the parent does not exist. */
+export function subdirectoriesOf(parent: string): string[] {
+  return entriesOf(parent)
+    .map((name) => join(parent, name))
+    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isDirectory());
+}
+
+function certificatesIn(directory: string): CertificateFiles[] {
+  return entriesOf(directory)
+    .flatMap((file) => /^(.+)-key\.pem$/.exec(file)?.[1] ?? [])
+    .filter((name) => name !== 'ca')
+    .map((name) => filesOf(directory, name));
+}
+
+function entriesOf(directory: string): string[] {
+  try {
+    return readdirSync(directory).toSorted();
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return [];
+    throw new CliError(`cannot read ${directory}: ${message}`);
+  }
+}
+
+/** Refuses a certificate from another tool if a renewal would lose one of its names. */
+function namesOf(file: string, { subject, subjectAltName = '' }: X509Certificate): Omit<CertificateRequest, 'days'> {
+  const all = splitNames(subjectAltName);
+  const hosts = all.flatMap((name) => /^(?:DNS|IP Address):([^"]+)$/.exec(name)?.[1] ?? []);
+  const [uri = null] = all.flatMap((name) => /^URI:([^"]+)$/.exec(name)?.[1] ?? []);
+  const [, name] = /^CN=([\w.-]+)$/.exec(subject) ?? [];
+  if (name === undefined || all.length !== hosts.length + Number(uri !== null))
+    throw new CliError(
+      `${file} has names that Skerry cannot issue, so nothing was renewed. Move it and its key to another directory`,
+    );
+  return { name, hosts, uri };
+}
