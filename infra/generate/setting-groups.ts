@@ -45,7 +45,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     ledgerAgeMs: 'Retention of conflict ledger records.',
     historyAgeMs: 'How long a change stays in the history.',
     historyBytesMax:
-      'Size limit of the history, divided equally among the partitions. The oldest changes are dropped first.',
+      'Size limit of the history, divided equally among the partitions. The largest prefixes lose their oldest changes first.',
     idempotencyBytesMax: 'Size of the stored results at which a node refuses writes with a new `Idempotency-Key`.',
     receiptCountMax: 'Number of recent receipts retained per partition.',
     snapshotChunkBytes: 'Chunk size for sending snapshots. Also limits watch pages, to 256 KiB at most.',

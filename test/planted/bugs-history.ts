@@ -1,6 +1,7 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const directory = 'packages/store/replica/src/state';
+const trimmingTests = 'packages/store/replica/src/scenes/history/trimming.test.ts';
 
 /** Bugs in the history of registers. */
 export const historyBugs: readonly PlantedBug[] = [
@@ -91,10 +92,58 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${directory}/history/trimming.ts`,
-        find: 'meta.bytes > meta.bytesMax ? meta.bytes - meta.bytesMax + slack : 0',
-        replace: 'Math.max(0, meta.bytes - 2 * meta.bytesMax + slack)',
+        find: 'bytesMax - bytesMax / sweepSpeed : bytesMax;',
+        replace: '2 * bytesMax : 2 * bytesMax;',
       },
     ],
-    caughtBy: plan('history+keys-3'),
+    caughtBy: test(trimmingTests, 'keeps a quiet key when its budget is lowered, and when its partition splits'),
+  },
+  {
+    name: 'history-trims-all-keys-alike',
+    what: 'Busy prefixes shorten the history of all other keys.',
+    edits: [
+      {
+        file: `${directory}/history/samples.ts`,
+        find: 'if (2 * sampledBytes <= this.#meta.bytes)',
+        replace: 'if (sampledBytes >= 0)',
+      },
+    ],
+    caughtBy: test(
+      trimmingTests,
+      'keeps every change of the configuration during a week of sessions and leased keys, and its prefix can be rolled back',
+    ),
+  },
+  {
+    name: 'history-ignores-inner-floors',
+    what: 'A read of a prefix overlooks that a longer prefix under it was trimmed.',
+    edits: [
+      {
+        file: `${directory}/history/floors.ts`,
+        find: '!(isPrefix && prefix.startsWith(key))',
+        replace: '!(isPrefix && prefix === key)',
+      },
+    ],
+    caughtBy: test(
+      trimmingTests,
+      'every old read agrees with a naive model or is refused, with restarts and a split (seed %i)',
+    ),
+  },
+  {
+    name: 'history-merges-to-lower-floor',
+    what: 'When the table of floors overflows, the merged prefixes forget that they were trimmed.',
+    edits: [
+      {
+        file: `${directory}/history/floors.ts`,
+        find: '...this.of(common, true)',
+        replace: '...this.of(common, false)',
+      },
+    ],
+    caughtBy: test(trimmingTests, 'merges the floors of too many prefixes into their common prefix'),
+  },
+  {
+    name: 'history-indexes-without-value',
+    what: 'An indexed renewal omits its value too, so a read that begins there shows a later value.',
+    edits: [{ file: `${directory}/history/history.ts`, find: '!isIndexed(change) &&', replace: '' }],
+    caughtBy: test(trimmingTests, 'is recorded without its value, and every read shows that value'),
   },
 ];

@@ -176,9 +176,9 @@ export interface PartitionHistoryStatus {
   readonly enabled: boolean;
   /** The latest revision, or 0 if history was never enabled. */
   readonly revision: number;
-  /** The oldest revision that can be read. */
+  /** The oldest revision at which all keys can be read, or all keys under the requested prefix. Some keys may reach further back. */
   readonly oldestRevision: number;
-  /** The oldest time that can be read, in milliseconds since the Unix epoch. It is 0 if the history is complete. */
+  /** The time of that revision, in milliseconds since the Unix epoch. It is 0 if the history is complete. */
   readonly oldestMs: number;
   /** The size of the stored history. */
   readonly bytes: number;

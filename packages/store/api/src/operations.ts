@@ -291,7 +291,8 @@ export type ControlOperation =
    * many partitions, and the other regions follow.
    */
   | { readonly kind: 'splitPartitions'; readonly count: number }
-  | { readonly kind: 'historyStatus' }
+  /** With `prefix`, the oldest revision and time are those from which the keys under it are complete. */
+  | { readonly kind: 'historyStatus'; readonly prefix?: string }
   /** Turns the region's history on or off, and responds with its status. */
   | { readonly kind: 'setHistory'; readonly enabled: boolean }
   /** Raises the cluster version to this release, if every node of every region runs it. */

@@ -141,6 +141,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     limit: number,
     bufferBytesMax: number,
     after: text,
+    under: text,
     before: orNull(text),
     afterRevisions: list,
     cursor: textOrNull,

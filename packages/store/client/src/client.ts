@@ -467,8 +467,10 @@ export class Client extends TypedValues {
     return purgeHistory(this.#calls, key, options);
   }
 
-  /** Reports whether the home region records history, and how far it reaches back. */
-  historyStatus(options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {}): Promise<HistoryStatus> {
+  /** Reports whether the home region records history, and how far it reaches back for all keys, or for all keys under `under`. */
+  historyStatus(
+    options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> & { readonly under?: string } = {},
+  ): Promise<HistoryStatus> {
     return readHistoryStatus(this.#calls, options);
   }
 

@@ -54,6 +54,9 @@ const localWatchFeature = 'localWatch';
 /** The node accepts `regions: 'global'`, and the tickets of global writes. Only such writes fail with `OUTCOME_UNKNOWN`. */
 export const globalFeature = 'global';
 
+/** The node accepts `prefix` on `historyStatus`. It came in the same release as global calls, so one announcement covers both. */
+export const historyPrefixFeature: string = globalFeature;
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 

@@ -118,7 +118,7 @@ export const historyOperations: KindAlternatives<Extract<Operation | ControlOper
     },
   ],
   purge: [42, { key: keyText }],
-  historyStatus: [43, {}],
+  historyStatus: [43, { prefix: added(keyText) }],
   setHistory: [44, { enabled: bool }],
 };
 

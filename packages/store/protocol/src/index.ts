@@ -39,6 +39,7 @@ export {
   expiryFeature,
   fixedStagesFeature,
   globalFeature,
+  historyPrefixFeature,
   mapsFeature,
   historyFeature,
   indirectFeature,

@@ -67,6 +67,7 @@ export {
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export type { ApplyWatch } from './ports/apply-watch.ts';
 export { answerQuery } from './reads/history-queries.ts';
+export { revisionErrorOf, statesIn } from './state/history/interval-reader.ts';
 export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';
 export { refusalOfTxnSize } from './validation/refusals.ts';

@@ -22,6 +22,7 @@ To list the changes of a key, use skerry kv history.
 
 Examples:
   skerry history status
+  skerry history status prod/
   skerry history enable --home region-2`,
   );
   for (const make of [statusCommand, enableCommand, disableCommand]) history.addCommand(make(context));
@@ -33,10 +34,13 @@ function subcommand(name: string, description: string): Command {
 }
 
 function statusCommand(context: CliContext): Command {
-  const command = subcommand('status', 'show whether history is on, how far back it goes, and its size');
-  return onSession<CallFlags>(context, command, async (session, flags) => {
+  const command = subcommand('status', 'show whether history is on, how far back it goes, and its size').argument(
+    '[prefix]',
+    'show how far back it goes for the keys with this prefix, instead of for all keys',
+  );
+  return onSession<CallFlags>(context, command, async (session, flags, [under = '']) => {
     reportIfHomeIsDown(session);
-    return printStatus(session, await session.db.historyStatus(callOptions(flags, session.terminal)));
+    return printStatus(session, await session.db.historyStatus({ ...callOptions(flags, session.terminal), under }));
   });
 }
 

@@ -72,7 +72,8 @@ Examples:
     ];
     const toJson = (change: Row): object => changeJson(change, db.home);
     await printListing(terminal, output === 'json' ? jsonParts(rows, toJson) : tableParts(rows, columns));
-    if (flags.since !== undefined && !isLocal(flags)) await warnIfOlderThanHistory(session, flags, flags.since);
+    if (flags.since !== undefined && !isLocal(flags))
+      await warnIfOlderThanHistory(session, flags, { key, since: flags.since });
     if (seen.hasConflicts)
       terminal.err(`Other writes to this key lost a merge. To list them, run: skerry conflicts ls ${visible(key)}\n`);
     if (seen.count > 0 && output !== 'json' && !terminal.outClosed)
@@ -83,9 +84,13 @@ Examples:
   });
 }
 
-async function warnIfOlderThanHistory({ db, terminal }: Session, flags: HistoryFlags, since: Date): Promise<void> {
+async function warnIfOlderThanHistory(
+  { db, terminal }: Session,
+  flags: HistoryFlags,
+  { key, since }: { readonly key: string; readonly since: Date },
+): Promise<void> {
   if (terminal.outClosed) return;
-  const { partitions } = await db.historyStatus(callOptions(flags, terminal));
+  const { partitions } = await db.historyStatus({ ...callOptions(flags, terminal), under: key });
   const [shortest] = partitions.toSorted((a, b) => b.oldestMs - a.oldestMs);
   if (shortest === undefined || shortest.oldestMs <= since.getTime()) return;
   const start = new Date(shortest.oldestMs).toISOString();

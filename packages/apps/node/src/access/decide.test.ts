@@ -244,3 +244,12 @@ test('a change of a deadline needs the right to write, and its ticket shows the 
   expect(filterOutcome(answer, writer)).toHaveProperty('expiresAtMs');
   expect(filterOutcome(answer, new Rights([]))).not.toHaveProperty('expiresAtMs');
 });
+
+test("the history's status for a prefix covers only the keys that the caller may read", () => {
+  const statusOf = (prefix: string): Decision => ask({ kind: 'historyStatus', prefix }, app);
+  expect(statusOf('secret/')).toMatchObject({ request: { operation: { within: [] } } });
+  expect(statusOf('sh')).toMatchObject({ request: { operation: { within: ['shared/'] } } });
+  expect(statusOf('app/')).toEqual(
+    expect.objectContaining({ request: { operation: { kind: 'historyStatus', prefix: 'app/' }, timeoutMs: null } }),
+  );
+});

@@ -151,6 +151,12 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
       if (extended !== null) return { kind: 'pass', ...extended };
       return pass(narrowToPrefixes(request, operation.prefix, readable), filterReadable);
     }
+    // The point to which a prefix was trimmed would reveal the names of busy keys.
+    case 'historyStatus': {
+      const { prefix } = operation;
+      if (prefix === undefined) return pass(request);
+      return pass(narrowToPrefixes(request, prefix, allowedUnder(rights, 'read', prefix)));
+    }
     case 'history':
       if (!operation.prefix) return requireKeys(request, rights, [['read', operation.key]]);
       return pass(
@@ -185,7 +191,6 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'regions':
     case 'voters':
     case 'replicated':
-    case 'historyStatus':
       return { kind: 'pass', request, responseFilter: null };
     case 'transferLeadership':
     case 'changeMembers':

@@ -131,8 +131,8 @@ async function attempt(source: Source, request: HistoryRequest): Promise<History
   return { identity, gap, ...writeLines(writes, { heads, eventTimes, ...(typeof from !== 'number' && { from }) }) };
 }
 
-async function readRegion({ db, call }: Source, { verify }: HistoryRequest): Promise<Region | null> {
-  const status = await db.historyStatus(call);
+async function readRegion({ db, prefix, call }: Source, { verify }: HistoryRequest): Promise<Region | null> {
+  const status = await db.historyStatus({ ...call, under: prefix });
   const identity = db.homeIdentity;
   if (identity !== null) verify(identity);
   return identity && { ...status, identity };

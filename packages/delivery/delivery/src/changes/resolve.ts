@@ -28,7 +28,7 @@ export function resolveKeyVersion(
 ): Promise<ResolvedKeyVersion> {
   const [source, { version }] = [sourceOf(db, prefix, options), options];
   return withRestarts(source, async () => {
-    const status = await db.historyStatus(source.call);
+    const status = await db.historyStatus({ ...source.call, under: prefix });
     if (!status.enabled) return { change: null, lateChanges: [], gap: historyOffLine() };
     const { lines } = writeLines(await writesUpTo(source, version));
     const at = lines.findIndex(({ writes }) => writes.some((write) => write.version === version));

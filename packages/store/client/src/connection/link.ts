@@ -4,6 +4,7 @@ import {
   encodeFrame,
   expiryFeature,
   globalFeature,
+  historyPrefixFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
@@ -111,6 +112,7 @@ export class Link {
   isRegionRemoved = false;
   /** False for a node of 0.7. */
   acceptsGlobalCalls = false;
+  acceptsHistoryPrefix = false;
   /** The life of the node's region: 0 while it has none, and null if the node does not say. */
   life: number | null = null;
   readonly url: string;
@@ -402,6 +404,7 @@ export class Link {
       this.#isSupported ||= message.features.includes(expiryFeature);
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.acceptsGlobalCalls = message.features.includes(globalFeature);
+      this.acceptsHistoryPrefix = message.features.includes(historyPrefixFeature);
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);

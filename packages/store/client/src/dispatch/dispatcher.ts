@@ -398,7 +398,10 @@ export class Dispatcher {
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;
-    const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
+    let message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
+    // A node of 0.7 trims all keys alike, so its status holds for every prefix.
+    if (request.operation.kind === 'historyStatus' && !link.acceptsHistoryPrefix)
+      message = { ...message, operation: { kind: 'historyStatus' } };
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);

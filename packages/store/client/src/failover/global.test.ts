@@ -195,3 +195,13 @@ describe("regions: 'global' is refused before anything is sent", () => {
     await expect(setUp(global)).rejects.toMatchObject({ code: 'BAD_REQUEST', detail: notAGlobalCall });
   });
 });
+
+it('historyStatus sends its prefix only to a node that has announced global calls', async () => {
+  for (const omitted of ['', globalFeature]) {
+    const { cluster, db } = await setUp({}, () => nodeFeatures.features.filter((name) => name !== omitted));
+    track(db.historyStatus({ under: 'app/' }));
+    await cluster.host.settle();
+    const sent = cluster.requests.map(({ request }) => request.operation);
+    expect(sent).toEqual([{ kind: 'historyStatus', ...(omitted === '' && { prefix: 'app/' }) }]);
+  }
+});

@@ -172,9 +172,12 @@ export async function purgeHistory(calls: CallRunner, key: string, given: CallOp
 }
 
 /** Implements `Client.historyStatus`. */
-export async function readHistoryStatus(calls: CallRunner, options: CallOptions): Promise<HistoryStatus> {
-  checkKnownOptions(options, callNames);
-  return readStatus(calls, options);
+export async function readHistoryStatus(
+  calls: CallRunner,
+  options: CallOptions & { readonly under?: string },
+): Promise<HistoryStatus> {
+  checkKnownOptions(options, ['under', ...callNames]);
+  return readStatus(calls, options, checkPrefix(options.under ?? ''));
 }
 
 /** Implements `Client.setHistory`. */
@@ -212,10 +215,9 @@ export async function getPastValue<F extends Form>(
   });
 }
 
-async function readStatus(calls: CallRunner, options: CallOptions): Promise<HistoryStatus> {
-  return historyStatusOf(
-    answerOf(await calls.ask({ kind: 'historyStatus' }, { ...options, regions: 1 }), 'historyStatus'),
-  );
+async function readStatus(calls: CallRunner, options: CallOptions, prefix = ''): Promise<HistoryStatus> {
+  const query = { kind: 'historyStatus', ...(prefix !== '' && { prefix }) } as const;
+  return historyStatusOf(answerOf(await calls.ask(query, { ...options, regions: 1 }), 'historyStatus'));
 }
 
 /** Returns the function through which the diff and rollback algorithms of `@skerry/protocol` send their requests. */

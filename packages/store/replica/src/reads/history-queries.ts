@@ -2,8 +2,9 @@ import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, stampToText, valueVersion, valueType } from '@skerry/crdt';
 import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
 import type { RegisterVersion } from '../state/history/chunk.ts';
-import { restoreGap, type HistoryMeta } from '../state/history/meta.ts';
-import { HistoryReader, type HistoryEvent, type Steps } from '../state/history/reader.ts';
+import type { Floor } from '../state/history/floors.ts';
+import { restoreGap } from '../state/history/meta.ts';
+import { HistoryReader, TrimmedMeanwhile, type HistoryEvent, type Steps } from '../state/history/reader.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { conflictKey } from '../state/values/ledger.ts';
 import { errorAnswer } from '../writes/answers.ts';
@@ -40,8 +41,9 @@ interface QueryContext {
 
 /** Computes one partition's response to a `history`, `range` or `historyStatus` operation. */
 export function* answerQuery(state: StateMachine, operation: HistoryQuery, context: QueryContext): Steps<Answer> {
-  const { isEnabled: enabled, revision, oldestRevision, oldestMs, bytes } = state.header.history;
+  const { isEnabled: enabled, revision, bytes } = state.header.history;
   if (operation.kind === 'historyStatus') {
+    const { oldestRevision, oldestMs } = floorOf(state, { ...operation, key: operation.prefix ?? '', prefix: true });
     const status = { partition: state.partition, enabled, revision, oldestRevision, oldestMs, bytes };
     return { kind: 'historyStatus', partitions: [status] };
   }
@@ -51,25 +53,37 @@ export function* answerQuery(state: StateMachine, operation: HistoryQuery, conte
     : historyPage(state, operation, context);
 }
 
-function trimmedError({ oldestRevision, oldestMs }: HistoryMeta, what: string): Answer {
+type QueriedKeys = Pick<HistoryOperation, 'key' | 'prefix'> & Narrowed;
+
+/** Only the keys that the caller may read count, because the floors of others would reveal their names. */
+function floorOf({ values: { history } }: StateMachine, { key, prefix, within }: QueriedKeys): Floor {
+  return prefix ? history.floors.under(within ?? [key]) : history.floors.of(key, false);
+}
+
+function trimmedError(state: StateMachine, operation: QueriedKeys, what: string): Answer {
+  const { oldestRevision, oldestMs } = floorOf(state, operation);
+  const isPartial = oldestRevision > floorOf(state, { key: operation.key, prefix: false }).oldestRevision;
+  const advice = isPartial ? '. Only busy keys under this prefix have lost those changes, so try a longer prefix' : '';
   const time = oldestMs === 0 ? '' : `, from ${isoTime(oldestMs)}`;
   return errorAnswer(
     'HISTORY_TRIMMED',
-    `${what} is older than the history; the oldest revision kept is ${oldestRevision}${time}`,
+    `${what} is older than the history; the oldest revision kept is ${oldestRevision}${time}${advice}`,
   );
 }
 
-function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: number): Steps<Answer> {
-  const { key, prefix, timeMs, limit } = operation;
+/** The revision at which a range reads its keys, or the reason why it cannot. */
+function* revisionToRead(state: StateMachine, operation: RangeOperation, nowMs: number): Steps<number | Answer> {
+  const { key, prefix, timeMs } = operation;
   const meta = state.header.history;
+  const { oldestRevision, oldestMs } = floorOf(state, operation);
   const reader = new HistoryReader(state);
-  if (timeMs !== undefined && timeMs < meta.oldestMs) return trimmedError(meta, isoTime(timeMs));
+  if (timeMs !== undefined && timeMs < oldestMs) return trimmedError(state, operation, isoTime(timeMs));
   if (operation.recordedOnly === true && timeMs !== undefined && timeMs < meta.baseMs)
     return errorAnswer(
       'HISTORY_TRIMMED',
-      `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${meta.oldestRevision}, from ${isoTime(meta.baseMs)}`,
+      `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${oldestRevision}, from ${isoTime(meta.baseMs)}`,
     );
-  const requested = operation.revision ?? reader.revisionAt(timeMs ?? 0, nowMs);
+  const requested = operation.revision ?? reader.revisionAt(timeMs ?? 0, nowMs, oldestRevision);
   const lastKept = state.header.revisionBeforeRestore ?? meta.restoredRevision - restoreGap;
   const isLost = requested > lastKept && requested < meta.restoredRevision;
   if (isLost)
@@ -79,12 +93,18 @@ function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: numbe
       'REVISION_UNKNOWN',
       `revision ${requested} does not exist yet; the latest one is ${meta.revision}`,
     );
-  const revision = Math.max(requested, meta.oldestRevision);
-  if (revision > requested) {
-    // A key's oldest retained value predates the oldest revision, and is listed under the revision that wrote it.
-    const oldest = prefix ? null : yield* reader.versionAt(key, revision);
-    if (oldest === null || oldest.modRevision > requested) return trimmedError(meta, `revision ${requested}`);
-  }
+  if (requested >= oldestRevision) return requested;
+  // A key's oldest retained value predates the oldest revision, and is listed under the revision that wrote it.
+  const oldest = prefix ? null : yield* reader.versionAt(key, oldestRevision);
+  const isKept = oldest !== null && oldest.modRevision <= requested;
+  return isKept ? oldestRevision : trimmedError(state, operation, `revision ${requested}`);
+}
+
+function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: number): Steps<Answer> {
+  const { key, prefix, timeMs, limit } = operation;
+  const revision = yield* revisionToRead(state, operation, nowMs);
+  if (typeof revision !== 'number') return revision;
+  const reader = new HistoryReader(state);
   const entries: RangeEntry[] = [];
   let bytes = 0;
   for (let keys = prefix ? reader.keysAfter(key, operation.after) : [key]; keys.length > 0; yield) {
@@ -110,6 +130,8 @@ function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: numbe
       });
       bytes += one.length + (entry.value?.length ?? 0) + (entry.current?.value?.length ?? 0);
     }
+    // Trimming removes the only trace of a deleted key, so the next step could miss that key.
+    if (revision < floorOf(state, operation).oldestRevision) throw new TrimmedMeanwhile();
     keys = prefix ? reader.keysAfter(key, keys.at(-1) as string) : [];
   }
   return { kind: 'range', entries, next: null, timeout: false };
@@ -178,8 +200,9 @@ function* historyPage(
 ): Steps<Answer> {
   const { key, prefix, limit, sinceMs, before } = operation;
   const meta = state.header.history;
-  if (sinceMs !== undefined && sinceMs <= meta.oldestMs && meta.oldestRevision > meta.baseRevision)
-    return trimmedError(meta, isoTime(sinceMs));
+  const { oldestRevision, oldestMs } = floorOf(state, operation);
+  if (sinceMs !== undefined && sinceMs <= oldestMs && oldestRevision > meta.baseRevision)
+    return trimmedError(state, operation, isoTime(sinceMs));
   const cursor = before === undefined ? null : parsePositions(before);
   if (before !== undefined && (cursor === null || (prefix && cursor.partitionCount !== partitionCount)))
     return errorAnswer(
@@ -194,7 +217,7 @@ function* historyPage(
     cursorPosition !== undefined && cursorPosition.revision <= meta.revision
       ? cursorPosition
       : { revision: meta.revision, skip: 0 };
-  if (from.revision < meta.oldestRevision && prefix) return trimmedError(meta, `revision ${from.revision}`);
+  if (from.revision < oldestRevision && prefix) return trimmedError(state, operation, `revision ${from.revision}`);
   let reached: HistoryPosition | undefined;
   let bytes = 0;
   const changes = prefix
@@ -223,14 +246,15 @@ type Entries = Generator<HistoryEntry | void, void, undefined>;
 /** Follows the key's own chain, so the cost does not depend on the changes of other keys. */
 function* changesOfKey(state: StateMachine, { key, sinceMs = 0 }: HistoryOperation, from: number): Entries {
   const reader = new HistoryReader(state);
-  const meta = state.header.history;
-  let revision = Math.max(from, meta.oldestRevision);
+  const { floors } = state.values.history;
+  let revision = Math.max(from, floors.of(key, false).oldestRevision);
   for (let version = yield* reader.versionAt(key, revision); ; yield) {
-    if (version !== null && version.modRevision <= meta.oldestRevision) {
+    if (version !== null && floors.hides(key, version.modRevision)) {
       if (version.stamp.wallMs >= sinceMs && version.modRevision <= from) yield baselineEntry(state, key, version);
       return;
     }
-    const change = version === null ? reader.deletionBefore(key, revision) : reader.change(key, version.modRevision);
+    const change =
+      version === null ? reader.deletionBefore(key, revision) : reader.change(key, version.modRevision, version);
     if (change === null || change.wallMs < sinceMs) return;
     yield entryOf(state, { change, version });
     version = change.previous;
@@ -247,7 +271,8 @@ function* changesOfPrefix(
   const reader = new HistoryReader(state);
   /** For each key that was listed, the version that its next entry wrote. */
   const versions: Map<string, RegisterVersion | null> = new Map();
-  const end = { sinceMs: operation.sinceMs ?? 0, after: operation.afterRevisions?.[state.partition] ?? 0 };
+  const { within = [operation.key], sinceMs = 0, afterRevisions } = operation;
+  const end = { prefixes: within, sinceMs, after: afterRevisions?.[state.partition] ?? 0 };
   for (const changes of reader.changesDescending(isListed, from, end)) {
     for (const change of changes) {
       const { key, revision, previous } = change;
@@ -256,7 +281,7 @@ function* changesOfPrefix(
         known === undefined
           ? yield* reader.versionWrittenBy(change, hints?.get(state.partition, key, revision))
           : known;
-      versions.set(key, previous);
+      versions.set(key, reader.completed(change, version).previous);
       if (previous !== null) hints?.set(state.partition, key, { revision: previous.modRevision, successor: revision });
       yield entryOf(state, { change, version });
     }

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 
 /**
- * Narrows a history, conflict or watch operation to the keys that its caller may see. Filtering the responses would not be enough, because
+ * Narrows an operation on the history, conflicts or watches to the keys that its caller may see. Filtering the responses would not be enough, because
  * their number, sizes and cursors would still reveal the other keys (I17). Only a server sets it; the client protocol has no encoding for it.
  */
 export interface Narrowed {

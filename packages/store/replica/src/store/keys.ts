@@ -58,6 +58,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `b/PAGE`: anti-entropy digests
  * - `d/KEY`: a legacy tombstone, for a delete that was collected while a region is evicted
  * - `H/REVISION`, `K/KEY\0REVISION`: a chunk of the history, and its index
+ * - `Hf/PREFIX`, `Hs/CHUNK`: the oldest revision that the history has of a prefix, and a sampled change
  * - `D/PREFIX`: the latest deletion without a tombstone, and with a final `\0` a summary of expired keys
  * - `P/KEY`: a purge
  * - `m`: present until the records that a split moved to the other half are deleted

@@ -38,7 +38,7 @@ export const firstDue: Readonly<Record<RetentionTask, DueCheck>> = {
   history({ state, nodeContext }, clusterMs) {
     const meta = state.header.history;
     if (!needsUpkeep(meta, clusterMs - nodeContext.options.limits.historyAgeMs)) return null;
-    return [meta.firstStored, meta.scrubsDone, meta.scrubbedTo].join();
+    return [meta.firstStored, state.values.history.floors.changeCount, meta.scrubsDone, meta.scrubbedTo].join();
   },
   regionLogs: ({ state }) => state.regions.firstTrimmable(),
 };

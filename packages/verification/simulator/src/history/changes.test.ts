@@ -225,7 +225,7 @@ it('a gap takes the place of the writes that were trimmed, not recorded, or too 
   const [db] = await cluster.clients([1]);
   const consumer = new Consumer(cluster, db);
   const write = async (...messages: string[]): Promise<void> => {
-    for (const message of messages) await cluster.finish(db.set('app/a', 'x'.repeat(1_000), { message }));
+    for (const message of messages) await cluster.finish(db.set('app/a', message.repeat(1_000), { message }));
   };
   await consumer.drain();
   await write(...'abcdef');
@@ -249,6 +249,21 @@ it('a gap takes the place of the writes that were trimmed, not recorded, or too 
   stop.abort();
   await expect(cluster.finish(following)).rejects.toMatchObject({ code: 'ABORTED' });
   expect(eventsIn(lines)).toEqual(['history-off', 'history-trimmed', 'write k']);
+});
+
+it('busy keys under another prefix cause no gap', async () => {
+  const cluster = new ScriptedCluster(1, { ...options, partitionCount: 1, limits: { historyBytesMax: 8_000 } });
+  const [db] = await cluster.clients([1]);
+  const consumer = new Consumer(cluster, db);
+  await cluster.run(1_000);
+  await consumer.drain();
+  const { version } = await cluster.finish(db.set('app/a', '1', { message: 'a' }));
+  for (let i = 0; i < 20; i++) await cluster.finish(db.set('session/s', `${i}`.padEnd(1_000)));
+  expect(eventsIn(await consumer.drain())).toEqual(['write a']);
+  expect(eventsIn(await cluster.finish(readChanges(db, 'app/', { since: 0 })))).toEqual(['write a']);
+  expect(await cluster.finish(resolveKeyVersion(db, 'app/', { version: version ?? '' }))).toMatchObject({ gap: null });
+  for (const prefix of ['', 'session/'])
+    expect(eventsIn(await cluster.finish(readChanges(db, prefix, { since: 0 })))[0]).toBe('history-trimmed');
 });
 
 it('the requests grow linearly with the targets, and those of an idle follower do not grow', async () => {

@@ -8,7 +8,7 @@ import { asWritten } from '../shared-fate/wrong-bytes.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
-type State = NodeCore['replicasForTests'][number]['state'];
+export type State = NodeCore['replicasForTests'][number]['state'];
 type Report = (invariant: string, message: string) => void;
 
 const limit = 1_000_000;
@@ -39,7 +39,7 @@ export function judgeHistories(system: System): RunViolation[] {
   return violations.slice(0, 20);
 }
 
-function query(state: State, operation: Parameters<typeof answerQuery>[1]): Answer {
+export function query(state: State, operation: Parameters<typeof answerQuery>[1]): Answer {
   const steps = answerQuery(state, operation, { partitionCount: 1 });
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }

@@ -3,6 +3,7 @@ import type { Drawing, Option } from '../framework/option.ts';
 import type { Plan } from '../plan.ts';
 import type { RunViolation } from '../violation.ts';
 import { judgeHistories } from './judge-history.ts';
+import { OldReads } from './old-reads.ts';
 import { operateHistory } from './operator.ts';
 
 export const history: Option = {
@@ -14,10 +15,14 @@ export const history: Option = {
   draw,
   create({ system, random }) {
     const violations: RunViolation[] = [];
+    const oldReads = new OldReads(system);
     return {
       violations,
-      play: () => operateHistory(system, random),
-      verify: () => void violations.push(...judgeHistories(system)),
+      play() {
+        operateHistory(system, random);
+        oldReads.start();
+      },
+      verify: () => void violations.push(...judgeHistories(system), ...oldReads.judge()),
     };
   },
 };
@@ -60,7 +65,7 @@ function draw(plan: Plan, { random }: Drawing): Plan {
     },
     limits: {
       ...plan.limits,
-      historyBytesMax: randomPick(random, [4_000, 2 ** 28, 2 ** 28, 2 ** 28]),
+      historyBytesMax: randomPick(random, [4_000, 12_000, 2 ** 28, 2 ** 28]),
       historyAgeMs: randomPick(random, [3_000, 3_600_000, 3_600_000, 3_600_000]),
     },
   };

@@ -146,7 +146,7 @@ describe('trimming the history', () => {
     expect(stored.reduce((sum, { key, value }) => sum + key.length + value.length, 0)).toBeLessThanOrEqual(
       meta()?.bytes ?? 0,
     );
-    expect(ask(rangeQuery('k1', { revision: 3 }))).toMatchObject({
+    expect(ask(rangeQuery('k', { prefix: true, revision: 3 }))).toMatchObject({
       code: 'HISTORY_TRIMMED',
       detail: expect.stringContaining(`the oldest revision kept is ${meta()?.oldestRevision}`),
     });

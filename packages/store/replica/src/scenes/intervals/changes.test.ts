@@ -201,7 +201,7 @@ describe('a watch by revision (the `changes` operation) ends', () => {
     const { world, ask } = withRevisions({ nodeCount: 1, limits: { historyBytesMax: 20_000 } });
     world.watchersRead = false;
     const call = world.call('n1', changes(allKeys));
-    for (let i = 0; i < 50; i++) ask(set('a', 'v'.repeat(1_000)));
+    for (let i = 0; i < 50; i++) ask(set('a', `${i}`.padEnd(1_000)));
     world.run(2_000);
     resume(world, 'n1', call);
     expect(eventsOf(call)).toHaveLength(1);

@@ -75,7 +75,7 @@ export const historyCommands: ChangeDefinitions<HistoryCommand> = {
     code: 81,
     fields: { generation: count, isEnabled: bool, bytesMax: count },
     apply({ header, values }, { generation, isEnabled, bytesMax }) {
-      const { meta, log } = values.history;
+      const { meta, log, floors } = values.history;
       if (generation <= meta.generation) return;
       recordFeature(revisionsFeature, header);
       log.flush();
@@ -86,6 +86,7 @@ export const historyCommands: ChangeDefinitions<HistoryCommand> = {
       Object.assign(meta, { generation, isEnabled, bytesMax, oldestRevision: meta.revision });
       if (isEnabled) meta.baseMs = log.time.wallMs;
       meta.oldestMs = isComplete ? 0 : log.time.wallMs;
+      floors.clear();
     },
   },
   historyUpkeep: {
@@ -96,7 +97,7 @@ export const historyCommands: ChangeDefinitions<HistoryCommand> = {
       keyHistory.log.flush();
       keyHistory.meta.bytesMax = bytesMax;
       scrub(machine);
-      trim(keyHistory.meta, keyHistory.log, { horizonMs: machine.header.clusterMs - ageMs });
+      trim(keyHistory, { horizonMs: machine.header.clusterMs - ageMs });
     },
   },
   adoptPurges: {

@@ -2,9 +2,19 @@ import { compareText, emptyBytes, utf8Length } from '@skerry/base';
 import type { StorageRecord } from '../../ports/storage.ts';
 import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { changeOverheadBytes, ChunkWriter, decodeChunkHead, type ChunkHead, type LoggedChange } from './chunk.ts';
+import {
+  changeOverheadBytes,
+  ChunkWriter,
+  decodeChunkHead,
+  isIndexed,
+  type Chunk,
+  type ChunkHead,
+  type LoggedChange,
+} from './chunk.ts';
 import type { HistoryMeta } from './meta.ts';
+import { Samples } from './samples.ts';
 
 /** Reading one change decodes its whole chunk, so chunks are small. With its head, a full one just fits four pages of the storage. */
 const chunkBytesMax = 16 * 1_024 - 128;
@@ -19,6 +29,13 @@ export interface StoredChunk {
   readonly name: string;
   /** Valid until the next call to the storage. */
   readonly bytes: Uint8Array;
+}
+
+/** A stored chunk after decoding, with the length of its record. */
+export interface DecodedChunk {
+  readonly name: string;
+  readonly chunk: Chunk;
+  readonly length: number;
 }
 
 /** Sorts before the names of all chunks that begin at or after `revision`, and after all others. */
@@ -40,7 +57,9 @@ export function firstRevisionOf(name: string): number {
 
 /** The stored history of one partition: chunks of changes in the order of their revisions, and a sparse index by key. */
 export class ChangeLog {
+  readonly samples: Samples;
   readonly #store: StagedStore;
+  readonly #header: MachineParts['header'];
   readonly #meta: HistoryMeta;
   readonly #chunkRange: { readonly from: string; readonly to: string };
   readonly #indexRange: { readonly from: string; readonly to: string };
@@ -51,8 +70,11 @@ export class ChangeLog {
   /** The clocks of the Raft entry that is being applied. */
   time: Pick<ChunkHead, 'wallMs' | 'clusterMs'> = { wallMs: 0, clusterMs: 0 };
 
-  constructor({ store, keys, header }: MachineParts) {
+  constructor(parts: MachineParts) {
+    const { store, keys, header } = parts;
+    this.samples = new Samples(parts);
     this.#store = store;
+    this.#header = header;
     this.#meta = header.history;
     this.#chunkRange = keys.range('H');
     this.#indexRange = keys.range('K');
@@ -61,15 +83,23 @@ export class ChangeLog {
     for (const name of Array.from(store.scan(ahead), ({ key }) => key)) store.deferDelete(name);
   }
 
+  /** True if the log samples its changes, and is trimmed by prefix. */
+  get isSampled(): boolean {
+    return isAtLeast(this.#header.clusterVersion, 8);
+  }
+
   append(change: LoggedChange): void {
-    const size = changeOverheadBytes + change.key.length + (change.previous?.value?.length ?? 0);
+    const valueBytes = change.keepsValue === true ? 0 : (change.previous?.value?.length ?? 0);
+    const size = changeOverheadBytes + change.key.length + valueBytes;
     if (this.#openChunk !== null && this.#openChunk.bytes + size > chunkBytesMax) this.flush();
     if (this.#openChunk === null) {
       this.#openChunk = new ChunkWriter();
       this.#chunkNumber = change.revision === this.#chunkRevision ? this.#chunkNumber + 1 : 0;
       this.#chunkRevision = change.revision;
     }
+    const offset = this.#openChunk.bytes;
     this.#openChunk.add(change);
+    if (this.isSampled) this.#sample(change, offset, this.#openChunk.bytes - offset);
   }
 
   flush(): void {
@@ -84,8 +114,13 @@ export class ChangeLog {
     this.#openChunk = null;
   }
 
-  /** Stores a rewritten chunk. */
-  put(name: string, { head, bytes }: { readonly head: ChunkHead; readonly bytes: Uint8Array }): void {
+  /** Replaces the changes of a chunk, which keeps its name and time. Without changes, the chunk is deleted. */
+  rewrite({ name, chunk, length }: DecodedChunk, changes: readonly LoggedChange[]): void {
+    this.delete(name, chunk, length);
+    if (changes.length === 0) return;
+    const writer = new ChunkWriter();
+    for (const change of changes) writer.add(change);
+    const { head, bytes } = writer.finish(chunk);
     this.#store.defer(this.#chunkRange.from + name, bytes);
     this.#indexChunk(head, bytes.length);
   }
@@ -149,6 +184,16 @@ export class ChangeLog {
       yield key;
       range.from = `${from}${key}\u0001`;
     }
+  }
+
+  /** The first change of a chunk also counts for the chunk's record, and an indexed one for its index record and its entry in the head. */
+  #sample(change: LoggedChange, offset: number, length: number): void {
+    const { key, revision } = change;
+    const indexBytes = isIndexed(change) ? recordOverheadBytes + 2 * key.length : 0;
+    const ownBytes = length + indexBytes + (offset === 0 ? recordOverheadBytes : 0);
+    const bytes = this.samples.draw(ownBytes, revision, offset);
+    if (bytes === 0) return;
+    this.samples.add({ key, bytes, ownBytes, chunk: chunkName(this.#chunkRevision, this.#chunkNumber), offset });
   }
 
   #indexChunk(head: ChunkHead, length: number): void {

@@ -40,6 +40,11 @@ export interface LoggedChange {
   readonly isExpiry?: true | undefined;
   /** The value that the change replaced, or null if the change created the key. */
   readonly previous: RegisterVersion | null;
+  /**
+   * Set from cluster version 0.8 if the change wrote the same bytes again, as a renewal does. The log then omits `previous.value`, which
+   * decodes as null until `HistoryReader` restores it. An indexed change keeps its value, so a walk along a key's chain begins with one.
+   */
+  readonly keepsValue?: boolean | undefined;
 }
 
 /** The part of a chunk that trimming and searching by time need. */
@@ -60,7 +65,7 @@ export interface Chunk extends ChunkHead {
 export const indexInterval = 128;
 
 /** Deletions are indexed as well, because the key's record, where its chain of changes begins, may be gone later. */
-function isIndexed({ deletedAs, previous }: LoggedChange): boolean {
+export function isIndexed({ deletedAs, previous }: LoggedChange): boolean {
   return deletedAs !== null || (previous !== null && previous.changeCount % indexInterval === 0);
 }
 
@@ -76,6 +81,7 @@ const noteOrNull = optional(noteLayout);
 /**
  * The bits of a change's first byte.
  * - `newSource`: the region and note follow. Otherwise they are those of the change before.
+ * - `hasPrevious`, `noValue`: with both, the previous value was purged. With only `noValue`, it equals the written one.
  * - `hasHolding`: the previous version's lease, flags and lock index follow.
  * - `hasExpiry`: a number ends the change, which is twice the previous version's deadline, plus 1 for an expiry.
  */
@@ -83,7 +89,7 @@ const flags = {
   newSource: 1,
   deleted: 2,
   hasPrevious: 4,
-  purged: 8,
+  noValue: 8,
   leased: 16,
   hasWriter: 32,
   hasHolding: 64,
@@ -124,7 +130,7 @@ export class ChunkWriter {
         .varint(previous.changeCount);
       writeStampDelta(w, previous.stamp, this.#lastStamp);
       this.#lastStamp = previous.stamp;
-      if (previous.value !== null) w.bytes(previous.value);
+      if (previous.value !== null && change.keepsValue !== true) w.bytes(previous.value);
       if ((bits & flags.hasHolding) !== 0)
         w.text(previous.lease ?? '')
           .text(previous.flags ?? '')
@@ -146,7 +152,7 @@ export class ChunkWriter {
 }
 
 function flagsOf(
-  { region: from, note, writer, deletedAs, isExpiry, previous }: LoggedChange,
+  { region: from, note, writer, deletedAs, isExpiry, previous, keepsValue }: LoggedChange,
   last: LoggedChange | null,
 ): number {
   const isSameSource =
@@ -157,9 +163,9 @@ function flagsOf(
   if (previous === null) return bits;
   if ((isExpiry ?? previous.expiresAtMs) !== undefined) bits |= flags.hasExpiry;
   if ((previous.lease ?? previous.flags ?? previous.lockIndex) !== undefined) bits |= flags.hasHolding;
-  return (
-    bits | flags.hasPrevious | (previous.value === null ? flags.purged : 0) | (previous.isLeased ? flags.leased : 0)
-  );
+  if (previous.isLeased) bits |= flags.leased;
+  if (keepsValue === true) return bits | flags.noValue;
+  return bits | flags.hasPrevious | (previous.value === null ? flags.noValue : 0);
 }
 
 /** The length of the common prefix, which ends before any surrogate so that the rest is well-formed. */
@@ -217,15 +223,16 @@ function decodeChange(r: ByteReader, last: LoggedChange | null, lastStamp: Stamp
     note: sameSource === null ? noteOrNull.read(r) : sameSource.note,
     writer: (bits & flags.hasWriter) === 0 ? null : replica.read(r),
     deletedAs: (bits & flags.deleted) === 0 ? null : decodeStamp(r),
+    keepsValue: (bits & (flags.hasPrevious | flags.noValue)) === flags.noValue || undefined,
     previous:
-      (bits & flags.hasPrevious) === 0
+      (bits & (flags.hasPrevious | flags.noValue)) === 0
         ? null
         : {
             modRevision: revision - r.varint(),
             createRevision: r.varint(),
             changeCount: r.varint(),
             stamp: readStampDelta(r, lastStamp),
-            value: (bits & flags.purged) === 0 ? r.bytes() : null,
+            value: (bits & flags.noValue) === 0 ? r.bytes() : null,
             isLeased: (bits & flags.leased) !== 0,
             ...((bits & flags.hasHolding) !== 0 && readLeaseAndFlags(r)),
           },

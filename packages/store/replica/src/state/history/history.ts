@@ -17,14 +17,15 @@ import type { MachineParts } from '../machine-parts.ts';
 import type { Change } from '../values/feed.ts';
 import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
 import { ChangeLog } from './change-log.ts';
-import type { LoggedChange, RegisterVersion } from './chunk.ts';
+import { isIndexed, type LoggedChange, type RegisterVersion } from './chunk.ts';
+import { Floors } from './floors.ts';
 import { KeyBlocks } from './key-blocks.ts';
 import type { HistoryMeta } from './meta.ts';
 import { FeedPurges } from '../values/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
 import { RemovalMarkers } from './removals.ts';
-import { trim } from './trimming.ts';
+import { surplusOf, trim } from './trimming.ts';
 
 type OpenChange = { -readonly [Name in keyof LoggedChange]: LoggedChange[Name] };
 
@@ -40,6 +41,7 @@ export function countDeltaOf({ previous, deletedAs }: LoggedChange): number {
 
 function markDeleted(change: OpenChange, tombstone: Value): KeyRevisions {
   change.deletedAs = valueVersion(tombstone);
+  change.keepsValue = false;
   return { modRevision: change.revision, createRevision: 0, changeCount: 0 };
 }
 
@@ -47,6 +49,7 @@ function markDeleted(change: OpenChange, tombstone: Value): KeyRevisions {
 export class History {
   readonly meta: HistoryMeta;
   readonly log: ChangeLog;
+  readonly floors: Floors;
   readonly purges: Purges;
   readonly feedPurges: FeedPurges;
   readonly removals: RemovalMarkers;
@@ -68,6 +71,7 @@ export class History {
     this.#header = parts.header;
     this.meta = parts.header.history;
     this.log = new ChangeLog(parts);
+    this.floors = new Floors(parts);
     this.purges = new Purges(parts);
     this.feedPurges = new FeedPurges(parts);
     this.blocks = new KeyBlocks(this.meta);
@@ -89,7 +93,7 @@ export class History {
     this.endRevision();
     log.flush();
     this.removals.flush();
-    if (meta.bytes > meta.bytesMax) trim(meta, log, { addedBytes: Math.max(0, meta.bytes - this.#bytesBefore) });
+    if (surplusOf(this) > 0) trim(this, { addedBytes: Math.max(0, meta.bytes - this.#bytesBefore) });
   }
 
   /** Erases the key's values that have a timestamp below `below`, and hides them from watches. */
@@ -174,6 +178,9 @@ export class History {
     change.deletedAs = null;
     change.isExpiry = undefined;
     const { revision, previous } = change;
+    const bytes = isAtLeast(this.#header.clusterVersion, 8) ? registerValue(source.value) : null;
+    change.keepsValue =
+      bytes !== null && previous?.value != null && !isIndexed(change) && equalBytes(previous.value, bytes);
     return {
       modRevision: revision,
       // A key that was deleted earlier in this revision is new. Its change count continues, because the index relies on
@@ -189,6 +196,7 @@ export class History {
     if (before === null) return this.onCollected(key, current);
     const deletion = this.#openChange(key, before, { region: null, value: null });
     deletion.deletedAs = stamp;
+    deletion.keepsValue = false;
     this.#recordRemoval(key, deletion.revision);
   }
 
@@ -256,6 +264,7 @@ export class History {
       deletedAs: null,
       isExpiry: undefined,
       previous,
+      keepsValue: false,
     };
     if (first === null) this.#firstChange = change;
     else this.#otherChanges.set(key, change);

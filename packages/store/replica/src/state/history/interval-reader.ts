@@ -7,7 +7,7 @@ import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from '../values/key-re
 import type { RegisterVersion } from './chunk.ts';
 import type { HistoryMeta } from './meta.ts';
 import { hasHistory } from './history.ts';
-import { HistoryReader } from './reader.ts';
+import { HistoryReader, TrimmedMeanwhile } from './reader.ts';
 
 /** The maximum number of records and bytes that one step reads. */
 const stepRecordsMax = 128;
@@ -82,6 +82,8 @@ export function* scanInterval(machine: Machine, interval: KeyInterval, scan: Int
     rest !== null;
     size = Math.min(stepRecordsMax, 2 * size)
   ) {
+    // Trimming removes the only trace of a deleted key, so the step could miss that key.
+    if (revision < history.meta.oldestRevision) throw new TrimmedMeanwhile();
     const step = readStep(machine, rest, { size, withTombstones, isWithoutValues });
     if (revision < history.meta.revision) addRemovedKeys(machine, rest, step);
     for (const [key, record] of step.records) {

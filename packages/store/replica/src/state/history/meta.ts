@@ -9,7 +9,7 @@ export interface HistoryMeta {
   revision: number;
   /** The revision at which history was last enabled. Registers that are older report it as their own. */
   baseRevision: number;
-  /** The oldest revision that can be read: the log has every change after it. */
+  /** The oldest revision at which all keys can be read: the log has every change after it. Some may reach further back (`floors.ts`). */
   oldestRevision: number;
   /** The wall-clock time of `oldestRevision`; 0 if the partition had no data before it. */
   oldestMs: number;
@@ -24,7 +24,7 @@ export interface HistoryMeta {
   /** The size of the log and its index, and the leader's limit for it. */
   bytes: number;
   bytesMax: number;
-  /** The first revision and the cluster time of the oldest stored chunk, while `bytes` is above 0. */
+  /** The first revision and the cluster time of the oldest stored chunk, or of an earlier one, while `bytes` is above 0. */
   firstStored: number;
   firstStoredClusterMs: number;
   /** A scrub is one pass over the log; see `scrub.ts`. One is due while `scrubsDone` is below `scrubsWanted`. */

@@ -28,7 +28,7 @@ const keysPerStep = 128;
 /** A recorded time counts as wrong if it is further in the future than this. */
 const futureMarginMs = 60_000;
 
-/** Reads one partition's history. Every revision passed to it must lie between the oldest one kept and the latest one. */
+/** Reads one partition's history. Every revision passed to it must lie between the floor of its keys and the latest one. */
 export class HistoryReader {
   readonly #machine: Machine;
   readonly #history: History;
@@ -52,35 +52,45 @@ export class HistoryReader {
 
   /** The key's first change after `revision`, or null if it has none. */
   *changeAfter(key: string, revision: number): Steps<TimedChange | null> {
-    this.#throwIfTrimmed(revision + 1);
+    this.#throwIfTrimmed(key, revision + 1);
     const current = this.current(key);
     if (!hasHistory(key) || (current !== null && current.modRevision <= revision)) return null;
     // Deletions are indexed, so the key was not deleted between `revision` and this change.
     let at = this.#history.log.indexedAfter(key, revision) ?? current?.modRevision ?? null;
-    while (at !== null) {
-      const change = this.change(key, at);
+    for (let written = current; at !== null;) {
+      const change = this.change(key, at, written);
       const { previous } = change;
       if (previous === null || previous.modRevision <= revision) return change;
       at = previous.modRevision;
+      written = previous;
       yield;
     }
     return null;
   }
 
-  /** The key's change in `revision`, which must exist. */
-  change(key: string, revision: number): TimedChange {
-    return assertPresent(this.#findChange(key, revision), `the history has the change of revision ${revision}`);
+  /** The key's change in `revision`, which must exist. `written` is the version that it wrote, unless the change is indexed. */
+  change(key: string, revision: number, written: RegisterVersion | null): TimedChange {
+    const change = assertPresent(this.#findChange(key, revision), `the history has the change of revision ${revision}`);
+    return this.completed(change, written);
+  }
+
+  /** Gives a change that was stored without its previous value the value of the version that it wrote, unless that is purged. */
+  completed<Change extends LoggedChange>(change: Change, written: RegisterVersion | null): Change {
+    const { key, previous, keepsValue } = change;
+    if (keepsValue !== true || previous === null) return change;
+    return { ...change, previous: this.#history.purges.redact(key, { ...previous, value: written?.value ?? null }) };
   }
 
   /** The version that a change wrote. `successor` is the likely revision of the key's next change, which saves the search for it. */
   *versionWrittenBy({ key, revision, deletedAs }: LoggedChange, successor?: number): Steps<RegisterVersion | null> {
     if (deletedAs !== null) return null;
-    const replaced = successor === undefined ? null : this.#findChange(key, successor)?.previous;
+    const next = successor === undefined ? null : this.#findChange(key, successor);
+    const replaced = next?.keepsValue === true ? null : next?.previous;
     return replaced?.modRevision === revision ? replaced : yield* this.versionAt(key, revision);
   }
 
   #findChange(key: string, revision: number): TimedChange | null {
-    this.#throwIfTrimmed(revision);
+    this.#throwIfTrimmed(key, revision);
     for (const chunk of this.#chunksToSearch(key, revision)) {
       const change = chunk.changes.find((one) => one.revision === revision && one.key === key);
       if (change !== undefined) return this.#toTimedChange(change, chunk);
@@ -91,33 +101,42 @@ export class HistoryReader {
   /** The latest deletion of a key that did not exist at `revision`, or null if none is kept. */
   deletionBefore(key: string, revision: number): TimedChange | null {
     const at = hasHistory(key) ? this.#history.log.indexedUpTo(key, revision) : null;
-    return at === null || at <= this.#history.meta.oldestRevision ? null : this.change(key, at);
+    return at === null || this.#history.floors.hides(key, at) ? null : this.change(key, at, null);
   }
 
-  /** Yields the kept changes of the listed keys from `revision` down to the time `sinceMs` or the revision `after`, one chunk at a time. */
+  /**
+   * Yields the changes of the listed keys under `prefixes` from `revision` down to the time `sinceMs` or the revision `after`, one chunk at a
+   * time. It ends at their floor, because older changes would have gaps. The changes are not {@link completed}.
+   */
   *changesDescending(
     isListed: (key: string) => boolean,
     revision: number,
-    { sinceMs, after }: { readonly sinceMs: number; readonly after: number },
+    {
+      prefixes,
+      sinceMs,
+      after,
+    }: { readonly prefixes: readonly string[]; readonly sinceMs: number; readonly after: number },
   ): Generator<readonly TimedChange[], void, undefined> {
     for (let at = this.#chunkBefore(chunkNamePrefix(revision + 1)); at !== null; at = this.#chunkBefore(at.name)) {
-      if (at.chunk.wallMs < sinceMs || at.chunk.lastRevision <= this.#history.meta.oldestRevision) return;
-      if (at.chunk.lastRevision <= after) return;
-      const changes = this.#changesIn(at.chunk, isListed).filter(
-        (one) => one.revision <= revision && one.revision > after,
+      const { chunk } = at;
+      const end = Math.max(after, this.#history.floors.under(prefixes).oldestRevision);
+      if (chunk.wallMs < sinceMs || chunk.lastRevision <= end) return;
+      const changes = chunk.changes.filter(
+        (one) => one.revision <= revision && one.revision > end && isListed(one.key) && this.#machine.owns(one.key),
       );
-      yield changes.reverse();
+      yield changes.map((change) => this.#toTimedChange(change, chunk)).reverse();
     }
   }
 
   /**
    * The latest revision that was committed at or before `timeMs`. A time in the future comes from a clock that was wrong,
-   * and would send the search to the revisions before it, so the search steps over such revisions.
+   * and would send the search to the revisions before it, so the search steps over such revisions. The result is at least
+   * `oldestRevision`. It can be too high by the trimmed changes of other keys.
    */
-  revisionAt(timeMs: number, nowMs: number): number {
+  revisionAt(timeMs: number, nowMs: number, oldestRevision: number): number {
     const { meta, log } = this.#history;
     const futureMs = Math.max(timeMs, nowMs) + futureMarginMs;
-    let [low, high] = [meta.oldestRevision, meta.revision];
+    let [low, high] = [oldestRevision, meta.revision];
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
       let [probe, probeMs] = [middle, log.timeOf(middle)];
@@ -172,13 +191,6 @@ export class HistoryReader {
     }
   }
 
-  #changesIn(chunk: Chunk, isListed: (key: string) => boolean): TimedChange[] {
-    const { oldestRevision } = this.#history.meta;
-    return chunk.changes
-      .filter(({ key, revision }) => isListed(key) && revision > oldestRevision && this.#machine.owns(key))
-      .map((change) => this.#toTimedChange(change, chunk));
-  }
-
   #toTimedChange(change: LoggedChange, { wallMs }: Chunk): TimedChange {
     return { ...change, wallMs, previous: this.#history.purges.redact(change.key, change.previous) };
   }
@@ -191,7 +203,7 @@ export class HistoryReader {
     return this.#cachedChunk;
   }
 
-  #throwIfTrimmed(revision: number): void {
-    if (revision <= this.#history.meta.oldestRevision) throw new TrimmedMeanwhile();
+  #throwIfTrimmed(key: string, revision: number): void {
+    if (this.#history.floors.hides(key, revision)) throw new TrimmedMeanwhile();
   }
 }

@@ -197,7 +197,7 @@ export class RemovalMarkers {
 }
 
 /** The length of the common prefix, which never ends inside a surrogate pair. */
-function commonPrefixLength(a: string, b: string): number {
+export function commonPrefixLength(a: string, b: string): number {
   let length = 0;
   while (length < a.length && a.codePointAt(length) === b.codePointAt(length)) length++;
   return length;

@@ -58,16 +58,21 @@ export function* replayPage(machine: Machine, request: ReplayRequest): Steps<Rep
   request.quiet.add(quietAfter, revision);
   yield* page.resolveFromLog(yield* page.resolveFromCurrent(reader));
   const events: RevisionEvent[] = [];
+  /** The version that the last event of each key wrote. */
+  const versions: Map<string, RegisterVersion | null> = new Map();
   let bytes = 0;
-  for (const { change, version } of page.events) {
+  for (const { change, version, lacksValue } of page.events) {
     const isNewRevision = change.revision !== (events.at(-1)?.change.revision ?? change.revision);
     if (isNewRevision && bytes >= room.bytes) return { events, revision: change.revision - 1 };
-    const written = version === undefined ? yield* reader.versionAt(change.key, change.revision) : version;
-    const event = { change, version: written };
+    const kept = change.keepsValue === true ? versions.get(change.key)?.value : null;
+    const known = lacksValue !== true ? version : version && kept ? { ...version, value: kept } : undefined;
+    const written = known === undefined ? yield* reader.versionAt(change.key, change.revision) : known;
+    versions.set(change.key, written);
+    const event = { change: reader.completed(change, written), version: written };
     events.push(event);
     bytes += eventSize(event);
     if (bytes > intervalBytesMax) return pageBefore(events, change.revision);
-    if (version === undefined) yield;
+    if (known === undefined) yield;
   }
   return { events, revision };
 }
@@ -99,6 +104,8 @@ interface PendingEvent {
   readonly change: LoggedChange;
   /** Undefined until the version has been found. */
   version: RegisterVersion | null | undefined;
+  /** The version comes from a change that was stored without its value. */
+  lacksValue?: boolean | undefined;
 }
 
 class PendingPage {
@@ -178,10 +185,11 @@ class PendingPage {
     }
   }
 
-  #resolve({ key, previous }: LoggedChange): boolean {
+  #resolve({ key, previous, keepsValue }: LoggedChange): boolean {
     const event = this.#unresolved.get(key);
     if (event === undefined) return false;
     event.version = withCopiedValue(this.#machine.values.history.purges.redact(key, previous));
+    event.lacksValue = keepsValue;
     return this.#unresolved.delete(key);
   }
 }
