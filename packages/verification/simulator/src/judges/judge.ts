@@ -16,6 +16,7 @@ import {
   type VersionRecord,
 } from '@skerry/checkers';
 import { parseRecordKey } from '@skerry/delivery-records';
+import { isSystemKey } from '@skerry/protocol';
 import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import { isClientKey, textOf } from '../clients/caller.ts';
@@ -54,7 +55,9 @@ export function judge(
   { expired = [], sharesStore = false }: JudgeOptions = {},
 ): Verdict {
   const recorded = new Set(journal.entries.map(({ input }) => input.key));
-  const isJudged = (key: string): boolean => !isTyped(key) && (!sharesStore || recorded.has(key) || isClientKey(key));
+  // A read of the storage also finds the keys that the nodes write themselves, which a listing omits.
+  const isJudged = (key: string): boolean =>
+    !isTyped(key) && !isSystemKey(key) && (!sharesStore || recorded.has(key) || isClientKey(key));
   const readsStorage = sharesStore || system.plan.replication !== undefined;
   const violations: RunViolation[] = [];
   const unknown: string[] = [];
