@@ -94,6 +94,14 @@ export class StagedStore implements StorageReader {
     return isRegister(value) ? this.#registers.cache(key, value) : value.slice();
   }
 
+  /** Like {@link getCached}, for a caller that only measures the record. The result is valid until the next read. */
+  peekCached(key: string, isRegister: (value: Uint8Array) => boolean): Uint8Array | undefined {
+    const cached = this.#registers.get(key);
+    if (cached !== undefined) return cached;
+    const value = this.#getUncached(key);
+    return value !== undefined && isRegister(value) ? this.#registers.cache(key, value) : value;
+  }
+
   scan(range: StorageRange): Iterable<StorageRecord> {
     if (!mayHoldUserKeys(range)) return this.#scanOverlay(range);
     for (const key of this.#registers.takeVolatileKeys()) this.#registerKeys.set(key, true);

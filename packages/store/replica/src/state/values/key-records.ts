@@ -28,7 +28,7 @@ export class KeyRecords {
   #lastStorageKey: string;
   /** True if `#lastKey` is known to have no record. */
   #isAbsent = false;
-  /** The last register that was read, which the write that usually follows need not decode again. */
+  /** The last register that was read, because a command reads its key several times before it writes it. */
   #lastRegisterKey: string | null = null;
   #lastRegister: KeyRecord | null = null;
 
@@ -44,6 +44,7 @@ export class KeyRecords {
   }
 
   read(key: string): KeyRecord | null {
+    if (key === this.#lastRegisterKey) return this.#lastRegister;
     const decoded = this.#decoded.get(key);
     if (decoded !== undefined) return decoded;
     const storageKey = this.#storageKeyOf(key);
@@ -89,7 +90,7 @@ export class KeyRecords {
   }
 
   #updateSums(key: string, after: KeyRecord | null): void {
-    const before = key === this.#lastRegisterKey ? this.#lastRegister : this.read(key);
+    const before = this.read(key);
     this.#lastRegisterKey = this.#lastRegister = null;
     this.sums.replace(key, before, after);
   }
@@ -100,8 +101,9 @@ export class KeyRecords {
     this.#store.deferLazy(this.#storageKeyOf(key), () => encodeKeyRecord(record));
   }
 
+  /** Caches a register, because the leader measures the records of a command shortly before it applies it. */
   #readBytes(key: string): Uint8Array | undefined {
-    return this.#owns(key) ? this.#store.get(this.#storageKeyOf(key)) : undefined;
+    return this.#owns(key) ? this.#store.peekCached(this.#storageKeyOf(key), isRegister) : undefined;
   }
 
   #storageKeyOf(key: string): string {
