@@ -144,7 +144,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: sweep,
-        find: "{ kind: 'publishExpiries', limits }, expiry.hasUnpublished ? count : 1)",
+        find: "{ kind: 'publishExpiries', limits }, commandCountFor(keyCount))",
         replace: "{ kind: 'publishExpiries', limits: { ...limits, countMax: 8 } }, 1)",
       },
     ],
@@ -171,7 +171,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
   {
     name: 'deadline-skips-the-retention',
     what: 'A hidden value is deleted immediately, so a sole region has no time to correct its clock.',
-    edits: [{ file: sweep, find: 'clusterMs - tombstoneKeepMs - deferralMs', replace: 'clusterMs - deferralMs' }],
+    edits: [{ file: sweep, find: 'clusterMs - tombstoneKeepMs)', replace: 'clusterMs)' }],
     caughtBy: plan('deadlines-31'),
   },
   {
@@ -189,7 +189,13 @@ export const deadlineBugs: readonly PlantedBug[] = [
   {
     name: 'deadline-keeps-the-leader-busy',
     what: 'The leader commits sweeps while any value has a deadline, even a distant one.',
-    edits: [{ file: sweep, find: '(dueInMs <= 0 || ', replace: '(dueInMs < Infinity || ' }],
+    edits: [
+      {
+        file: sweep,
+        find: 'expiry.hasUnpublished ? 0 : this.dueInMs',
+        replace: 'this.dueInMs < Infinity ? 0 : Infinity',
+      },
+    ],
     caughtBy: plan('deadlines-6'),
   },
   {

@@ -356,7 +356,7 @@ export class Replica implements OfflineContext {
     const { options } = this.nodeContext;
     if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
     const leaseMs = this.state.leases.earliestExpiryMs - this.proposals.clusterMs();
-    const ticks = Math.floor(Math.min(leaseMs, this.deadlineSweep.dueInMs) / options.timing.tickMs);
+    const ticks = Math.floor(Math.min(leaseMs, this.deadlineSweep.publishInMs) / options.timing.tickMs);
     return Math.min(ticks, this.links.ticksToUpkeep);
   }
 
@@ -438,8 +438,9 @@ export class Replica implements OfflineContext {
     this.proposals.propose();
     // 6. Start one ReadIndex round for all waiting consistent reads.
     this.#reads.ask(this.leader !== null);
-    // 7. Persist and send Raft's output, and apply committed entries.
+    // 7. Persist and send Raft's output, and apply committed entries. The sweep's next round follows its last one immediately.
     this.#drain();
+    if (this.deadlineSweep.continueBacklog()) this.#takeOutput();
     // 8. Send newly applied writes to other regions.
     this.links.sendApplied();
     // 9. Send more snapshot chunks, if the turn has time left.
@@ -594,7 +595,7 @@ export class Replica implements OfflineContext {
       this.#events.onChanges(this, batch);
       this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
-      this.deadlineSweep.onApplied(decoded.commands);
+      if (this.isLeader) this.deadlineSweep.onApplied(decoded.commands);
       this.links.antiEntropy.onApplied(decoded.commands, batch.globalMessages);
       this.clock.observe(this.state.header.clock);
       this.nodeContext.versions.raise(this.state.header.clusterVersion);

@@ -74,6 +74,9 @@ export class ExpiryBarrier {
         return !expiry.isReturning && expiry.nextDeadlineMs(dueMs) > dueMs;
       };
       this.#forSweep.push({ ...wait, isReady });
+      // The entry tells the leader's sweep that a call waits for it.
+      this.#forEntry.push({ ...wait, run: () => {} });
+      this.#requestEntry();
     };
     this.whenDecided(intervals, { ...wait, run });
   }

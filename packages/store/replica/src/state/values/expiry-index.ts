@@ -32,6 +32,8 @@ const correctionMsMin = 1_000;
 export class ExpiryIndex {
   /** Counts the writes that have given a key a new deadline. It is not stored, and lets the leader keep pace with the writes. */
   addedCount = 0;
+  /** Counts the expired values that other regions have deleted. It is not stored, and lets the leader leave that work to them. */
+  deletedElsewhereCount = 0;
   /** The leader's clock in the entry that is being applied. */
   entryMs = 0;
   readonly #parts: MachineParts;

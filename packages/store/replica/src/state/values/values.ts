@@ -498,6 +498,7 @@ export class Values {
     const { header } = this.#parts;
     const isLeased = leasedDots?.has(op.dot.sequence) === true;
     const { value } = this.#apply(key, remainder, { current, at, region, isLeased, earlier });
+    if (op.body.type === 'delete' && op.body.isExpiry === true) this.expiry.deletedElsewhereCount++;
     if (compareStamps(op.stamp, header.collected) <= 0 && !isTombstone(value)) requestComparisons(header);
     if (region !== this.#parts.region) this.applyFollowUp(key, value);
   }
