@@ -123,8 +123,8 @@ export const figureKinds = {
   },
   'two-regions-p99': {
     label: 'p99 replication latency between two regions of one node, at 100 writes/s',
-    reach: 30,
-    aim: 15,
+    reach: 70,
+    aim: 35,
     unit: 'ms',
     lowerIsBetter: true,
   },

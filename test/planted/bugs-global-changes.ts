@@ -98,7 +98,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
   {
     name: 'global-entry-before-finalization',
     what: 'A partition applies global entries before it has cluster version 0.8.',
-    edits: [{ file: `${source}/regions/log-receiver.ts`, find: 'fields.global === undefined ? 4 : 8', replace: '4' }],
+    edits: [{ file: `${source}/regions/log-receiver.ts`, find: 'isGlobal ? 8 : 4', replace: '4' }],
     caughtBy: test(eras, 'takes no global entry into a partition that is not finalized yet'),
   },
   {

@@ -59,9 +59,9 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/regions/log-receiver.ts',
-        find: '    source.received += readable.length;\n',
+        find: '    source.needsAck = from !== null;\n',
         replace:
-          '    source.received += readable.length;\n    const position = this.#replica.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
+          '    source.needsAck = from !== null;\n    const position = this.#replica.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
       },
     ],
     caughtBy: plan('keys-1135'),

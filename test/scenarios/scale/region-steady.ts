@@ -14,7 +14,7 @@ const lengthMs = 20_000;
  * takes about 15 s with nine nodes and four measuring processes on a few cores.
  */
 const warmUpMs = 20_000;
-const p99MsMax = 50;
+const p99MsMax = 70;
 /** A cluster that does not carry the rate falls further and further behind, by seconds within one trial. */
 const callP99MsMax = 1_000;
 const variants = { 'one region': 1, majority: 'majority' } as const;

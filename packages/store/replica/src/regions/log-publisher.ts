@@ -1,8 +1,9 @@
 import type { ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { encodeEntryList } from '../state/regions/region-entry.ts';
-import { Batcher, batchPolicies } from '../turn/batcher.ts';
+import { batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
+import { LogBatches } from './log-batches.ts';
 
 /** The maximum number of entries that the link has been given and has not acknowledged. */
 const publishAheadMax = 8_192;
@@ -12,6 +13,7 @@ const waitMsPerBatch = 2;
 
 /** Publishes the region's own log, on the leader, to a link that stores logs, such as NATS. */
 export class LogPublisher {
+  readonly batches: LogBatches;
   readonly #replica: ReplicaContext;
   readonly #onPublish: () => void;
   #publishedLog: ReplicaId | null = null;
@@ -23,12 +25,12 @@ export class LogPublisher {
   #repeatThrough = 0;
   /** The last entry of each unacknowledged batch. */
   #unacknowledged: number[] = [];
-  readonly #batcher: Batcher = new Batcher(batchPolicies.toLinkLog);
   #isWaiting = false;
 
   constructor(replica: ReplicaContext, onPublish: () => void) {
     this.#replica = replica;
     this.#onPublish = onPublish;
+    this.batches = new LogBatches(replica, batchPolicies.toLinkLog);
   }
 
   /** True while entries wait for their batch. */
@@ -57,8 +59,7 @@ export class LogPublisher {
     this.#progressMs = now.monoMs;
   }
 
-  /** `isAwaited` skips the batching delay, because a call waits for replication. */
-  flush(isAwaited: boolean): void {
+  flush(): void {
     const { state, nodeContext } = this.#replica;
     const { header } = state;
     const own = header.origins.get(header.origin);
@@ -71,11 +72,10 @@ export class LogPublisher {
     }
     if (this.#lastOffered + 1 < own.first) this.#lastOffered = this.#lastAcknowledged = own.first - 1;
     if (this.#lastOffered === this.#lastAcknowledged) this.#progressMs = nodeContext.now.monoMs;
-    const count = own.applied - this.#lastOffered;
     const waitMs = batchPolicies.toRegion.waitMsMax + waitMsPerBatch * this.#unacknowledged.length;
-    this.#isWaiting = count > 0 && !isAwaited && this.#batcher.shouldWait(nodeContext.now.monoMs, { count, waitMs });
-    if (this.#isWaiting) return;
-    while (this.#lastOffered < own.applied && this.#lastOffered - this.#lastAcknowledged < publishAheadMax) {
+    const released = this.batches.release(waitMs);
+    this.#isWaiting = released < own.applied;
+    while (this.#lastOffered < released && this.#lastOffered - this.#lastAcknowledged < publishAheadMax) {
       const first = this.#lastOffered + 1;
       const read = state.values.log.read(header.origin, first, publishBytes);
       // The link can only ignore a whole batch, so repeated and new entries do not share one.
@@ -83,7 +83,6 @@ export class LogPublisher {
       if (entries.length === 0) return;
       this.#lastOffered += entries.length;
       this.#unacknowledged.push(this.#lastOffered);
-      this.#batcher.recordSend(nodeContext.now.monoMs);
       this.#onPublish();
       nodeContext.link.publish({
         partition: linkNumberOf(this.#replica),

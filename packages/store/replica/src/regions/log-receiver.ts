@@ -6,7 +6,7 @@ import { DecodeBudget, regionEntryKeysToDecode } from '../state/decode-budget.ts
 import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { LogBatch, LogOrigin } from '../ports/link.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
-import type { LinkMessage } from './link-message.ts';
+import type { LinkMessage, LogPosition } from './link-message.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { QueuedEntry, Source } from './log-source.ts';
@@ -50,6 +50,8 @@ const slowLinkFactor = 4;
  * than arrives in this interval.
  */
 const acknowledgeEveryMs = 50;
+/** A relay cannot see whether a call waits for the entries that it passes on, so its batches wait only this long. */
+const relayWaitMs = 5;
 
 /**
  * Receives other regions' logs on the leader. It pulls each log from the region that writes it, and proposes the entries
@@ -187,8 +189,9 @@ export class LogReceiver {
     for (const one of readable) {
       source.waiting.push(one);
       source.waitingBytes += one.entry.length;
+      source.received++;
+      if (one.isGlobal) source.awaited = Math.max(source.awaited, source.received);
     }
-    source.received += readable.length;
     source.partial = null;
     source.progressMs = this.#replica.nodeContext.now.monoMs;
     source.needsAck = from !== null;
@@ -227,8 +230,9 @@ export class LogReceiver {
         const own = this.#slab.copy(entry);
         const decoded = decodeRegionEntry(own);
         const [keys, { fields }] = [regionEntryKeysToDecode(decoded), decoded];
-        const release = fields === undefined ? null : fields.global === undefined ? 4 : 8;
-        readable.push({ entry: own, keys, release, requires: fields?.requires });
+        const isGlobal = fields?.global !== undefined;
+        const release = fields === undefined ? null : isGlobal ? 8 : 4;
+        readable.push({ entry: own, keys, isGlobal, release, requires: fields?.requires });
       }
     } catch (error) {
       this.#countMalformed(error);
@@ -416,20 +420,30 @@ export class LogReceiver {
     }
   }
 
+  /** A call waits for these positions. The next batch does not wait either, because entries can arrive before the request for them. */
+  hurry(positions: readonly LogPosition[]): void {
+    this.#batcher.skipNextWait();
+    for (const { origin, applied, received } of positions) {
+      const source = this.#sources.get(origin);
+      if (source !== undefined) source.awaited = Math.max(source.awaited, applied, received);
+    }
+  }
+
   /**
    * Proposes the received entries, and acknowledges them periodically. A small batch soon after the previous one waits
-   * for more entries, unless a call waits for replication (`isAwaited`).
+   * for more entries, unless a call waits for it.
    */
-  flush(isAwaited: boolean): void {
+  flush({ isRelaying }: { readonly isRelaying: boolean }): void {
     if (this.#sources.size === 0) return;
     const { monoMs } = this.#replica.nodeContext.now;
     const sources = [...this.#sources.values()];
     const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);
-    if (!isAwaited && this.#batcher.shouldWait(monoMs, { count })) return;
+    const isAwaited = sources.some(({ waiting, proposed, awaited }) => waiting.length > 0 && proposed < awaited);
+    if (!isAwaited && this.#batcher.shouldWait(monoMs, { count, waitMs: isRelaying ? relayWaitMs : Infinity })) return;
+    if (!isAwaited && count > 0) this.#batcher.recordSend(monoMs);
     const busyCount = sources.filter(({ waiting, inFlight }) => waiting.length + inFlight.length > 0).length;
     const bytesMax = Math.min(proposedBytesMax, uncheckedBytesMax(this.#replica.nodeContext) / Math.max(1, busyCount));
     for (const source of sources) {
-      if (source.waiting.length > 0) this.#batcher.recordSend(monoMs);
       this.#propose(source, bytesMax);
       if (source.needsAck && (monoMs - source.pulledMs < acknowledgeEveryMs || isFull(source))) continue;
       if (source.needsAck && source.from !== null) this.#pull(source, false);
@@ -452,6 +466,7 @@ export class LogReceiver {
       preferred: null,
       received: applied,
       proposed: applied,
+      awaited: 0,
       partial: null,
       partMs: Number.NEGATIVE_INFINITY,
       waiting: [],
@@ -583,7 +598,9 @@ export class LogReceiver {
         first: source.proposed + 1,
         entries,
       });
-      if (!proposals.add(command, null, { operations: entries.length, decodeBytes: decoding.bytes })) break;
+      // The batch of a stream must not count as many open calls, or the leader would delay local writes to batch them too.
+      const operations = entries.length === commandCountMax ? commandCountMax : 1;
+      if (!proposals.add(command, null, { operations, decodeBytes: decoding.bytes })) break;
       this.onPropose(source.origin, source.proposed + 1, entries);
       at += entries.length;
       source.proposed += entries.length;

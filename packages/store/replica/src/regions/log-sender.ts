@@ -3,7 +3,7 @@ import type { ReplicaContext } from '../group/replica-context.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../traffic/congestion-window.ts';
-import { Batcher, batchPolicies } from '../turn/batcher.ts';
+import { LogBatches } from './log-batches.ts';
 import { placeOf } from './reassembly.ts';
 
 /** A stream that gets no acknowledgment for this long, plus the link's allowance, is suspended. An idle stream stays open. */
@@ -18,7 +18,6 @@ interface LogStream {
   offset: number;
   /** A copy of entry `next` while it is sent in parts. */
   large: { readonly entry: Uint8Array; readonly checksum: number } | null;
-  readonly batcher: Batcher;
   /** The last time that the region pulled, or had acknowledged everything. */
   pulledMs: number;
   /**
@@ -36,6 +35,7 @@ interface LogStream {
  * entries through the same queues. If they were lost, the receiver sees a gap, and pulls them again.
  */
 export class LogSender {
+  readonly batches: LogBatches;
   readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #byRegion: Map<RegionId, Map<ReplicaId, LogStream>> = new Map();
@@ -43,6 +43,7 @@ export class LogSender {
   constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
     this.#replica = replica;
     this.#send = send;
+    this.batches = new LogBatches(replica);
   }
 
   onPull(from: RegionId, { origin, from: next, offset = 0, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
@@ -58,8 +59,8 @@ export class LogSender {
     const ahead = stream === undefined ? 0 : stream.next - next || stream.offset - offset;
     if (stream === undefined || again || ahead < 0 || (ahead === 0 && stream.flow === null)) {
       stream?.flow?.end();
-      const [batcher, flow] = [new Batcher(batchPolicies.toRegion), link.windowOf(from).newFlow()];
-      streams.set(origin, { to: from, origin, next, offset, large: null, batcher, pulledMs: now.monoMs, flow });
+      const flow = link.windowOf(from).newFlow();
+      streams.set(origin, { to: from, origin, next, offset, large: null, pulledMs: now.monoMs, flow });
       return;
     }
     stream.pulledMs = now.monoMs;
@@ -83,12 +84,20 @@ export class LogSender {
     return false;
   }
 
-  /**
-   * Sends new log entries, as far as the congestion windows allow. `isAwaited` skips the batching delay, because a call
-   * waits for replication.
-   */
-  flush(isAwaited: boolean): void {
+  /** True if some region pulls another region's log from this one. */
+  get isRelaying(): boolean {
+    const { origin: own, origins } = this.#replica.state.header;
+    for (const streams of this.#byRegion.values())
+      for (const { origin, to, flow } of streams.values())
+        if (origin !== own && flow !== null && origins.get(origin)?.region !== to) return true;
+    return false;
+  }
+
+  /** Sends new log entries, as far as the congestion windows allow. Those of other regions' logs are batches already, and do not wait. */
+  flush(): void {
+    if (this.#byRegion.size === 0) return;
     const { state } = this.#replica;
+    const released = this.batches.release();
     for (const [region, streams] of this.#byRegion) {
       if (state.header.regions.get(region)?.outSince !== null) {
         this.suspend(region);
@@ -96,7 +105,7 @@ export class LogSender {
         continue;
       }
       for (const stream of streams.values()) {
-        if (this.#advance(stream, isAwaited) === 'open') continue;
+        if (this.#advance(stream, stream.origin === state.header.origin ? released : Infinity) === 'open') continue;
         stream.flow?.end();
         streams.delete(stream.origin);
       }
@@ -113,7 +122,7 @@ export class LogSender {
     this.#byRegion.clear();
   }
 
-  #advance(stream: LogStream, isAwaited: boolean): 'open' | 'over' {
+  #advance(stream: LogStream, released: number): 'open' | 'over' {
     const { state, nodeContext } = this.#replica;
     const { monoMs } = nodeContext.now;
     const { to, origin, flow } = stream;
@@ -126,15 +135,13 @@ export class LogSender {
       return 'open';
     }
     if (log === undefined) return 'open';
-    if (!isAwaited && stream.batcher.shouldWait(monoMs, { count: log.applied - stream.next + 1 })) return 'open';
-    while (stream.next <= log.applied && flow.hasRoom) {
+    while (stream.next <= Math.min(released, log.applied) && flow.hasRoom) {
       if (stream.next < log.first) {
         this.#send(to, { kind: 'trimmed', origin, first: log.first });
         return 'over';
       }
       const bytes = this.#sendNext(stream, log.region);
       if (bytes === 0) break;
-      stream.batcher.recordSend(monoMs);
       flow.recordSend(placeOf(stream.next, stream.offset), bytes, monoMs);
     }
     return 'open';

@@ -8,6 +8,8 @@ export interface QueuedEntry {
   readonly entry: Uint8Array;
   /** The keys whose values must be decoded to apply the entry; see `DecodeBudget`. */
   readonly keys: readonly string[];
+  /** A global call waits for the entry. */
+  readonly isGlobal: boolean;
   /** An entry with tagged fields waits until this partition has this cluster version, because an older replica could not apply it. */
   readonly release: Release | null;
   /** The entry waits until this partition has applied other logs this far. */
@@ -35,6 +37,8 @@ export interface Source {
   /** The last entry received. `proposed` is the last entry proposed. */
   received: number;
   proposed: number;
+  /** A call waits for the entries up to this one, so they do not wait for a batch. */
+  awaited: number;
   /** The parts of entry `received + 1` that have arrived. */
   partial: { readonly checksum: number; readonly parts: Reassembly } | null;
   /** The last time that a part arrived here, or at the relay from which this region pulls. */

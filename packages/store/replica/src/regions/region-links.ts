@@ -27,6 +27,7 @@ import {
   tryDecodeLinkFrame,
   type Heartbeat,
   type LinkMessage,
+  type LogPosition,
 } from './link-message.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
@@ -44,7 +45,7 @@ import { usesLegacyMerge } from '../state/legacy/merge-rule.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
 const reconcileEveryMs = 200;
-/** How long `hurry` lasts. This is longer than the interval at which a waiting call repeats its request. */
+/** How long beats and the choice of sources stay prompt after `hurry`. This is longer than the interval at which a waiting call repeats its request. */
 const hurryMs = 500;
 /** The timestamp of regions from the configuration, which is older than any change by an operator. */
 const configuredAt: Stamp = { ...stampZero, counter: 1 };
@@ -339,8 +340,14 @@ export class RegionLinks {
     this.#publisher.tick();
   }
 
-  /** A call waits for this partition's replication, so latency temporarily matters more than the size of batches. */
-  hurry(): void {
+  /**
+   * A call waits for all that this region's log has now, and for `positions` in the logs of other regions. Those entries skip
+   * the wait for a batch, and later ones are batched again.
+   */
+  hurry(positions: readonly LogPosition[] = []): void {
+    this.#logSender.batches.hurry();
+    this.#publisher.batches.hurry();
+    this.logReceiver.hurry(positions);
     this.#hurryUntilMs = this.#replica.nodeContext.now.monoMs + hurryMs;
     this.#schedule();
   }
@@ -401,7 +408,7 @@ export class RegionLinks {
     this.fullRegion.stopIfFull();
     this.#earlierIncarnations.proposeSkipIfNeeded();
     // Applying a remote entry can make a value type write, which a restored log must not record.
-    if (!proposals.isLogRestored) this.logReceiver.flush(this.#isAwaited);
+    if (!proposals.isLogRestored) this.logReceiver.flush(this.#logSender);
   }
 
   /** Sends newly applied entries to the other regions. */
@@ -411,8 +418,8 @@ export class RegionLinks {
     this.#transfers.flush();
     // The last entries of a restored log may never have been committed.
     if (this.#replica.proposals.isLogRestored) return;
-    this.#logSender.flush(this.#isAwaited);
-    if (this.#replica.nodeContext.options.linkHasLog) this.#publisher.flush(this.#isAwaited);
+    this.#logSender.flush();
+    if (this.#replica.nodeContext.options.linkHasLog) this.#publisher.flush();
   }
 
   /**

@@ -22,12 +22,12 @@ export const batchPolicies: Readonly<
   promotions: { waitMsMax: 25, countMax: 1_024, bytesMax: 512 * 1_024 },
   /** Commands that the leader combines into one log entry. */
   entry: { waitMsMax: 40, countMax: 256, openMin: 16 },
-  /** Region-log entries that are combined into one frame. */
-  toRegion: { waitMsMax: 5, countMax: 64 },
+  /** Region-log entries that are combined into one frame. Each frame costs every other region a commit. */
+  toRegion: { waitMsMax: 25, countMax: 64 },
   /** Region-log entries that are combined into one message of the link's log. The wait is shorter unless acknowledgments are late. */
   toLinkLog: { waitMsMax: 100, countMax: 64 },
-  /** Entries from other regions that are combined into one command. */
-  fromRegion: { waitMsMax: 5, countMax: 64 },
+  /** Entries from other regions that share a commit. The wait is shorter than a sender's, so that a single stream does not wait twice. */
+  fromRegion: { waitMsMax: 20, countMax: 64 },
 };
 
 /**
@@ -64,5 +64,10 @@ export class Batcher {
 
   recordSend(nowMs: number): void {
     this.#sentMs = nowMs;
+  }
+
+  /** Lets the next batch go without a wait, as after an idle period. */
+  skipNextWait(): void {
+    this.#sentMs = Number.NEGATIVE_INFINITY;
   }
 }

@@ -52,7 +52,7 @@ export class PositionReports {
   receive(ask: PositionsRequest): void {
     const replica = this.#replicaOf(ask);
     if (replica === null) return;
-    replica.links.hurry();
+    replica.links.hurry(ask.message.after);
     if (this.#hasReached(replica, ask)) return this.#report(replica, ask);
     const source = this.#sourceOf(ask);
     if (source !== undefined) replica.links.unreported.pull(source);
@@ -121,6 +121,8 @@ export class PositionReports {
       const positions = positionsOf(replica).filter(
         ({ origin }) => !isRetired(replica.state.header, origin) || message.after.some((one) => one.origin === origin),
       );
+      // The caller will wait for these positions, which include the entries since its request arrived.
+      replica.links.hurry();
       const proof = this.#proofOf(replica, purpose);
       const report = { kind: 'positions', node, round, purpose, counts, positions, proof } as const;
       const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });

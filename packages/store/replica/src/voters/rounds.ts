@@ -142,8 +142,9 @@ export class PositionRounds {
       else if (!isRead(group.purpose) && (round.target === null || !hasReached(message, round.target))) continue;
       else if (!isRead(group.purpose) && !isExchange(group.purpose)) this.#confirm(round, from);
       else if (isFresh) {
-        round.reported.set(from, requiredBy(from, message));
-        if (this.#parts.places.isRemote(group.partition)) group.mustAskOwn = this.isBehind = true;
+        const wanted = requiredBy(from, message);
+        round.reported.set(from, wanted);
+        if (!this.#hurryHere(group, wanted)) group.mustAskOwn = this.isBehind = true;
       }
     }
     if (isOwn) this.#confirmApplied(group, (wanted) => hasReached(message, wanted));
@@ -274,6 +275,14 @@ export class PositionRounds {
     round.hasOwnReport ||= report.counts;
     if (report.counts) round.confirmed.add(region);
     this.#completeWaits(round);
+  }
+
+  /** The leader must not hold awaited entries back for a batch. Returns false if it has to learn of them by a request. */
+  #hurryHere({ partition }: RoundGroup, { positions }: Progress): boolean {
+    const replica = this.#parts.replicas[partition];
+    if (replica === undefined || this.#parts.places.isRemote(partition)) return false;
+    if (replica.isLeader) replica.links.hurry(positions);
+    return replica.isLeader || hasApplied(replica, { positions });
   }
 
   #confirmAppliedHere(group: RoundGroup): void {

@@ -46,7 +46,7 @@ interface QueuedCommand {
   readonly from: NodeId | null;
   /** The waiting write on this node that the command belongs to, if any. */
   readonly write: { sends: number } | null;
-  /** The number of writes in the command. A command with entries from another region contains many. */
+  /** The number of writes in the command. A backlog of another region's entries counts as many. */
   readonly operations: number;
   /**
    * The cost of applying the command: the bytes that nodes must decode, apart from the values of `keys` (see

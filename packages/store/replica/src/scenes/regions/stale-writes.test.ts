@@ -195,7 +195,8 @@ it.each([
   commit(world, [add(100), set('register', 'real'), addElement('set', 'real')]);
   r1.crash('n1');
   commit(world, [add(5), change({ type: 'set', action: 'remove', element: utf8Encode('real') })], 'n2');
-  world.run(1_000);
+  // Another region needs up to a second to pull from the new leader.
+  world.run(1_500);
   world.stopRegion('r1');
   r1.start('n1', { alone: true });
   commit(world, [add(20)]);
