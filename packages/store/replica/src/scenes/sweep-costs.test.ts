@@ -6,7 +6,7 @@ import { answerOf } from '../testing/history.ts';
 import { allKeys, select, withRevisions } from '../testing/intervals.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 import { put, txn } from '../testing/spanning.ts';
-import { set, type World } from '../testing/world.ts';
+import { set, type Call, type World } from '../testing/world.ts';
 
 const hundred = (page: number, ms: number) =>
   txn(Array.from({ length: 100 }, (_, at) => expiring(ms, put(`s/${page}/${at}`, 'a'))));
@@ -41,6 +41,16 @@ describe('when 5,000 keys expire together', () => {
   it('the sweep rests between its rounds while a client writes', () => {
     const writing = burst((world) => void world.call(world.awaitLeader(), set('probe', 'a')));
     expect(writing.tookMs).toBeGreaterThanOrEqual(1.5 * burst().tookMs);
+  });
+
+  it('rounds that take long shrink to one entry while a client writes, because its write waits for them', () => {
+    let call: Call | undefined;
+    const { tookMs } = burst((world) => {
+      world.slowSyncMs = () => 30;
+      if (call === undefined || call.answer !== undefined) call = world.call(world.awaitLeader(), set('probe', 'a'));
+    });
+    // Each of about 70 rounds takes a sync, and is followed by a rest as long.
+    expect(tookMs).toBeGreaterThan(60 * 2 * 30);
   });
 });
 

@@ -7,7 +7,7 @@ import { deletableKeys, type DeletionBounds, type SweepLimits } from '../state/e
 import { DeletionTurn } from './deletion-turn.ts';
 
 const limits: SweepLimits = { countMax: 64, bytesMax: 128 * 1_024 };
-/** The most commands of one kind in a round. A client's write waits for up to one round. */
+/** The most commands of one kind in a round. */
 const commandsPerRound = 8;
 /** The same while keys are written faster than such rounds take them. */
 const commandsPerRoundMax = 64;
@@ -17,6 +17,10 @@ const publishEveryMs = 250;
 const awaitedEveryMs = 50;
 const deleteEveryMs = 1_000;
 const restMsMax = 100;
+/** A client's write waits for up to one round. So while clients write, rounds shrink until they take at most this long. */
+const roundMsMax = 25;
+/** Clients count as writing for this long after a write. */
+const writingMs = 1_000;
 
 /**
  * Runs on the leader, and proposes the commands that publish expiries, and that later delete the expired values. It works
@@ -39,6 +43,8 @@ export class DeadlineSweep {
   /** The index's `addedCount` at the last round. */
   #addedCount = 0;
   #roundStartMs = 0;
+  /** The most commands of one kind in the next round, if clients write. */
+  #briefCount = 1;
   /** True from the end of a round until {@link continueBacklog} has looked for more work. */
   #hasRoundEnded = false;
   /** While clients write, a pause as long as the last round follows it, which leaves half of the time to them. */
@@ -101,9 +107,15 @@ export class DeadlineSweep {
       this.#isAwaited ||= commands.some(({ kind }) => kind === 'fence');
     } else if (this.#inFlightCount > 0) {
       this.#hasRoundEnded = --this.#inFlightCount === 0;
-      this.#restUntilMs = monoMs + Math.min(restMsMax, monoMs - this.#roundStartMs);
+      if (this.#hasRoundEnded) this.#recordRound(monoMs - this.#roundStartMs);
       if (command.kind === 'correctTime') this.#isCorrecting = false;
     }
+  }
+
+  #recordRound(tookMs: number): void {
+    this.#restUntilMs = this.#replica.nodeContext.now.monoMs + Math.min(restMsMax, tookMs);
+    this.#briefCount =
+      tookMs > roundMsMax ? Math.ceil(this.#briefCount / 2) : Math.min(commandsPerRound, this.#briefCount + 1);
   }
 
   /** Call it before writes are proposed, which would otherwise find values expired by the wrong time, and remove them. */
@@ -131,9 +143,11 @@ export class DeadlineSweep {
     const { monoMs } = nodeContext.now;
     // A round has room for twice the keys that were written since the last one, so that no rate of writes outruns it.
     const paceCount = Math.floor((2 * Math.max(0, expiry.addedCount - this.#addedCount)) / limits.countMax);
-    if (paceCount < commandsPerRound && monoMs < this.#restUntilMs && monoMs - this.#clientWriteMs < restMsMax) return;
+    const areClientsWriting = monoMs - this.#clientWriteMs < writingMs;
+    const count = areClientsWriting ? this.#briefCount : commandsPerRound;
+    if (areClientsWriting && paceCount < count && monoMs < this.#restUntilMs) return;
     this.#addedCount = expiry.addedCount;
-    const keysMax = Math.min(commandsPerRoundMax, commandsPerRound + paceCount) * limits.countMax;
+    const keysMax = Math.min(commandsPerRoundMax, count + paceCount) * limits.countMax;
     if (this.publishInMs <= 0) this.#publish(keysMax);
     // Watchers wait for the events, so a backlog of those goes first, unless new keys keep coming.
     if (paceCount > 0 || this.dueInMs > -deleteEveryMs) this.#deleteIfDue(keysMax);
