@@ -76,6 +76,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
       code: 0,
     });
     await agent.prints('are lost');
+    await agent.prints('west is up to date now');
     const stored = { a: '1', gone: '1', hotfix: '3' };
     await expect.poll(() => [host.files(), config.value, config.problem], patience).toEqual([stored, stored, null]);
   });

@@ -9,6 +9,7 @@ type AgentEvent =
   | 'cache'
   | 'output'
   | 'problem'
+  | 'resolved'
   | 'stopped';
 
 /** `fields` appear only in JSON, so the message repeats the ones that a reader needs. */

@@ -345,6 +345,11 @@ class Agent {
             ? { ...problem, message: `${problem.message}. ${wrongClusterRemedy}` }
             : problem,
         ),
+      onResolved: ({ kind, message }) => {
+        // The same problem must be logged again if it returns.
+        this.#problems.delete(kind);
+        log('resolved', message, { kind });
+      },
     };
   }
 

@@ -259,6 +259,8 @@ export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
   readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
   /** Called with each problem. */
   readonly onProblem?: ((problem: InstanceProblem) => void) | undefined;
+  /** Called when a problem of the kind `behind` or `report` has ended, with that kind and a message that says so. */
+  readonly onResolved?: ((resolved: Pick<InstanceProblem, 'kind' | 'message'>) => void) | undefined;
 }
 
 /** An instance that follows a whole prefix as bytes. */

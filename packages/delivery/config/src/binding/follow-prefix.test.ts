@@ -121,6 +121,29 @@ test('keys that become unreadable through a lost permission are not removed', as
   expect(problems[0]).toMatchObject({ kind: 'unreachable', code: 'FORBIDDEN' });
 });
 
+test('the follower says once that it can take part in rollouts, after each time that it could not', async () => {
+  const allow = (...more: 'report'[]): Parameters<typeof setRules>[1] => [
+    { prefix: 'shop/', allow: ['read', 'watch', ...more] },
+  ];
+  scene = await RolloutScene.start({ rules: allow() });
+  await scene.set('shop/a', '1');
+  const told: string[] = [];
+  await follow({
+    onProblem: ({ kind }) => told.push(kind),
+    onResolved: ({ kind, message }) => told.push(`${kind}: ${message}`),
+  });
+  for (let round = 0; round < 2; round++) {
+    await setRules(scene.cluster, allow());
+    await pass(60_000);
+    expect(new Set(told.splice(0))).toEqual(new Set(['report']));
+    await setRules(scene.cluster, allow('report'));
+    await pass(60_000);
+    await scene.set('shop/a', `${round + 2}`);
+    await pass(5_000);
+    expect(told.splice(0)).toEqual(['report: can take part in rollouts now']);
+  }
+});
+
 test('a stored version whose check failed is checked again with a backoff, and reported once', async () => {
   await follow();
   failing = ['check 3'];

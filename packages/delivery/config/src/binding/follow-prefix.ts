@@ -152,6 +152,7 @@ class Follower implements PrefixFollower {
       initialName: options.initialName,
       onStatus: (status) => onStatus?.(this.#withWrongCluster(status)),
       onProblem: (problem) => this.#tell(problem),
+      onResolved: (resolved) => this.#tellResolved(resolved),
     };
   }
 
@@ -214,7 +215,10 @@ class Follower implements PrefixFollower {
     // Initial values without `memory` have no key versions to compare, so they stay until a trusted state arrives.
     const isDoubted = !isTrusted && (this.#options.initial?.size ?? 0) > 0;
     const doubt = isDoubted ? `${region} has no keys under ${this.#options.prefix}; keeping the earlier values` : null;
-    this.#noteBehind(gap ?? (isBehind ? `${region} may lack data` : doubt));
+    const lack = gap ?? (isBehind ? `${region} may lack data` : doubt);
+    if (lack === null && this.#behindMessage !== null)
+      this.#tellResolved({ kind: 'behind', message: `${region} is up to date now` });
+    this.#noteBehind(lack);
     const { entries } = (state.pending ?? state).version;
     // The keys were deleted, so the application must not get their old values.
     if (isTrusted && gap === null && entries.size === 0) this.#seedFallback = null;
@@ -268,6 +272,10 @@ class Follower implements PrefixFollower {
 
   #tell(problem: InstanceProblem): void {
     queueMicrotask(() => this.#options.onProblem?.(problem));
+  }
+
+  #tellResolved(resolved: InstanceProblem): void {
+    queueMicrotask(() => this.#options.onResolved?.(resolved));
   }
 }
 

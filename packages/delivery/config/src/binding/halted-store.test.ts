@@ -43,7 +43,9 @@ test.for([1, 3])(
     const config = await cluster.finish(binding, 1_000);
     expect(config.value).toEqual({ limit: 5 });
     const activated: number[] = [];
+    const resolved: string[] = [];
     const follower = followPrefix(db, {
+      onResolved: ({ message }) => resolved.push(message),
       prefix: 'shop/',
       instance: 'agent',
       maxUnavailable: 1,
@@ -55,11 +57,12 @@ test.for([1, 3])(
     const reports = async (): Promise<number> =>
       (await cluster.finish(operator.list(keys.report(''), local))).entries.length;
     await cluster.advance(30_000);
-    expect(await reports()).toBe(0);
+    expect([await reports(), resolved]).toEqual([0, []]);
 
     bug.correct();
     await cluster.restart('north');
     await cluster.advance(30_000);
     expect([await reports(), config.problem, activated]).toEqual([2, null, [1]]);
+    expect(resolved).toEqual(['north is up to date now']);
   },
 );

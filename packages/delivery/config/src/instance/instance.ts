@@ -233,6 +233,10 @@ export class Instance<T> {
           steps.onProblem({ kind: 'report', ...cause, message: `cannot take part in rollouts: ${cause.message}` });
         this.#lastError = cause.message;
       },
+      onReported: () => {
+        if (this.#lastError !== '') steps.onResolved?.({ kind: 'report', message: 'can take part in rollouts now' });
+        this.#lastError = '';
+      },
     });
   }
 

@@ -33,6 +33,7 @@ export interface Steps<T> extends VerifyOptions {
   readonly initialName?: string | undefined;
   readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
   readonly onProblem: (problem: InstanceProblem) => void;
+  readonly onResolved?: ((resolved: InstanceProblem) => void) | undefined;
 }
 
 interface StepOwner<T> {

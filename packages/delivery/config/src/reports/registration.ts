@@ -28,6 +28,8 @@ export interface Registrant {
   /** Called immediately when the registration ends, for whatever reason. */
   readonly onUnregistered: () => void;
   readonly onError: (error: unknown) => void;
+  /** Called each time that a report is stored. */
+  readonly onReported: () => void;
   /** Called once the first report is stored. Only an instance with a budget needs it. */
   readonly onSession?: ((session: Session) => void) | undefined;
   /** True while the instance restarts with a slot, whose claim must stay in its region. */
@@ -212,6 +214,7 @@ export class Registration {
           signal,
         });
         if (response.valid) this.#written = text;
+        if (response.valid && !signal.aborted) this.#owner.onReported();
         if (response.valid) void this.#markSeen();
         if (response.valid && response.version) this.#onStored(timeOfVersion(response.version));
       } catch (error) {
