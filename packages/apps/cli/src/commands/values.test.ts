@@ -68,6 +68,22 @@ describe('bounded', () => {
     expect((await cli.run(['bounded', 'gather', 'c'])).code).toBe(1);
     expect((await cli.run(['bounded', 'take', 'c', '5'])).code).toBe(2);
   });
+
+  test('a refused take names the regions that hold the rest, and says if it is out of reach', async () => {
+    const cli = await startCli({ nodes: [1, 1] });
+    await cli.line('bounded add c 10');
+    await cli.cluster.advance(30_000);
+    const refusalOf = async (amount: number): Promise<string> => (await cli.line(`bounded take c ${amount}`)).err;
+    cli.cluster.stop('region-2');
+    expect(await refusalOf(8)).toMatch(/^refused: 10\nThis region holds 5; region-2 holds 5\. .* try again shortly\n$/);
+    await cli.cluster.advance(30_000);
+    expect(await refusalOf(8)).toContain(
+      "region-2 holds 5 and is down. No other region can take a lost region's share",
+    );
+    await cli.line('region evict region-2 --yes --force');
+    expect(await refusalOf(8)).toContain('region-2 holds 5 and is evicted');
+    expect(await refusalOf(11)).toBe('refused: 10\n');
+  });
 });
 
 describe('set', () => {

@@ -1,8 +1,10 @@
 import type { Left } from '@skerry/client';
 import { Command } from 'commander';
+import type { ViewResult } from '../cluster/results.ts';
+import { visible } from '../output/format.ts';
 import type { Shown } from '../output/shown.ts';
 import { withBypass } from '../session/call-flags.ts';
-import { withConnection, withDeadline, withWaitRegions } from '../session/command.ts';
+import { withConnection, withDeadline, withWaitRegions, type Session } from '../session/command.ts';
 import { amountsOf } from './amounts.ts';
 import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult } from './typed.ts';
@@ -12,6 +14,7 @@ export const bounded: CliTypeOf<'boundedCounter'> = {
   read: async (client, key, options) => viewResult(await client.boundedCounter(key).get(options), shown),
   update: async (client, { key, change: { action, amount } }, options) =>
     viewResult(await client.boundedCounter(key)[action](amount, options), shown),
+  explainRefusal,
   changesTo(stored, now) {
     // Only an addition creates a bounded counter, so a sold-out one takes its unit back.
     if (now === null && stored.total === 0n) return [...changesOf('add', 1n), ...changesOf('take', 1n)];
@@ -32,6 +35,34 @@ function changesOf(action: 'add' | 'take', total: bigint): ChangeOf<'boundedCoun
 function shown({ total, regions }: Left): Shown {
   const shares = regions.map(({ region, left }) => ({ region, left: left.toString() }));
   return { type: 'counter', total, actual: { type: 'boundedCounter', total: total.toString(), regions: shares } };
+}
+
+const regionsTimeoutMs = 1_000;
+
+/** A refusal shows the total, which looks sufficient if other regions hold the rest. */
+async function explainRefusal(
+  { db, terminal }: Session,
+  { amount }: ChangeOf<'boundedCounter'>,
+  { view, region: own }: ViewResult,
+): Promise<void> {
+  if (view?.type !== 'counter' || view.actual?.type !== 'boundedCounter' || view.total < amount) return;
+  // The refusal stands even if the states of the regions are unknown.
+  const known = await db.regions({ signal: terminal.interrupted, timeoutMs: regionsTimeoutMs }).catch(() => null);
+  const shares = view.actual.regions.flatMap(({ region, left }) => {
+    const state = known === null ? 'up' : (known.find((one) => one.region === region)?.state ?? 'removed');
+    return region === own || left === '0' ? [] : [{ region, left: BigInt(left), state }];
+  });
+  if (shares.length === 0) return;
+  const sum = (some: typeof shares): bigint => some.reduce((total, { left }) => total + left, 0n);
+  const unreachable = sum(shares.filter(({ state }) => state !== 'up'));
+  const holders = shares.map(
+    ({ region, left, state }) => `${region} holds ${left}${state === 'up' ? '' : ` and is ${state}`}`,
+  );
+  const advice =
+    view.total - unreachable >= amount
+      ? 'More has been requested, so try again shortly'
+      : `No other region can take a lost region's share: see docs/data-types.md#bounded-counters`;
+  terminal.err(`${visible(`This region holds ${view.total - sum(shares)}; ${holders.join('; ')}`)}. ${advice}\n`);
 }
 
 function command(context: TypeContext): Command {

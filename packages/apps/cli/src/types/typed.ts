@@ -61,7 +61,10 @@ export function onUpdate<More extends object>(
       const result = session.checkOrigin(
         await context.type.update(session.db, { key: args[0] ?? '', change }, writeOptions(flags, session)),
       );
-      return printUpdate(session, result);
+      const code = await printUpdate(session, result);
+      if (result.outcome === 'refused' && session.output === 'table')
+        await context.type.explainRefusal?.(session, change, result);
+      return code;
     }),
   );
 }
