@@ -30,6 +30,11 @@ describe(global, () => {
     const { outcome, ticket } = JSON.parse(out) as { outcome: string; ticket: string };
     expect([code, outcome]).toEqual([3, 'undecided']);
     cli.region = 'region-2';
+    expect(await cli.line(`resolve ${ticket}`)).toEqual({
+      code: 3,
+      out: '',
+      err: 'not applied: the write had no effect and is safe to retry\n',
+    });
     expect(JSON.parse((await cli.line(`resolve ${ticket} -o json`)).out)).toMatchObject({ outcome: 'notApplied' });
     cli.cluster.heal();
     cli.region = 'region-1';

@@ -11,7 +11,7 @@ import {
   withWaitRegions,
   type CliContext,
 } from '../session/command.ts';
-import { printReceipt, printWrite } from '../session/print-responses.ts';
+import { notAppliedText, printReceipt, printWrite } from '../session/print-responses.ts';
 
 export function receiptCommand(context: CliContext): Command {
   const receipt = new Command('receipt').addHelpText(
@@ -62,6 +62,9 @@ export function resolveCommand(context: CliContext): Command {
   return onSession<CallFlags>(context, command, async (session, flags, [ticket = '']) => {
     const result = await resolveTicket(session.db, parseHandle(ticket), callOptions(flags, session.terminal));
     if (result.succeeded === false) session.terminal.err('The transaction ran else, and not then.\n');
-    return printWrite(session, result);
+    if (result.outcome !== 'notApplied' || session.output === 'json') return printWrite(session, result);
+    // This call has not timed out. Scripts still get the exit code that the write would have had.
+    session.terminal.err(`${notAppliedText}\n`);
+    return exitCode.timeout;
   });
 }

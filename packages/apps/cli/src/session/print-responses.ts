@@ -7,6 +7,8 @@ import { formatJson, jsonValue, visible } from '../output/format.ts';
 import { shownJson, shownText, type Shown } from '../output/shown.ts';
 import type { Session } from './command.ts';
 
+export const notAppliedText = 'not applied: the write had no effect and is safe to retry';
+
 /** Returns the error message and exit code for a timeout or a refusal, or null if the call succeeded. */
 export function describeFailure(result: Answered): { readonly text: string; readonly code: ExitCode } | null {
   if (result.outcome === 'undecided') {
@@ -15,8 +17,7 @@ export function describeFailure(result: Answered): { readonly text: string; read
       code: exitCode.timeout,
     };
   }
-  if (result.outcome === 'notApplied')
-    return { text: 'timeout, not applied: the write had no effect and is safe to retry', code: exitCode.timeout };
+  if (result.outcome === 'notApplied') return { text: `timeout, ${notAppliedText}`, code: exitCode.timeout };
   if (result.timeout && result.replicatedTo !== undefined)
     return { text: `timeout, applied: ${stillReplicating(result.replicatedTo)}`, code: exitCode.timeout };
   if (result.timeout) return { text: 'timeout', code: exitCode.timeout };
