@@ -10,6 +10,7 @@ import { expandShortcut } from './arguments/shortcuts.ts';
 import { suggestionLine, setWarning, wrongTypeHint } from './arguments/suggestions.ts';
 import { cloneRunner } from './base/clone.ts';
 import { isTypedError } from './base/typed-error.ts';
+import { hasTerminal, watchCtrlC } from './base/ctrl-c.ts';
 import { processTerminal, type Terminal } from './base/terminal.ts';
 import { visible } from './output/format.ts';
 import type { CliContext } from './session/command.ts';
@@ -352,8 +353,12 @@ export async function main(): Promise<void> {
     return;
   }
   const terminal = processTerminal();
+  const ctrlC = watchCtrlC();
   const code = await runCli(args, terminal);
   await terminal.close();
+  // The command of `skerry lock` may exit with 0 when it is stopped. Other commands have always given an exit code to a
+  // program that sends them SIGINT, so they keep it unless a terminal can have sent the signal.
+  if (commandNamed(args) === 'lock' || (code !== exitCode.valid && hasTerminal())) ctrlC.passOnAtExit();
   process.exitCode = code;
   if (code >= nodeExitCodeMin) process.exit();
 }

@@ -55,7 +55,8 @@ later. It releases the lock once they have all exited. If the lock cannot be ren
 before the lease expires and another client can acquire the lock.
 
 The exit code is that of the command: 128 plus the signal number if a signal killed it, or 126 or 127 if it could not be
-run. The exit code is 1 if the lock was lost while the command was running.
+run. The exit code is 1 if the lock was lost while the command was running. After SIGINT (Ctrl-C), skerry ends by that
+signal, so that a calling script stops too.
 
 Examples:
   skerry lock backup --no-wait -- tar czf /var/backups/etc.tgz /etc
