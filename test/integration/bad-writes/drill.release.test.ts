@@ -2,6 +2,7 @@ import { partitionOf } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
 import { cleanedUp, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { skerryBin } from '../../support/harness/cli.ts';
+import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 import { plantedBin } from '../../support/harness/planted-build.ts';
 import { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
@@ -31,6 +32,17 @@ describe('three regions of one node', () => {
     await drill.recoverByManual();
     await drill.expectRecovered();
   });
+
+  // The streams need a real server.
+  test.skipIf(!hasNatsServer)(
+    'recover by the manual over NATS, whose streams still have the bad write (skipped without nats-server)',
+    async () => {
+      const drill = await Drill.start({ kind: 'throw', onlyRemote: true }, 'nats');
+      await drill.halt();
+      await drill.recoverByManual();
+      await drill.expectRecovered();
+    },
+  );
 });
 
 describe('a region of three nodes', () => {

@@ -5,13 +5,13 @@ import type { Client } from '@skerry/client';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { expect } from 'vitest';
 import { cleanedUp, killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
-import { checkoutRoot, skerryBin, startAgent, startCli } from '../../support/harness/cli.ts';
-import { Cluster } from '../../support/harness/cluster.ts';
+import { skerryBin, startAgent, startCli } from '../../support/harness/cli.ts';
+import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { plantedBin, type PlantedBug } from '../../support/harness/planted-build.ts';
 import type { Program, ProgramResult } from '../../support/harness/program.ts';
 import { until } from '../../support/harness/until.ts';
-import { stepsOf } from '../cli/tutorial-steps.ts';
+import { recoveryCommands } from './runbook.ts';
 
 const bootstrapToken = 'the-bootstrap-token-of-the-operator';
 const local = { consistent: false } as const;
@@ -23,10 +23,6 @@ interface Agent {
   readonly name: string;
   readonly program: Program;
   readonly directory: string;
-}
-
-function pageOf(name: string): string {
-  return readFileSync(join(checkoutRoot, 'docs', name), 'utf8');
 }
 
 export class Drill {
@@ -47,11 +43,11 @@ export class Drill {
     this.#bug = bug;
   }
 
-  static async start(bug: Bug): Promise<Drill> {
+  static async start(bug: Bug, link: LinkKind = 'direct'): Promise<Drill> {
     const directory = temporaryDirectory();
     const bin = plantedBin(directory, { ...bug, value: 'poison' });
     const settings = { bootstrapToken, ...(bug.kind === 'loop' && { applyCpuMsMax: 500 }) };
-    const cluster = cleanedUp(await Cluster.plan({ sizes: [1, 1, 1], bin, settings }));
+    const cluster = cleanedUp(await Cluster.plan({ sizes: [1, 1, 1], link, bin, settings }));
     for (const node of cluster.nodes) node.start({ args: ['--new-region'] });
     await cluster.joined();
     const drill = new Drill(cluster, directory, bug);
@@ -158,18 +154,11 @@ export class Drill {
     this.#expected.set('shop/limit', 'poison');
   }
 
-  /** Runs the commands of docs/bad-writes.md and docs/backup.md, on the build that has the bug. */
+  /** Runs the `skerry` commands of docs/bad-writes.md and docs/backup.md, on the build that has the bug. */
   async recoverByManual(): Promise<void> {
-    const { nodes, regions } = this.cluster;
-    const page = pageOf('bad-writes.md').replaceAll(
-      /wss:\/\/10\.0\.(\d)\.1:7110/g,
-      (_, at: string) => nodes[Number(at) - 1]?.clientUrl ?? '',
-    );
-    const commandsOf = (start: string): string[] =>
-      stepsOf(page)
-        .flatMap(({ script }) => script.trim().split(/\s*\n\s*/))
-        .filter((line) => line.startsWith(start));
-    const { stderr } = await this.#run(commandsOf('skerry status')[0] ?? '');
+    const { nodes } = this.cluster;
+    const [status = '', collect = '', ...restore] = recoveryCommands().filter((line) => line.startsWith('skerry '));
+    const { stderr } = await this.#run(status);
     const origin = this.#bug.onlyRemote === true ? 'region-1' : 'region-2';
     // The watchdog cannot tell which write of an entry has looped, so such a halt names all of them.
     const isLoop = this.#bug.kind === 'loop';
@@ -178,27 +167,21 @@ export class Drill {
       : `region of origin: ${origin}; keys: "shop/limit"`;
     expect(stderr).toMatch(new RegExp(`partition 0 on region-2-1 has halted before entry \\d+ \\(${writes}\\)`));
     expect(stderr).not.toContain('poison');
-    const saved = await Promise.all(commandsOf('skerry backup save').map((line) => this.#succeed(line)));
-    expect(saved.map(({ stdout }) => /of (\S+)\n$/.exec(stdout)?.[1])).toEqual(
-      regions.map(({ name }) => `${name}/${name}-1`),
-    );
-    const { stderr: warnings } = await this.#succeed(commandsOf('skerry backup merge')[0] ?? '');
+    const { stdout, stderr: warnings } = await this.#succeed(collect);
+    expect(stdout).toMatch(/^saved 3 of 3 nodes in rescue\/nodes\nmerged .* of region-1\+region-2\+region-3\n$/);
     expect(warnings).toMatch(isLoop ? /^(Warning: replicas have halted at .*: data\/\w+(, data\/\w+)*\n)?$/ : /^$/);
     await Promise.all(nodes.map((node) => node.stop()));
     for (const { dataFolder } of nodes) renameSync(dataFolder, `${dataFolder}.old`);
-
-    const [first, ...others] = nodes as [RegionNode, ...RegionNode[]];
-    const configFile = join(this.cluster.region(0).folder, `${first.name}.json`);
-    const config = readFileSync(configFile, 'utf8');
-    writeFileSync(configFile, JSON.stringify({ ...(JSON.parse(config) as object), regions: undefined }));
-    first.start();
-    await this.cluster.region(0).ready();
-    const restore = /`(skerry backup restore \S+ --as new[^`]*)`/.exec(pageOf('backup.md'))?.[1] ?? '';
-    await this.#succeed(restore.replace('monday.jsonl', 'merged.jsonl'), bootstrapToken);
-    writeFileSync(configFile, config);
-    await first.stop();
-    for (const node of [first, ...others]) node.start();
-    await this.cluster.joined();
+    for (const node of nodes) node.start();
+    for (const line of restore) await this.#succeed(line, bootstrapToken);
+    // Every region has skipped the revisions from which its etcd and Consul clients could resume.
+    for (const { adminUrl } of nodes) {
+      const response = await fetch(`${adminUrl}/admin/revisions`, {
+        headers: { authorization: `Bearer ${bootstrapToken}` },
+      });
+      const { partitions } = (await response.json()) as { partitions: { revision: number }[] };
+      expect(partitions[0]?.revision).toBeGreaterThan(1_000_000);
+    }
     this.#expected.set('data/leased', null);
   }
 

@@ -8,6 +8,8 @@ export interface Merged {
   readonly pieces: Iterable<string>;
   /** Lines for standard error. */
   readonly warnings: readonly string[];
+  /** A node could not include its recent writes in its backup. */
+  readonly lacksWrites: boolean;
 }
 
 const keysNamedMax = 20;
@@ -44,7 +46,8 @@ export async function mergeBackups(
   // After an endless loop, a halt names all keys of its entry. Those that no backup has, such as reports, cannot return.
   const haltedKeys = merged.haltedKeys.filter((key) => merge.has(key));
   const warnings = [...inputWarnings(heads, merge), ...keyWarnings({ ...merged, haltedKeys }, without)];
-  return { pieces: merged.pieces, warnings: warnings.map((text) => `Warning: ${visible(text)}\n`) };
+  const lacksWrites = heads.some(({ isUnsaved }) => isUnsaved === true);
+  return { pieces: merged.pieces, lacksWrites, warnings: warnings.map((text) => `Warning: ${visible(text)}\n`) };
 }
 
 async function addBackup(

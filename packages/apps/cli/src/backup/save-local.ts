@@ -1,6 +1,7 @@
 import { withoutCredentials } from '@skerry/base';
 import { CliError } from '@skerry/processes';
-import { receivingNodePath, urlUnder } from '@skerry/sockets';
+import type { RegionStatus } from '@skerry/protocol';
+import { receivingNodePath, urlUnder, type NotLocated } from '@skerry/sockets';
 import { AdminRefusal, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
 import { countOf, visible } from '../output/format.ts';
 import type { Settings } from '../session/settings.ts';
@@ -9,7 +10,12 @@ import type { BackupScope } from './save.ts';
 
 const statusTimeoutMs = 5_000;
 
-type Caller = Omit<AdminConnection, 'db'>;
+export type Caller = Omit<AdminConnection, 'db'>;
+
+/** The part of a node's `/status` that says which node it is, and which others it knows. */
+export interface NodeIdentity extends Pick<BackupHeader, 'cluster' | 'region' | 'node'> {
+  readonly regions: readonly RegionStatus[];
+}
 
 /**
  * Streams the backup of one node: the first of the endpoints that responds, in the home region if there is one. It uses plain HTTP,
@@ -17,11 +23,19 @@ type Caller = Omit<AdminConnection, 'db'>;
  */
 export async function* localBackupChunks(
   settings: Settings,
-  { prefix, withAccess }: BackupScope,
+  scope: BackupScope,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const caller = { credentials: settings.credentials, signal };
-  const { node, url } = await findNode(settings, caller);
+  yield* nodeBackupChunks(await findNode(settings, caller), scope, caller);
+}
+
+/** Streams the local backup of the node whose admin paths are under `url`. */
+export async function* nodeBackupChunks(
+  { node, url }: { readonly node: string; readonly url: string },
+  { prefix, withAccess }: BackupScope,
+  caller: Caller,
+): AsyncGenerator<Uint8Array, void, undefined> {
   const query = new URLSearchParams({ prefix, consistent: 'false', ...(withAccess === true && { access: 'true' }) });
   const response = await requestAdmin({ node, url: `${url}/admin/backup?${query.toString()}` }, caller);
   yield* response.body ?? [];
@@ -30,26 +44,35 @@ export async function* localBackupChunks(
 async function findNode({ endpoints, home }: Settings, caller: Caller): Promise<{ node: string; url: string }> {
   const problems: string[] = [];
   for (const endpoint of endpoints) {
-    const url = urlUnder(endpoint, receivingNodePath);
-    const shown = withoutCredentials(endpoint);
-    const signal = AbortSignal.any([caller.signal, AbortSignal.timeout(statusTimeoutMs)]);
-    try {
-      const response = await requestAdmin({ node: 'the node', url: `${url}/status` }, { ...caller, signal });
-      const { cluster, region, node } = (await response.json().catch(() => ({}))) as Partial<BackupHeader>;
-      const wanted = caller.credentials?.cluster ?? cluster;
-      if (node === undefined) problems.push(`${shown} is not a Skerry node`);
-      else if (cluster !== wanted) problems.push(`WRONG_CLUSTER: ${shown} is in cluster ${cluster}, not ${wanted}`);
-      else if (home !== null && region !== home) problems.push(`${shown} is in region ${region}, not ${home}`);
-      else return { node, url };
-    } catch (error) {
-      caller.signal.throwIfAborted();
-      if (!(error instanceof CliError) || (error instanceof AdminRefusal && error.status === 401)) throw error;
-      problems.push(error.message);
-    }
+    const found = await identify(endpoint, caller);
+    if ('problem' in found) problems.push(found.problem);
+    else if (home !== null && found.region !== home)
+      problems.push(`${withoutCredentials(endpoint)} is in region ${found.region}, not ${home}`);
+    else return { node: found.node, url: urlUnder(endpoint, receivingNodePath) };
   }
   throw new CliError(
     visible(`nothing was saved: ${problems.join('; ')}. Give --endpoint the address of the node to save`),
   );
+}
+
+/** Asks which node responds at an endpoint. */
+export async function identify(endpoint: string, caller: Caller): Promise<NodeIdentity | NotLocated> {
+  const url = `${urlUnder(endpoint, receivingNodePath)}/status`;
+  const shown = withoutCredentials(endpoint);
+  const signal = AbortSignal.any([caller.signal, AbortSignal.timeout(statusTimeoutMs)]);
+  try {
+    const response = await requestAdmin({ node: 'the node', url }, { ...caller, signal });
+    const status = (await response.json().catch(() => ({}))) as Partial<NodeIdentity>;
+    const { cluster = '', region = '', node, regions = [] } = status;
+    const wanted = caller.credentials?.cluster ?? cluster;
+    if (node === undefined) return { problem: `${shown} is not a Skerry node` };
+    if (cluster !== wanted) return { problem: `WRONG_CLUSTER: ${shown} is in cluster ${cluster}, not ${wanted}` };
+    return { cluster, region, node, regions };
+  } catch (error) {
+    caller.signal.throwIfAborted();
+    if (!(error instanceof CliError) || (error instanceof AdminRefusal && error.status === 401)) throw error;
+    return { problem: error.message };
+  }
 }
 
 /** Says what a backup lacks, although its checksums match. */

@@ -1,3 +1,4 @@
+import { shellWord } from '@skerry/base';
 import type { ChangeRule } from '@skerry/delivery-records';
 import { Command, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
@@ -10,6 +11,9 @@ import {
   ruleCounts,
   type SavedDelivery,
 } from '../delivery/backup-records.ts';
+import { findAllNodes } from '../backup/all-nodes.ts';
+import { collectionPaths, saveAllNodes } from '../backup/collect.ts';
+import { isEmpty, requireEmptyCluster } from '../backup/empty-cluster.ts';
 import { requireVersion7 } from '../backup/finalization.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
@@ -30,7 +34,6 @@ import { gapsOf, localBackupChunks } from '../backup/save-local.ts';
 import { isTypedError } from '../base/typed-error.ts';
 import { fileOutput, terminalOutput } from '../base/output-file.ts';
 import type { Terminal } from '../base/terminal.ts';
-import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, formatJson, visible, type OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -60,7 +63,10 @@ import {
 import { directWrite } from '../session/direct-write.ts';
 import { groupOptions } from '../session/help.ts';
 import { requireHome, runInHomeRegion } from '../session/one-region.ts';
-import { resolveOutput, type ConnectionFlags } from '../session/settings.ts';
+import { allEndpointsOf, resolveOutput, type ConnectionFlags } from '../session/settings.ts';
+
+const withAccessHelp = 'include roles, token hashes, issuers and identity rules';
+const withoutHelp = 'leave out the write to this key at which replicas have halted; repeatable';
 
 export function backupCommand(context: CliContext): Command {
   const backup = new Command('backup').addHelpText(
@@ -74,7 +80,7 @@ Examples:
   skerry backup restore monday.jsonl --mode merge
   skerry backup restore monday.jsonl --mode rewind --prefix app/`,
   );
-  for (const make of [saveCommand, mergeCommand, verifyCommand, listCommand, restoreCommand])
+  for (const make of [saveCommand, collectCommand, mergeCommand, verifyCommand, listCommand, restoreCommand])
     backup.addCommand(make(context));
   return backup;
 }
@@ -92,7 +98,7 @@ function saveCommand(context: CliContext): Command {
     .argument('<file>', 'output file, or - for standard output')
     .option('--prefix <prefix>', 'save only keys with this prefix', '')
     .option('--local', "save one node's state and its pending writes; works without a quorum")
-    .option('--with-access', 'include roles, token hashes, issuers and identity rules')
+    .option('--with-access', withAccessHelp)
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
       'after',
@@ -128,7 +134,7 @@ function mergeCommand(context: CliContext): Command {
     .description("merge several nodes' local backups into one, as replication would have merged their data")
     .argument('<file>', 'output file, or - for standard output')
     .argument('<backups...>', 'files of skerry backup save --local, from any regions of one cluster')
-    .option('--without <key>', 'leave out the write to this key at which replicas have halted; repeatable', collect)
+    .option('--without <key>', withoutHelp, collect)
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
       'after',
@@ -136,17 +142,77 @@ function mergeCommand(context: CliContext): Command {
 The command needs no cluster, and holds the data in memory. Each write counts once, and a key that one node has deleted
 does not return from another. The result has no conflict ledger. See docs/bad-writes.md.`,
     );
-  return onRun<MergeFlags>(context, command, (flags, [file = '', ...names]) => {
+  return onRun<MergeFlags>(context, command, async (flags, [file = '', ...names]) => {
     const { terminal } = context;
+    const destination = { file, overwrite: flags.overwrite, terminal, output: resolveOutput(flags, terminal.env) };
+    return (await mergeInto(destination, names, (flags.without ?? []).map(keyFromArgument))).code;
+  });
+}
+
+async function mergeInto(
+  destination: Destination,
+  names: readonly string[],
+  without: readonly string[],
+): Promise<{ readonly code: ExitCode; readonly lacksWrites: boolean }> {
+  const { terminal } = destination;
+  let lacksWrites = false;
+  async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
+    const inputs = names.map((name) => backupInput(name, terminal));
+    const merged = await mergeBackups(inputs, { without, signal: terminal.interrupted });
+    lacksWrites = merged.lacksWrites;
+    for (const warning of merged.warnings) terminal.err(warning);
+    for (const piece of merged.pieces) yield Buffer.from(piece);
+  }
+  return { code: await writeBackup(chunks(), destination, 'merged'), lacksWrites };
+}
+
+type CollectFlags = Pick<SaveFlags, keyof ConnectionFlags | 'prefix' | 'withAccess'> & Pick<MergeFlags, 'without'>;
+
+function collectCommand(context: CliContext): Command {
+  const command = withConnection(new Command('collect'))
+    .description(
+      'save the local backup of every reachable node of every region, and merge them; works without a quorum',
+    )
+    .argument('<directory>', 'new or empty directory for the backups')
+    .option('--without <key>', withoutHelp, collect)
+    .option('--prefix <prefix>', 'save only keys with this prefix', '')
+    .option('--with-access', withAccessHelp)
+    .addHelpText(
+      'after',
+      `
+The command finds the nodes through any endpoint. It keeps their backups in DIRECTORY/nodes, and writes the result of
+skerry backup merge to DIRECTORY/merged.jsonl. It names each node that it could not save, and then exits with code 4.
+Evicted regions are left out. See docs/bad-writes.md.`,
+    );
+  return onRun<CollectFlags>(context, command, async (flags, [directory = '']) => {
+    const { terminal } = context;
+    if (directory === '' || directory === '-') throw new CliError('name a directory for the backups');
     const without = (flags.without ?? []).map(keyFromArgument);
-    async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-      const inputs = names.map((name) => backupInput(name, terminal));
-      const { pieces, warnings } = await mergeBackups(inputs, { without, signal: terminal.interrupted });
-      for (const warning of warnings) terminal.err(warning);
-      for (const piece of pieces) yield Buffer.from(piece);
+    const settings = settingsOf(context, flags);
+    const { output, credentials } = settings;
+    const caller = { credentials, signal: terminal.interrupted };
+    const nodes = await findAllNodes(allEndpointsOf(settings), caller);
+    const { files, isComplete } = await saveAllNodes(nodes, { directory, scope: flags }, { terminal, caller });
+    const paths = collectionPaths(directory);
+    if (output === 'table')
+      terminal.out(`saved ${files.length} of ${countOf(nodes.nodes.length, 'node')} in ${visible(paths.nodes)}\n`);
+    try {
+      const { code, lacksWrites } = await mergeInto(
+        { file: paths.merged, overwrite: false, terminal, output },
+        files,
+        without,
+      );
+      return isComplete && !lacksWrites ? code : exitCode.incomplete;
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      const again = [
+        `skerry backup merge ${shellWord(paths.merged)} ${shellWord(paths.nodes)}/*.jsonl`,
+        ...(flags.without ?? []).map((key) => `--without ${shellWord(key)}`),
+      ];
+      throw new CliError(
+        `${error.message}\nThe nodes are saved, so correct and repeat only the merge: ${again.join(' ')}`,
+      );
     }
-    const output = resolveOutput(flags, terminal.env);
-    return writeBackup(chunks(), { file, overwrite: flags.overwrite, terminal, output }, 'merged');
   });
 }
 
@@ -309,7 +375,7 @@ function restoreCommand(context: CliContext): Command {
       ).choices(['merge', 'rewind']),
     )
     .addOption(
-      new Option('--as <what>', 'new: restore into an empty region that is not linked to other regions').choices([
+      new Option('--as <what>', 'new: restore into an empty cluster; every linked region must be reachable').choices([
         'new',
       ]),
     )
@@ -336,8 +402,8 @@ A restore that would violate the cluster's schemas, protections or freezes chang
 protections and freezes are restored last, and existing ones are kept in every mode. A cluster of an older version gets
 everything that it supports. The command names each record, action and setting that it leaves out, and then exits with code 4.
 
-If all regions are lost, start an empty region, restore with --as new, and then add the other regions. If any region
-survives, you need no backup: an empty region that joins it receives all data. See docs/backup.md.`,
+If all regions are lost, start them empty, and restore with --as new. If any region survives, you need no backup: an empty
+region that joins it receives all data. See docs/backup.md.`,
     );
   groupOptions(withBypass(command), {
     'Select what to restore:': ['--mode', '--as', '--prefix', '--with-access'],
@@ -373,7 +439,7 @@ async function restoreFrom(
   });
   // Reading a large backup takes long enough for the connection to move.
   requireHome(session);
-  if (flags.as === 'new') await requireNew(session);
+  if (flags.as === 'new') await requireEmptyCluster(session, context.connect);
   else if (flags.otherCluster !== true) requireSameCluster(session, input.name, head);
   if (!prefix.startsWith(head.prefix))
     throw new CliError(
@@ -398,7 +464,8 @@ async function restoreFrom(
   const missing = withAccess ? await missingAccess(access, api, context) : [];
   if (mode === 'rewind' && flags.yes !== true) await confirm(terminal, prefix, { head, keys });
   const call = { ...callOptions(flags, terminal), consistent: true };
-  if (isNew || (await isEmpty(session, call))) await skipEarlierRevisions(session, head.timeMs, context.credentials);
+  if (isNew || (await isEmpty(session, call)))
+    await skipEarlierRevisions(session, { savedAtMs: head.timeMs, isNew }, context.credentials);
   const schemaApi = new SchemaApi(api, terminal);
   const writes = {
     call: { ...call, ...schemaOption(flags), ...bypassOption(flags) },
@@ -438,29 +505,6 @@ function modeOf({ mode, as }: RestoreFlags): RestoreMode {
   if (mode === undefined && as === undefined)
     throw new CliError('choose how to restore: --mode merge, --mode rewind, or --as new for an empty region');
   return mode ?? 'merge';
-}
-
-/**
- * Requires an empty region without links. Restored values are new writes, so they would overwrite the newer values of
- * linked regions.
- */
-async function requireNew(session: Session): Promise<void> {
-  const { db, terminal } = session;
-  const signal = terminal.interrupted;
-  const others = (await db.regions({ signal })).filter(({ state }) => state !== 'self' && state !== 'evicted');
-  if (others.length > 0)
-    throw new CliError(
-      '--as new needs a region with no links, ' +
-        `but this region is linked to ${others.map(({ region }) => region).join(', ')}`,
-    );
-  if (!(await isEmpty(session, { blocking: true })))
-    throw new CliError('--as new needs an empty region, but this region has keys. Use --mode merge or --mode rewind');
-}
-
-async function isEmpty({ db, checkOrigin, terminal }: Session, call: Pick<ApplyOptions, 'blocking'>): Promise<boolean> {
-  const page = { after: '', limit: 1, keysOnly: true, consistent: true, signal: terminal.interrupted };
-  const { entries, timeout } = checkOrigin(await db.list('', { ...call, ...page }));
-  return entries.length === 0 && !timeout;
 }
 
 /** Refuses a backup of another cluster, whose keys may have the same names. */

@@ -40,7 +40,7 @@ const withoutWrites = [
   /^(?:plan|agent|changes|resolve|lock|log last|dev|server|status|login|logout|bench)$/,
   /^(?:schema|protect|freeze|history|receipt|member|partitions|region|lock-region|upgrade|access|certs|chaos|check|cluster) /,
   / (?:get|ls|watch|has|values|status)$/,
-  /^(?:kv (?:history|diff|du|export|purge)|doc (?:info|conflicts)|conflicts explain|backup (?:save|merge|verify)|rollout (?:abort|diff))$/,
+  /^(?:kv (?:history|diff|du|export|purge)|doc (?:info|conflicts)|conflicts explain|backup (?:save|collect|merge|verify)|rollout (?:abort|diff))$/,
 ];
 
 const warning = /^Warning: region-2 is down or unreachable from here, and gets this change only later\.[^\n]*\n$/;
