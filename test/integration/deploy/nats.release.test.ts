@@ -95,6 +95,37 @@ for (const version of versions) {
       );
     });
 
+    test("a NATS server that is added later takes over from its region's first one", async () => {
+      const site = await setUp();
+      const [first, added] = [site.endpointOf('10.0.2.9'), site.endpointOf('10.0.2.8')];
+      const moved = (text: string): string =>
+        text.replaceAll(
+          /127\.0\.2\.9:(\d+)/g,
+          (_, port: string) => `${added.host}:${Number(port) + added.port - first.port}`,
+        );
+      const listBoth = (text: string): string =>
+        text.replaceAll(/"tls:[^"]*@127\.0\.2\.9:\d+"/g, (url) => `${url}, ${moved(url)}`);
+      site.operator.installNats(added.host, program ?? '');
+      await site.type(`cp -r shop/nats/south-nats1 shop/nats/south-nats2; rm shop/nats/south-nats2/south*.pem
+        skerry certs create shop/ca --nats-server south-nats2=${added.host}; mv shop/ca/south*.pem shop/nats/south-nats2
+        echo south-nats2 ${added.host} >> shop/hosts`);
+      site.edit('nats/south-nats2/nats.conf', (text) =>
+        text.replaceAll('nats1', 'nats2').replaceAll(/(?:listen|advertise):.*/g, moved),
+      );
+      for (const name of ['south-nats2', ...regions.map((region) => `${region}-nats1`)])
+        site.edit(`nats/${name}/nats.conf`, listBoth);
+      for (const node of [1, 2, 3]) site.edit(`nodes/south-${node}/node.json`, listBoth);
+      await site.type('shop/deploy.sh --replace');
+      for (const address of ['10.0.1.9', '10.0.2.9', '10.0.3.9', '10.0.2.1', '10.0.2.2', '10.0.2.3']) {
+        await site.kill(address);
+        await deploy(site, 'shop/deploy.sh\nskerry region wait --timeout 2m');
+      }
+      await expectStreamsRead(site);
+
+      await site.destroy('10.0.2.9');
+      await site.type('skerry kv set greeting again --wait-regions all --timeout 1m');
+    });
+
     test('the commands that cluster init prints for one machine link regions with host names and two NATS servers each', async () => {
       const site = await Site.create();
       const at = (region: number, machine: number): string =>

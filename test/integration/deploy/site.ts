@@ -1,5 +1,6 @@
 // Runs the manual's commands against real nodes and NATS servers. The manual's machine 10.0.R.N is 127.0.R.N here.
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { startNodeProgram } from '../../support/harness/node.ts';
 import { Program } from '../../support/harness/program.ts';
@@ -71,19 +72,30 @@ export class Site {
     return shell.stdout.slice(start, -prompt.length);
   };
 
-  /** Kills a machine's service, and deletes all its files. */
-  async destroy(address: string): Promise<void> {
+  /** Changes a file in the directory of `skerry cluster init`. */
+  edit(path: string, change: (text: string) => string): void {
+    const file = join(this.operator.directory, 'shop', path);
+    writeFileSync(file, change(readFileSync(file, 'utf8')));
+  }
+
+  /** Kills a machine's service. It starts again after the next command. */
+  async kill(address: string): Promise<void> {
     const { host } = this.endpointOf(address);
     await this.#machines.get(host)?.program.kill();
     this.#machines.delete(host);
-    removeTestDirectory(this.operator.pathOn(host, '/'));
+  }
+
+  /** Kills a machine's service, and deletes all its files. */
+  async destroy(address: string): Promise<void> {
+    await this.kill(address);
+    removeTestDirectory(this.operator.pathOn(this.endpointOf(address).host, '/'));
   }
 
   #runSystemd(host: string): void {
     const calls = this.operator.callsOn(host, 'systemctl');
     const machine = this.#machines.get(host);
     if (machine === undefined) {
-      const [unit] = calls.flatMap((call) => /^start (.*)/.exec(call)?.[1] ?? []);
+      const [unit] = calls.flatMap((call) => /^(?:start|reload-or-restart) (.*)/.exec(call)?.[1] ?? []);
       if (unit === undefined) return;
       this.#machines.set(host, { program: killedAtEnd(this.#start(host, unit)), callsDone: calls.length });
       return;

@@ -1,5 +1,14 @@
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
@@ -157,6 +166,16 @@ describe('a directory with NATS servers', () => {
     );
     expect(holders.map(namesOf)).toEqual(names);
     expect(holders.map(daysLeft)).toEqual([7, 30, 30, 30, 30]);
+  });
+
+  test('is renewed with a new CA once every ca.pem contains it', async () => {
+    const next = join(parent, 'new-ca');
+    await skerry('certs', 'create', next, '--client', 'ops');
+    const authority = readFileSync(join(next, 'ca.pem'), 'utf8');
+    for (const path of filesIn(shop).filter((file) => file.endsWith('ca.pem')))
+      appendFileSync(join(shop, path), authority);
+    expect(await skerry('certs', 'renew', shop, '--ca', next)).toMatchObject({ code: 0 });
+    expect(holders.filter((path) => !certificate(path).verify(new X509Certificate(authority).publicKey))).toEqual([]);
   });
 
   test('is renewed with a CA that has moved, and stays as it is after each failure', async () => {
