@@ -5,7 +5,7 @@ import type { World } from '../world.ts';
 
 const operator = clientId('0'.repeat(24).padEnd(32, 'f'));
 
-/** Enables history in upgraded regions, and purges keys, while the faults last. */
+/** Enables history in upgraded regions, and purges keys while the faults last. */
 export function operateHistory({ plan, worlds, queue, sometimes }: System, random: SeededRandom): void {
   if (plan.history === undefined) return;
   const { enableAtMs, purgeEveryMs } = plan.history;
@@ -17,7 +17,8 @@ export function operateHistory({ plan, worlds, queue, sometimes }: System, rando
       isDone = kind === 'historyStatus';
       if (isDone) sometimes.saw('history enabled under load');
     });
-    queue.after(500, () => isDone || queue.nowMs > plan.safetyMs || enable(world));
+    // The front ends need the history, so a request that the last fault has lost is repeated too.
+    queue.after(500, () => isDone || queue.nowMs > plan.safetyMs + 10_000 || enable(world));
   };
   if (enableAtMs !== null) for (const world of worlds) queue.after(enableAtMs, () => enable(world));
   if (purgeEveryMs === null) return;
