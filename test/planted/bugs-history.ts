@@ -114,19 +114,28 @@ export const historyBugs: readonly PlantedBug[] = [
     ),
   },
   {
-    name: 'history-ignores-inner-floors',
-    what: 'A read of a prefix overlooks that a longer prefix under it was trimmed.',
+    name: 'history-reads-below-floor',
+    what: 'A read of a prefix that reaches below its floor shows the oldest state that is kept, instead of failing.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/reads/history-queries.ts',
+        find: 'const isKept = oldest !== null && oldest.modRevision <= requested;',
+        replace: 'const isKept = prefix || (oldest !== null && oldest.modRevision <= requested);',
+      },
+    ],
+    caughtBy: plan('history+keys-3'),
+  },
+  {
+    name: 'history-hides-floors-from-front-ends',
+    what: 'The header ignores the floors of prefixes, so the front ends read revisions that some keys have lost.',
     edits: [
       {
         file: `${directory}/history/floors.ts`,
-        find: '!(isPrefix && prefix.startsWith(key))',
-        replace: '!(isPrefix && prefix === key)',
+        find: 'if (floor.oldestRevision > oldestRevision) {',
+        replace: "if (prefix === '' && floor.oldestRevision > oldestRevision) {",
       },
     ],
-    caughtBy: test(
-      trimmingTests,
-      'every old read agrees with a naive model or is refused, with restarts and a split (seed %i)',
-    ),
+    caughtBy: plan('front-ends-84641749'),
   },
   {
     name: 'history-merges-to-lower-floor',

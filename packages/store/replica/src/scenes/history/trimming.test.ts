@@ -1,7 +1,10 @@
 import { randomChance, randomInt, randomPick, SeededRandom, utf8Encode } from '@skerry/base';
 import { rollback, type Answer, type Operation, type TxnOperation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
+import { answerQuery } from '../../reads/history-queries.ts';
 import { floorsMax } from '../../state/history/floors.ts';
+import { statesIn } from '../../state/history/interval-reader.ts';
+import { TrimmedMeanwhile } from '../../state/history/reader.ts';
 import { replayAll } from '../../state/history/replay.ts';
 import { dayMs, hourMs, recordCount, stateOf, writeAsNewClient } from '../../testing/aging.ts';
 import {
@@ -161,6 +164,26 @@ describe('a history that exceeds its budget', () => {
     world.run(100);
     expect(watch.answer).toMatchObject({ compactRevision: oldestRevision + 1 });
     expect(rangeOf(ask, 'config', { revision: 2 }).map(textOf)).toEqual(['a']);
+  });
+
+  it('makes a read start again if it erases the last trace of a deleted key between two steps', () => {
+    const { world, ask } = started({
+      nodeCount: 1,
+      limits: { historyBytesMax: 100_000 },
+      timing: { tombstoneKeepMs: 50 },
+    });
+    for (const part of 'abc') ask(txn(Array.from({ length: 100 }, (_, i) => put(`p/${part}${i}`, ''))));
+    ask(set('p/gone', 'x'.repeat(70_000)));
+    const { revision } = statusOf(ask);
+    ask({ kind: 'delete', key: 'p/gone', consistent: true });
+    world.until(() => stateOf(world).read('p/gone') === null);
+    const reads = [
+      answerQuery(stateOf(world), rangeQuery('p/', { prefix: true, revision }), { partitionCount: 1 }),
+      statesIn(stateOf(world), { key: 'p/', end: 'p0' }, revision),
+    ];
+    for (const read of reads) read.next();
+    for (const length of [25_000, 1]) ask(set('other', 'x'.repeat(length)));
+    for (const read of reads) expect(() => [...read]).toThrow(TrimmedMeanwhile);
   });
 
   it('reveals no floor of keys that the caller may not read', () => {
