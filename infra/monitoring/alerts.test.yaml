@@ -256,7 +256,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, region: north }
             exp_annotations:
-              summary: 'north: JetStream refuses a stream or a consumer; check its storage and natsStreamBytesMax'
+              summary: 'north: a NATS stream cannot be written or read; skerry status shows the cause'
               runbook_url: docs/operations.md#skerrynatsstreamunavailable
   - name: timestamps in the future fire one alert for each region, but a small lead fires none
     interval: 1m

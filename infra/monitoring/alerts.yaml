@@ -173,7 +173,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.region }}: JetStream refuses a stream or a consumer; check its storage and natsStreamBytesMax'
+          summary: '{{ $labels.region }}: a NATS stream cannot be written or read; skerry status shows the cause'
           runbook_url: docs/operations.md#skerrynatsstreamunavailable
       - alert: SkerryOverloaded
         expr: >-

@@ -3,7 +3,7 @@ import { Cluster } from '../../support/harness/cluster.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Admin, streamName } from './admin.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
-import { closeParties, Party, until } from './party.ts';
+import { closeParties, Party, twoRegions, until } from './party.ts';
 
 afterEach(async () => {
   await closeParties();
@@ -65,6 +65,46 @@ describe.skipIf(!hasNatsServer)("JetStream's limits", () => {
     await until('the reader is refused', () => two.metric('log_unavailable') === 1);
     expect(two.link.streamProblems()).toMatchObject([{ todo: expect.stringContaining('Raise max_consumers') }]);
     await admin.streams.update(streamName, { max_consumers: 10 } as object);
+    await until('the entry arrives', () => two.lastEntry === 1);
+    expect(two.link.streamProblems()).toEqual([]);
+  });
+});
+
+// Skipped without nats-server.
+describe.skipIf(!hasNatsServer)('a stream that stays unreadable', () => {
+  const timing = { retryMsMax: 40, auditMs: 60 };
+
+  test('is reported with its domain, but only while its region is up', async () => {
+    const server = await NatsServer.start({ config: 'single.conf' });
+    const [one, two] = await twoRegions({ servers: [server.url], timing, domains: { 'region-1': 'elsewhere' } });
+    two.read(one, 1);
+    await until('the stream is reported', () => two.metric('log_unavailable') === 1);
+    // One failure is not enough.
+    expect(two.metric('log_read_failures_total')).toBeGreaterThan(1);
+    expect(two.link.streamProblems()).toEqual([
+      {
+        what: expect.stringMatching(/^region-1 is up, but .* SKERRY_\S+ in the JetStream domain elsewhere \(.+\)/),
+        todo: expect.stringContaining('remove domain'),
+      },
+    ]);
+    await one.close();
+    await until('the region is down', () => two.news.at(-1) === '-region-1');
+    expect(two.link.streamProblems()).toEqual([]);
+  });
+
+  test('is reported if its consumers send nothing, until they do', async () => {
+    const config = (denied: string): string =>
+      `${listen}jetstream { store_dir: $NATS_STORE }\nno_auth_user: u\n` +
+      `authorization { users: [{ user: u, password: p, permissions: { publish: { deny: "${denied}" } } }] }`;
+    const server = await NatsServer.start({ config: config('$JS.API.CONSUMER.MSG.NEXT.>') });
+    const [one, two] = await twoRegions({ servers: [server.url], timing });
+    await until('the stream exists', () => one.metric('log_writable') === 1);
+    two.read(one, 1);
+    await until('the stream is reported', () => two.metric('log_unavailable') === 1);
+    expect(two.link.streamProblems()).toMatchObject([{ what: expect.stringContaining('its consumer sends nothing') }]);
+    server.write('nats.conf', config('nothing'));
+    server.reload();
+    one.publish(1);
     await until('the entry arrives', () => two.lastEntry === 1);
     expect(two.link.streamProblems()).toEqual([]);
   });

@@ -168,7 +168,7 @@ export class NatsLink implements RegionLink {
     return this.#connector.error;
   }
 
-  /** Why JetStream refuses this region's stream, or a reader of another region's stream. */
+  /** Why JetStream refuses this region's stream, or why another region's stream cannot be read. */
   streamProblems(): StreamProblem[] {
     const all = [this.#publisher.problem, ...Array.from(this.#readers.values(), ({ reader }) => reader.problem)];
     return [
@@ -217,6 +217,7 @@ export class NatsLink implements RegionLink {
       domain,
       readerCount,
       allowanceMs: () => this.#channel.allowanceOf(region),
+      isRegionUp: () => this.#channel.isUp(region),
     });
     this.#readers.set(key, { address, reader });
     if (this.#connection !== null && !this.#channel.isCut(region)) reader.attach(this.#connection);

@@ -35,7 +35,7 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     via: (region) => link.via(region),
     nats: () => link.status(),
     error: () => link.error(),
-    warnings: () => link.streamProblems(),
+    warnings: () => link.streamProblems().map((problem) => ({ ...problem, title: 'A NATS stream is unavailable' })),
     terminate: () => link.terminate(),
   };
 };

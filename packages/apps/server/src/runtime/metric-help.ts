@@ -228,7 +228,8 @@ export const metricGroups: readonly MetricGroup[] = [
       link_frames_unwelcome_total: 'Frames ignored from unknown or blocked regions.',
       link_frames_malformed_total: 'Malformed frames received.',
       link_log_writable: "1 if this region's stream is writable.",
-      link_log_unavailable: "1 if JetStream refuses this region's stream, or a consumer of another region's stream.",
+      link_log_unavailable:
+        "1 if JetStream refuses this region's stream, or the stream of a region that is up stays unreadable.",
       link_log_queue_bytes: 'Bytes waiting to be published.',
       link_log_batches_published_total: 'Batches published to JetStream.',
       link_log_duplicates_total: 'Batches that JetStream already had.',

@@ -190,6 +190,10 @@ export class FrameChannel {
     return contact !== undefined && contact.up && contact.pingsMissed === 0;
   }
 
+  isUp(region: RegionId): boolean {
+    return this.#contacts.get(region)?.up === true;
+  }
+
   /** The regions that refuse this one because it was removed from the cluster. */
   removedBy(): RegionId[] {
     return [...this.#contacts].filter(([, { refusals }]) => refusals.has('REGION_REMOVED')).map(([region]) => region);

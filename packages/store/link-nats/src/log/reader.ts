@@ -11,7 +11,7 @@ import { HeaderLog } from './header-log.ts';
 import { readLogHeader, type LogAddress } from './message.ts';
 import { heartbeatMs, Pulls, type ReadWindow } from './pulls.ts';
 import { findStart } from './search.ts';
-import { consumerProblemOf, type StreamProblem } from './stream-problem.ts';
+import { consumerProblemOf, readProblemOf, type StreamProblem } from './stream-problem.ts';
 
 export interface ReaderOptions {
   readonly address: LogAddress;
@@ -25,6 +25,8 @@ export interface ReaderOptions {
   readonly readerCount: () => number;
   /** Returns how late a response may be because of the distance to the stream. */
   readonly allowanceMs: () => number;
+  /** Returns whether the region that owns the stream is up. */
+  readonly isRegionUp: () => boolean;
 }
 
 /** How far the stream has been read since the last search. It outlives consumers and connections. */
@@ -59,6 +61,10 @@ export class LogReader {
   #interrupt: (why: Ending) => void = () => {};
   #running = false;
   #problem: StreamProblem | null = null;
+  /** When the reads began to fail while the stream's region was up. Null once a consumer has responded. */
+  #failingSinceMs: number | null = null;
+  /** Set once those failures have lasted too long. */
+  #unreadable: StreamProblem | null = null;
 
   constructor(context: LinkContext, options: ReaderOptions) {
     const { names } = context;
@@ -74,9 +80,9 @@ export class LogReader {
     this.#sought = { from: options.from, atMs: performance.now() };
   }
 
-  /** Null unless JetStream refuses this reader's consumer. */
+  /** Null unless JetStream refuses this reader's consumer, or the stream stays unreadable while its region is up. */
   get problem(): StreamProblem | null {
-    return this.#problem;
+    return this.#problem ?? (this.#options.isRegionUp() ? this.#unreadable : null);
   }
 
   /**
@@ -107,6 +113,7 @@ export class LogReader {
   detach(): void {
     this.#connection = null;
     this.#problem = null;
+    this.#forgetFailures();
     this.#restart();
   }
 
@@ -130,6 +137,8 @@ export class LogReader {
         if (why === 'rewound') this.#progress = null;
         if (this.#next !== before || why === 'restart') backoff.reset();
         if (why === 'restart') continue;
+        if (why === 'silent') this.#noteFailure('its consumer sends nothing');
+        else if (typeof why === 'object') this.#noteFailure(why.error);
       } catch (error) {
         counters.log_read_failures_total++;
         const [reason, problem] = [reasonOf(error), consumerProblemOf(error, this.#subject.stream)];
@@ -138,10 +147,34 @@ export class LogReader {
           logger.warn({ region, partition }, `${problem.what} ${problem.todo}`);
         else if (reason !== reported) logger.info({ region, partition, reason }, 'cannot read a NATS stream; retrying');
         reported = reason;
+        if (problem === null) this.#noteFailure(reason);
       }
       if (this.#connection === connection) await this.#pause.wait(backoff.nextMs());
     }
     this.#running = false;
+  }
+
+  /** Reads also fail while JetStream elects a leader, or while a region that has just started creates its stream. */
+  #noteFailure(reason: string): void {
+    if (this.#connection === null || !this.#options.isRegionUp()) return this.#forgetFailures();
+    const { timing, logger } = this.#context;
+    const { region, partition } = this.#options.address;
+    this.#failingSinceMs ??= performance.now();
+    if (performance.now() - this.#failingSinceMs < 3 * (timing.retryMsMax + timing.auditMs)) return;
+    const problem = readProblemOf(reason, { region, stream: this.#subject.stream, domain: this.#options.domain() });
+    if (this.#unreadable === null) logger.warn({ region, partition }, `${problem.what} ${problem.todo}`);
+    this.#unreadable = problem;
+  }
+
+  #noteSuccess(): void {
+    const { region, partition } = this.#options.address;
+    if (this.#unreadable !== null) this.#context.logger.info({ region, partition }, 'a NATS stream is readable again');
+    this.#forgetFailures();
+  }
+
+  #forgetFailures(): void {
+    this.#failingSinceMs = null;
+    this.#unreadable = null;
   }
 
   /** Reads until it is interrupted or finds a problem. */
@@ -207,6 +240,7 @@ export class LogReader {
             (repeated.sequence !== delivery.sequence || repeated.timestamp !== delivery.timestamp)
           )
             return end('rewound');
+          this.#noteSuccess();
           audit.onDelivery(delivery.sequence);
           pulls.onDelivery(delivery, performance.now());
           if (repeated === null) this.#deliver(delivery, progress);
@@ -214,6 +248,7 @@ export class LogReader {
         status: (status) => {
           if (isOver) return;
           if (status.kind === 'failed') return end({ error: status.reason });
+          this.#noteSuccess();
           audit.onStatus();
           pulls.onStatus(status, performance.now());
         },

@@ -23,11 +23,27 @@ export function streamProblemOf(error: unknown, stream: string): StreamProblem {
   };
 }
 
-/** Returns null unless the stream has reached its limit of consumers. The region that owns a stream reports its other problems. */
+/** Returns null unless the stream has reached its limit of consumers. */
 export function consumerProblemOf(error: unknown, stream: string): StreamProblem | null {
   if (!isOutOfConsumers(error)) return null;
   return {
     what: `The NATS stream ${stream} allows no further consumer, so this node cannot read it. ${effect}`,
     todo: 'Raise max_consumers of the stream and of the account: each region needs two for each partition.',
+  };
+}
+
+/** Describes why a reader keeps failing although the region that owns the stream is up. */
+export function readProblemOf(
+  reason: string,
+  { region, stream, domain }: { readonly region: string; readonly stream: string; readonly domain: string | null },
+): StreamProblem {
+  const place = domain === null ? '' : ` in the JetStream domain ${domain}`;
+  const usual = "Check that JetStream has a quorum, and check the NATS user's permissions and the NATS server's log.";
+  return {
+    what: `${region} is up, but this node cannot read its NATS stream ${stream}${place} (${reason}). ${effect}`,
+    todo:
+      domain === null
+        ? usual
+        : `If gateways join the NATS servers, remove domain from their jetstream blocks. ${usual}`,
   };
 }
