@@ -230,6 +230,9 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../../store/client
+      '@skerry/config':
+        specifier: workspace:*
+        version: link:../../delivery/config
       '@skerry/delivery':
         specifier: workspace:*
         version: link:../../delivery/delivery

@@ -12,4 +12,5 @@ export type { Format } from './values/entries.ts';
 export { followPrefix } from './binding/follow-prefix.ts';
 export type * from './instance-types.ts';
 export { clusterOfMemory } from './values/memory.ts';
+export { storedDigests } from './values/stored-digests.ts';
 export type { ConfigIssue, SchemaIssue, SchemaResult, StandardSchema } from './values/schema.ts';

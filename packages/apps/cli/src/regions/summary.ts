@@ -1,11 +1,10 @@
 import type { RegionStatus } from '@skerry/protocol';
+import { lagMsMax } from '../cluster/lag.ts';
 import { lagMs } from './figures.ts';
 
 /** With more regions than this, a table is too long to check row by row, so commands add a summary. */
 export const fewRegionsMax = 4;
 
-/** Replication normally takes one round trip, so a write that has waited for longer than this suggests a problem. */
-const lagMsMax = 5_000;
 const namesMax = 6;
 
 export const conditions = ['down', 'indirect', 'lagging', 'evicted'] as const;

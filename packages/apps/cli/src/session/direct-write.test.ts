@@ -1,7 +1,7 @@
 import { SkerryError, type CallOptions } from '@skerry/client';
 import { describe, expect, test, beforeAll } from 'vitest';
 import { listCommands } from '../testing/command-tree.ts';
-import { takeDown, writeConcurrently } from '../testing/faults.ts';
+import { fillDisks, takeDown, writeConcurrently } from '../testing/faults.ts';
 import { runOnce, startCli, type TestCli } from '../testing/test-cli.ts';
 
 const commands = (await listCommands()).filter(({ command }) => command.commands.length === 0);
@@ -123,6 +123,20 @@ test('the warning of a region that is down changes no output, and is left out if
   expect(await cli.line('kv swap k v --absent')).toMatchObject({
     code: 2,
     err: expect.not.stringContaining('Warning'),
+  });
+});
+
+test('a write warns of a region that is up but lags', async () => {
+  const cli = await startCli({ nodes: [1, 1, 1] });
+  await cli.cluster.converged();
+  await fillDisks(cli, 'region-2');
+  await cli.db.set('earlier', 'v');
+  await cli.cluster.advance(4_000);
+  expect((await cli.line('kv set k v')).err).toBe('');
+  await cli.cluster.advance(2_000);
+  expect(await cli.line('kv set k v')).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^Warning: region-2 is lagging, and gets this change only later\.[^\n]*\n$/),
   });
 });
 

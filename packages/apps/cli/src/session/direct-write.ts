@@ -1,9 +1,10 @@
 import { isRuleRefusal } from '@skerry/delivery-records';
+import type { RegionStatus } from '@skerry/protocol';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
-import type { Terminal } from '../base/terminal.ts';
 import type { Regions } from '../cluster/call-options.ts';
 import { readClusterClock } from '../cluster/cluster-clock.ts';
+import { lagMsMax } from '../cluster/lag.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { DeadlineFlags, Session } from './command.ts';
 import type { ExpiryFlags } from './expiry-flags.ts';
@@ -36,27 +37,24 @@ export function directWrite<
   Flags extends Partial<DeadlineFlags<Regions>> & ExpiryFlags & { readonly dryRun?: boolean },
 >(body: Body<Flags>): Body<Flags> {
   return async (session, flags, args) => {
-    const over = new AbortController();
     const startMs = performance.now();
     const writing = body(session, flags, args);
-    const early = downRegions(session, over.signal);
+    const early = readRegions(session);
     try {
       const code = await writing;
       const hasWritten = (code === exitCode.valid || code === exitCode.incomplete) && flags.dryRun !== true;
       if (hasWritten && flags.expiresAt !== undefined)
         await warnIfExpired(session, [{ what: 'the key', option: '--expires-at', expiresAtMs: flags.expiresAt }]);
       if (!hasWritten || flags.waitRegions === 'all') return code;
-      const cancel = session.db.runtime.setTimer(regionsWaitMsMax, () => over.abort());
-      const down = await (performance.now() - startMs < regionsFreshMs ? early : downRegions(session, over.signal));
-      cancel();
-      warnOfLateRegions(session.terminal, down);
+      const isFresh = performance.now() - startMs < regionsFreshMs;
+      await warnOfLateRegions(session, [], isFresh ? early : readRegions(session));
       return code;
     } catch (error) {
       const json = session.output === 'json' ? refusalJson(error) : null;
       if (json !== null) session.terminal.out(formatJson(json));
       throw error;
     } finally {
-      over.abort();
+      early.request.abort();
     }
   };
 }
@@ -77,19 +75,47 @@ export async function warnIfExpired({ db, terminal }: Session, deadlines: readon
       terminal.err(`Warning: ${what} has already expired, because ${option} is in the past\n`);
 }
 
-/** Never rejects, because the write has succeeded or failed regardless. */
-async function downRegions({ db }: Session, signal: AbortSignal): Promise<string[]> {
-  const regions = await db.regions({ signal }).catch(() => []);
-  return regions.filter(({ state }) => state === 'down').map(({ region }) => region);
+interface RegionsRead {
+  readonly regions: Promise<readonly RegionStatus[]>;
+  readonly request: AbortController;
 }
 
-export function warnOfLateRegions(terminal: Terminal, regions: readonly string[]): void {
-  if (regions.length === 0) return;
-  const [is, gets] = regions.length === 1 ? ['is', 'gets'] : ['are', 'get'];
+/** Never rejects, because the write has succeeded or failed regardless. */
+function readRegions({ db }: Pick<Session, 'db'>): RegionsRead {
+  const request = new AbortController();
+  return { regions: db.regions({ signal: request.signal }).catch(() => []), request };
+}
+
+/**
+ * Warns of the regions that are down or lag, after a write. `unreachable` names those that the command has already failed to reach.
+ * A region lags once an earlier write has waited too long for it, because a command does not wait for its own write to replicate.
+ */
+export async function warnOfLateRegions(
+  { db, terminal }: Session,
+  unreachable: readonly string[],
+  read: RegionsRead = readRegions({ db }),
+): Promise<void> {
+  const cancel = db.runtime.setTimer(regionsWaitMsMax, () => read.request.abort());
+  const regions = await read.regions;
+  cancel();
+  const down = new Set([...unreachable, ...regions.flatMap(({ region, state }) => (state === 'down' ? [region] : []))]);
+  const lagging = regions.flatMap(({ region, state, unconfirmed }) =>
+    state === 'up' && (unconfirmed?.oldestMs ?? 0) > lagMsMax ? [region] : [],
+  );
+  const warn = (names: readonly string[], state: string, advice = ''): void => {
+    if (names.length === 0) return;
+    const [is, gets] = names.length === 1 ? ['is', 'gets'] : ['are', 'get'];
+    const cause = `${visible(names.toSorted().join(', '))} ${is} ${state}`;
+    terminal.err(
+      `Warning: ${cause}, and ${gets} this change only later. Clients there may see the old state until then${advice}\n`,
+    );
+  };
   // A node without a quorum exchanges nothing with other regions, although they are up.
-  const cause = `${visible(regions.toSorted().join(', '))} ${is} down or unreachable from here`;
-  terminal.err(
-    `Warning: ${cause}, and ${gets} this change only later. Clients there may see the old state until then\n`,
+  warn([...down], 'down or unreachable from here');
+  warn(
+    lagging.filter((region) => !down.has(region)),
+    'lagging',
+    '; skerry status shows why',
   );
 }
 

@@ -12,6 +12,14 @@ export async function takeDown({ cluster }: TestCli, ...nodesOrRegions: readonly
   await cluster.advance(detectionMs);
 }
 
+/** Makes the region's disks full, so that it stays up and takes no writes from other regions. */
+export async function fillDisks({ cluster }: TestCli, region: string): Promise<void> {
+  const machines = cluster.regions.flatMap((each) => [...each.machines.values()]);
+  for (const { disk } of machines.filter((machine) => machine.region === region))
+    disk.setCapacity({ bytes: 2 ** 20, reserveBytes: 2 ** 21 });
+  await cluster.advance(1_000);
+}
+
 /** Starts a region of two nodes, and stops `region-1-2`. */
 export async function startWithoutQuorum(): Promise<TestCli> {
   const cli = await startCli({ nodes: [2] });

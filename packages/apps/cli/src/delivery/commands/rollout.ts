@@ -153,7 +153,9 @@ async function list(session: Session, call: Call): Promise<ExitCode> {
 
 async function status(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
   const { db } = session;
-  const query = { ...options, showSecrets: flags.showSecrets === true, withLatestChange: true };
+  const { storedDigests } = await import('@skerry/config');
+  const storedDigestOf = storedDigests(db, callOptions(flags, session.terminal));
+  const query = { ...options, showSecrets: flags.showSecrets === true, withLatestChange: true, storedDigestOf };
   const found = await rolloutStatus(db, prefix, query);
   session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
   if (looksUnused(found)) await suggestPrefix(session, { prefix, options });

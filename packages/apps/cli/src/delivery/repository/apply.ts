@@ -93,7 +93,7 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
       terminal.out(formatJson({ ...repositoryPlanJson(withSkips(plan, results), flags), results, ...refusal }));
   }
   if (results.some(({ state, written }) => state === 'applied' && written > 0) && flags.waitRegions !== 'all')
-    warnOfLateRegions(terminal, plan.unreachable ?? []);
+    await warnOfLateRegions(session, plan.unreachable ?? []);
   if (output !== 'json') terminal.out(applySummaryText(results, output));
   return exitCodeOf(results);
 }

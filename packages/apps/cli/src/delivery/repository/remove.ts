@@ -75,7 +75,7 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
     } finally {
       if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result, reason }));
     }
-    if (result.written > 0 && flags.waitRegions !== 'all') warnOfLateRegions(terminal, unreachable);
+    if (result.written > 0 && flags.waitRegions !== 'all') await warnOfLateRegions(session, unreachable);
     const failure = printFailure(session, result);
     const stay = plan.unmanaged === 0 ? '' : `. It leaves ${countOf(plan.unmanaged, 'key')} that no apply wrote`;
     if (failure === null && output !== 'json')

@@ -114,7 +114,7 @@ async function applyPlan(
     spinner.end();
     if (output === 'json') terminal.out(formatJson({ ...json(), result, ...(reason !== null && { reason }) }));
   }
-  if (result.written > 0 && flags.waitRegions !== 'all') warnOfLateRegions(terminal, unreachable);
+  if (result.written > 0 && flags.waitRegions !== 'all') await warnOfLateRegions(session, unreachable);
   return printResult(session, result);
 }
 

@@ -135,7 +135,7 @@ function fullReasonLines(instances: InstanceGroup['instances']): string[] {
   return namesByReason.size > shown.length ? [...lines, 'Use -o json to see the other reasons in full'] : lines;
 }
 
-function instancesText({ regions, backlog }: RolloutStatus): string {
+function instancesText({ regions, backlog, uncompared = [] }: RolloutStatus): string {
   const rows = regions.flatMap(({ region, reachable, groups }) =>
     groups.map((group) => {
       const remark = group.via === null ? (reachable === false ? 'unreachable' : null) : `via ${group.via}`;
@@ -147,7 +147,12 @@ function instancesText({ regions, backlog }: RolloutStatus): string {
     reason === null ? name : `${name} (${shorten(reason, reasonLengthMax)})`;
   const namesWith = (check: false | null): string[] =>
     rows.flatMap(({ instances }) => instances.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name));
+  const behindNames = rows.flatMap(({ behind, instances }) =>
+    behind === true ? instances.map(({ name }) => name) : [],
+  );
   const notes = [
+    ...listLine('Behind the stored version', behindNames),
+    ...listLine('Could not compare with the stored version', uncompared),
     ...(backlog.count === 0 ? [] : [visible(backlogText(backlog))]),
     ...fullReasonLines(rows.flatMap(({ instances }) => instances)),
     ...listLine('Without a health check', namesWith(false)),
@@ -157,7 +162,8 @@ function instancesText({ regions, backlog }: RolloutStatus): string {
     { heading: 'REGION', cell: ({ region }) => region },
     {
       heading: 'VERSION',
-      cell: ({ version, rollout }) => (rollout === null ? version : `${version ?? '-'} (candidate)`),
+      cell: ({ version, rollout, behind }) =>
+        rollout !== null ? `${version ?? '-'} (candidate)` : behind === true ? `${version} (behind)` : version,
     },
     { heading: 'STATE', cell: ({ state, unknown }) => (unknown ? 'unknown' : state) },
     { heading: 'COUNT', cell: ({ instances }) => instances.length, alignRight: true },

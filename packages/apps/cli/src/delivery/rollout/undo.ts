@@ -34,7 +34,7 @@ export async function undo(session: Session, { prefix, id, flags, options }: Und
   const text = `undone: restored ${countOf(result.keys.length, 'key')}${schemas}. The next plan shows that as drift\n`;
   const json = { ...result, reason: 'undone', changes: changesJson(changes, flags), unreachable };
   terminal.out(output === 'json' ? formatJson(json) : text);
-  warnOfLateRegions(terminal, unreachable);
+  await warnOfLateRegions(session, unreachable);
   return exitCode.valid;
 }
 

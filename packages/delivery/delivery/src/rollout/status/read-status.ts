@@ -1,15 +1,16 @@
 import { interruptible } from '@skerry/base';
 import { SkerryError, type Page } from '@skerry/client';
-import { hasTrouble, parseRecordKey, recordKey, recordsUnder } from '@skerry/delivery-records';
+import { hasTrouble, parseRecordKey, recordKey, recordsUnder, type InstanceReport } from '@skerry/delivery-records';
 import { applyRecordKey, decodeRecord } from '../../record.ts';
 import { callOptionsOf } from '../../store.ts';
 import { RolloutFeed } from '../records/feed.ts';
 import type { Outsider } from '../decisions/gaps.ts';
+import { isReachable } from '../decisions/members.ts';
 import { findObstacle, obstacleReason } from '../decisions/obstacles.ts';
 import type { RolloutRecords } from '../records/records.ts';
 import { isAfterRollout, readLatestChange } from './latest-change.ts';
 import { isUnhealthy } from './overview-sources.ts';
-import { changesOf, statusOf, type ChangeStatus, type RolloutStatus, type StatusInput } from './status.ts';
+import { changesOf, reachableOf, statusOf, type ChangeStatus, type RolloutStatus, type StatusInput } from './status.ts';
 import { RolloutStore, type RolloutCallOptions, type RolloutClient, type RolloutOptions } from '../records/store.ts';
 import { readChanged, readOutsiders, readSurvey } from '../fleet/read-instances.ts';
 
@@ -58,18 +59,52 @@ async function readStated(store: RolloutStore, known?: Stated): Promise<Stated> 
   };
 }
 
+/** Computes the digest of the stored values in an instance's layers, as `storedDigests` of `@skerry/config` does. Null means unknown. */
+type StoredDigestOf = (reads: InstanceReport['reads']) => Promise<string | null>;
+
+/** An instance cannot report this itself, because it does not know of a write that its region lacks. */
+async function compareVersions(
+  reports: readonly InstanceReport[],
+  digestOf: StoredDigestOf,
+): Promise<{ readonly behind: ReadonlySet<string>; readonly uncompared: readonly string[] }> {
+  const digests = new Map<string, Promise<string | null>>();
+  const compared = await Promise.all(
+    reports
+      .filter(({ version, rollout, reads }) => version !== null && rollout === null && reads.length > 0)
+      .map(async (report) => {
+        const layers = JSON.stringify(report.reads);
+        if (!digests.has(layers)) digests.set(layers, digestOf(report.reads));
+        return { ...report, stored: (await digests.get(layers)) ?? null };
+      }),
+  );
+  return {
+    behind: new Set(
+      compared.flatMap(({ process, version, stored }) => (stored === null || stored === version ? [] : [process])),
+    ),
+    uncompared: compared.flatMap(({ name, stored }) => (stored === null ? [name] : [])).sort(),
+  };
+}
+
 /** Reads the rollouts and instances of a prefix. It needs the right to read the prefix. */
 export async function rolloutStatus(
   db: RolloutClient,
   prefix: string,
-  options: StatusOptions & { readonly withLatestChange?: boolean } = {},
+  options: StatusOptions & { readonly withLatestChange?: boolean; readonly storedDigestOf?: StoredDigestOf } = {},
 ): Promise<RolloutStatus> {
   const store = new RolloutStore(db, prefix, options);
   const [records, regions, { minInstances }] = await Promise.all([store.read(), store.regions(), readStated(store)]);
   const context = await readContext(store, records);
   const nowMs = store.attribution().timeMs;
   const showSecrets = options.showSecrets === true;
-  const status = statusOf(records, { ...context, regions, minInstances, nowMs, showSecrets });
+  const reachable = reachableOf(regions);
+  // The reports from an unreachable region may be outdated.
+  const current = records.instances.filter((report) => isReachable(report, reachable));
+  const { behind = new Set<string>(), uncompared = [] } =
+    options.storedDigestOf === undefined ? {} : await compareVersions(current, options.storedDigestOf);
+  const status = {
+    ...statusOf(records, { ...context, regions, minInstances, nowMs, showSecrets, behind }),
+    ...(uncompared.length > 0 && { uncompared }),
+  };
   if (options.withLatestChange !== true) return status;
   const reports = hasTrouble(status) ? records.instances : records.instances.filter(isUnhealthy);
   if (reports.length === 0 && !hasTrouble(status)) return status;

@@ -117,6 +117,8 @@ export interface InstanceGroup {
   readonly rollout: string | null;
   /** True if the instances are known only through an unreachable region. The other fields may then be outdated. */
   readonly unknown: boolean;
+  /** Set if they run neither the stored version nor a candidate. It needs the option `storedDigestOf` of `rolloutStatus`. */
+  readonly behind?: true;
   /** The region that serves them while their home is unreachable, or null. */
   readonly via: string | null;
   /** `hasCheck` tells whether an instance has a health check. It is null for release 0.4, which cannot confirm its health. */
@@ -141,6 +143,8 @@ export interface RolloutStatus extends Trouble {
   readonly regions: readonly RegionInstances[];
   readonly headcount: Headcount;
   readonly backlog: Backlog;
+  /** With the option `storedDigestOf`: the names of the instances whose stored version is unknown. Absent if there are none. */
+  readonly uncompared?: readonly string[];
   /** With the option `withLatestChange`, `rolloutStatus` adds it if instances are unhealthy or in other trouble. */
   readonly latestChange?: LatestChange;
   /** Present with `latestChange`. True if that change was made after the last rollout had ended. */
@@ -152,6 +156,8 @@ export interface StatusInput {
   readonly showSecrets: boolean;
   /** The number of instances that the apply record states. */
   readonly minInstances?: number | undefined;
+  /** The processes of the instances that are behind the stored version. */
+  readonly behind?: ReadonlySet<string>;
   /** The remaining fields are about the open rollout. */
   readonly hotfix?: string | null;
   readonly survey?: Survey | undefined;
@@ -166,7 +172,7 @@ export function statusOf(records: RolloutRecords, input: StatusInput): RolloutSt
     prefix,
     open: open && openOf(records, open, input),
     summaries: [...ids].flatMap((id) => summaryOf(records, id) ?? []).slice(0, summariesMax),
-    regions: regionsOf(records, input.regions),
+    regions: regionsOf(records, input),
     headcount: headcountOf(records, input.minInstances),
     backlog: backlogOf(records.instances, reachableOf(input.regions)),
     ...troubleOf(records, reachableOf(input.regions)),
@@ -314,16 +320,25 @@ export function changesOf(records: RolloutRecords, id: string, showSecrets: bool
   return changes?.map(statusOfChange) ?? null;
 }
 
-function regionsOf(records: RolloutRecords, links: readonly RegionStatus[] | null): RegionInstances[] {
+function regionsOf(records: RolloutRecords, { regions: links, behind }: StatusInput): RegionInstances[] {
   type Group = InstanceGroup & { readonly instances: InstanceGroup['instances'][number][] };
   const reachable = reachableOf(links);
   const regions = new Map<string, Map<string, Group>>(links?.map(({ region }) => [region, new Map()]));
   for (const report of records.instances.toSorted((a, b) => compareText(a.name, b.name))) {
     const { region, version, state, rollout, name, process, reason, via = null, hasCheck = null } = report;
     const groups = regions.get(region) ?? new Map<string, Group>();
-    const label = JSON.stringify([rollout, version, state, via]);
+    const isBehind = behind?.has(process) === true;
+    const label = JSON.stringify([rollout, version, state, via, isBehind]);
     const unknown = !isReachable(report, reachable);
-    const group = groups.get(label) ?? { version, state, rollout, unknown, via, instances: [] };
+    const group = groups.get(label) ?? {
+      version,
+      state,
+      rollout,
+      unknown,
+      ...(isBehind && { behind: true as const }),
+      via,
+      instances: [],
+    };
     group.instances.push({ name, process, reason, hasCheck });
     regions.set(region, groups.set(label, group));
   }
