@@ -329,7 +329,8 @@ export class Client implements Caller {
       },
       onAnswer: (answer, label) => {
         if (answer.kind !== 'list') this.load.onAnomaly('answer', `a list returned ${answer.kind}`);
-        else if (!answer.timeout) {
+        // Like a read of one key, a local list that is marked `behind` guarantees nothing.
+        else if (!answer.timeout && (answer.behind !== true || consistent)) {
           for (const entry of entries) {
             const found = answer.entries.find(({ key }) => key === entry.input.key);
             entry.label = label;

@@ -132,7 +132,7 @@ export class TopologiesRun implements Workload {
     const live = this.#topology.present;
     links.logs.stalls = true;
     links.starved.add(starved.region);
-    const writtenMs = watchFirstWrites(this.#system, live, () => !links.logs.stalls);
+    const writtenMs = watchFirstWrites(this.#system, live, () => !links.starved.has(starved.region));
     await sleep(this.#system, outageMs.min / 2);
     const startMs = queue.nowMs;
     await this.#inRegions(live, async ({ db }, region) => {
