@@ -44,7 +44,8 @@ export async function bundleProgram(repository: string, folder: string, bundled:
     await bundle.close();
   };
   await build(join(cli, 'index.js'), 'command', {});
-  await build(join(cli, 'server-program.js'), 'server', { codeSplitting: false });
+  // A node keeps its source in memory, and the documentation comments are a seventh of it.
+  await build(join(cli, 'server-program.js'), 'server', { codeSplitting: false, comments: { jsdoc: false } });
   await build(join(cli, 'main.js'), 'skerry', {
     codeSplitting: false,
     banner: "#!/usr/bin/env node\n'use strict';",

@@ -13,7 +13,7 @@ export interface SkerryOptions {
   readonly goGenerator?: string;
   /** The built checkout whose client library is used. Default: that of the nodes. */
   readonly clientDirectory?: string;
-  /** The variables of the nodes. Default: those of the checkout's systemd unit. */
+  /** The variables of the nodes. Default: the `MALLOC_` variables of the checkout's systemd unit. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -32,7 +32,7 @@ export function skerrySystem(
   // Profiles name source files only when the nodes run unbundled.
   const binOf = (nodeArgs: readonly string[]): string =>
     nodeArgs.length > 0 ? packagePath(directory, 'cli', 'bin/skerry.mjs') : bundle;
-  const launch = { bin: bundle, env: () => env ?? unitVariables(directory) };
+  const launch = { bin: bundle, env: () => env ?? allocatorVariables(directory) };
   return {
     id,
     label: 'Skerry',
@@ -75,9 +75,9 @@ export function skerrySystem(
   };
 }
 
-function unitVariables(directory: string): Record<string, string> {
+function allocatorVariables(directory: string): Record<string, string> {
   const path = join(directory, 'infra', 'systemd', 'skerry.service');
-  const lines = (existsSync(path) ? readFileSync(path, 'utf8') : '').matchAll(/^Environment=(.*)$/gm);
+  const lines = (existsSync(path) ? readFileSync(path, 'utf8') : '').matchAll(/^Environment=(MALLOC_.*)$/gm);
   const assignments = [...lines].flatMap(([, line = '']) => line.split(' '));
   return Object.fromEntries(assignments.map((assignment) => assignment.split('=') as [string, string]));
 }

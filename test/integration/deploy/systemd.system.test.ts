@@ -7,6 +7,7 @@ import { startNodeProgram } from '../../support/harness/node.ts';
 import { outputOf, Program } from '../../support/harness/program.ts';
 import { singleNode } from '../../support/harness/settings.ts';
 import { blocksOf } from '../containers/manual.ts';
+import { containerfile } from './image.ts';
 
 // Tests cannot start systemd, so these apply the unit's settings themselves.
 const unit = readFileSync(new URL('../../../infra/systemd/skerry.service', import.meta.url), 'utf8');
@@ -65,6 +66,12 @@ test.skipIf(!isLinux)('a reload fails if the node exits during its start (skippe
 
 test('the unit sends SIGTERM only to the node, and restarts it however often it fails', () => {
   expect([setting('Service', 'KillMode'), setting('Unit', 'StartLimitIntervalSec')]).toEqual(['mixed', '0']);
+});
+
+test("the unit lets a node save its code cache, and gives it the image's settings for the allocator", () => {
+  const variables = Array.from(unit.matchAll(/^Environment=(.*)$/gm), ([, assignments]) => assignments);
+  expect(setting('Service', 'CacheDirectory')).toBe('skerry');
+  expect(variables).toEqual(['XDG_CACHE_HOME=/var/cache', /^ENV (MALLOC_.*)$/m.exec(containerfile)?.[1]]);
 });
 
 test("the agent's units in the archive are those that the manual shows", () => {

@@ -5,6 +5,7 @@ import { commandNamed } from './arguments/command-named.ts';
 import type * as Program from './index.ts';
 import { holdHangUp } from './server/hang-up.ts';
 import { CompiledCode } from './startup/compiled-code.ts';
+import { collectAtFirstRest } from './startup/first-collection.ts';
 import { fitHeapToMemoryLimit } from './startup/heap-size.ts';
 import { nodejsRefusal } from './startup/nodejs-version.ts';
 import { setServerFlags } from './startup/server-flags.ts';
@@ -41,6 +42,7 @@ export async function start(folder: string): Promise<void> {
     if (exitCode === 0 && hasRunUsualCode) code.saveCache();
   });
   const program = code.load(isServer ? 'server.cjs' : 'command.cjs') as typeof Program;
+  if (isServer) collectAtFirstRest();
   await program.main();
   if (isServer) setTimeout(() => process.exit(), stoppedNodeExitMs).unref();
 }

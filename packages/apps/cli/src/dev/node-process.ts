@@ -56,6 +56,8 @@ export class NodeProcess {
     const log = openLog(this.#options.logFile);
     const child = spawn(this.#options.command, [...this.#options.args, ...extraArgs], {
       stdio: ['ignore', log, log, 'ipc'],
+      // With fixed thresholds, glibc returns freed memory to the system, as in the image and the systemd unit.
+      env: { MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_TRIM_THRESHOLD_: '131072', ...process.env },
     });
     closeSync(log);
     this.#child = child;

@@ -51,7 +51,8 @@ export class CompiledCode {
   readonly #require: NodeJS.Require;
   readonly #modules = new Map<string, { exports: unknown }>();
   readonly #loaded = new Map<string, Loaded>();
-  readonly #cached: ReadonlyMap<string, Compiled>;
+  /** The code of the files that are not loaded yet. V8 copies it, so the cache file's bytes are released with the last entry. */
+  readonly #cached: Map<string, Compiled>;
   readonly #flagsTag = cachedDataVersionTag();
   #isComplete = true;
 
@@ -64,7 +65,7 @@ export class CompiledCode {
     const name = `${purpose}-${runtimeTag()}`;
     this.#files = folders.map((each) => join(each, name));
     this.#require = createRequire(join(folder, 'index.cjs'));
-    this.#cached = this.#files.reduce<ReadonlyMap<string, Compiled>>(
+    this.#cached = this.#files.reduce<Map<string, Compiled>>(
       (found, file) => (found.size > 0 ? found : readCompiled(file)),
       new Map(),
     );
@@ -80,6 +81,7 @@ export class CompiledCode {
     const bytes = readFileSync(file);
     const sourceCrc = crc32(bytes);
     const known = this.#cached.get(name);
+    this.#cached.delete(name);
     const script = new Script(moduleFunctionOf(bytes), {
       filename: file,
       ...(known?.sourceCrc === sourceCrc ? { cachedData: known.code } : {}),
@@ -152,7 +154,7 @@ function moduleFunctionOf(source: Buffer): string {
  * Returns an empty map if the cache file is missing or corrupt, for example after a power failure. V8 would crash on
  * corrupt code.
  */
-function readCompiled(file: string): ReadonlyMap<string, Compiled> {
+function readCompiled(file: string): Map<string, Compiled> {
   const found = new Map<string, Compiled>();
   try {
     const bytes = readFileSync(file);
