@@ -27,6 +27,12 @@ import type { RegionsData } from '../../test/bench/regions/measure.ts';
 import { regionsFigures, regionsReport } from '../../test/bench/regions/report.ts';
 import * as reports from '../../test/bench/reports.ts';
 import type { Throughput } from '../../test/bench/scaling/throughput.ts';
+import {
+  sessionsReport,
+  sessionsSummary,
+  sessionsTitle,
+  type SessionsData,
+} from '../../test/bench/two-regions/sessions-report.ts';
 import type { Files, Page } from './page.ts';
 
 const directory = 'docs/benchmarks';
@@ -189,9 +195,11 @@ export function headlineFigures(files: Files): string {
 export function performanceSections(files: Files): string {
   const { fleet, quick, runs } = loadPublished(files);
   const elections = loadOptional(files, 'elections') as Saved<{ elections: Elections[] }> | null;
+  const sessions = loadOptional(files, 'sessions') as Saved<SessionsData> | null;
   const linkTo = (name: Run['name'], text: string): string[] =>
     runs.flatMap((run) => (run.name === name ? [`## ${titles[name]}`, text, ...doubtsAbout(run.saved)] : []));
   return [
+    ...(sessions === null ? [] : sessionsSection(sessions)),
     ...(fleet === null ? [] : fleetSection(fleet)),
     ...throughputSection(quick),
     ...linkTo('paging', '[These results](benchmarks/paging.md) compare ranges and paging with etcd.'),
@@ -211,6 +219,14 @@ const titles: Readonly<Record<Run['name'], string>> = {
   global: 'Global calls',
   figures: 'Throughput and latency',
 };
+
+function sessionsSection(saved: Saved<SessionsData>): string[] {
+  return [
+    `## ${sessionsTitle}`,
+    sessionsSummary(saved),
+    `${provenanceOf(saved)} See the [method](benchmarks/sessions.md).`,
+  ];
+}
 
 const fleetRows = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs'] as const;
 
@@ -346,6 +362,8 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
       return regionsReport(saved as Saved<RegionsData>);
     case 'global':
       return globalReport(saved as Saved<GlobalData>);
+    case 'sessions':
+      return sessionsReport(saved as Saved<SessionsData>);
     case 'allocation':
       return reports.allocationReport((saved as Saved<{ allocations: Allocation[] }>).allocations);
     case 'ramp':

@@ -111,8 +111,7 @@ export const figureKinds = {
   },
   'set-with-size': {
     label: 'set throughput with 1,000,000 keys, relative to 10,000 keys',
-    reach: 0.8,
-    aim: 0.9,
+    ...noTarget,
     ...higher,
   },
   'two-regions-p50': {
@@ -137,8 +136,7 @@ export const figureKinds = {
   },
   heap: {
     label: 'node memory with 1,000,000 keys, excluding the memory map',
-    reach: 200,
-    aim: 100,
+    ...noTarget,
     unit: 'MiB',
     lowerIsBetter: true,
   },

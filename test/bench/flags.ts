@@ -1,6 +1,5 @@
 import { parseArgs } from 'node:util';
 import type { LinkKind } from '../support/harness/cluster.ts';
-import { isExpiryExperiment } from './expiry/report.ts';
 import { scenarioNames, scenarios, type ScenarioName } from './fleet/scenarios.ts';
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';
@@ -60,6 +59,12 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --experiment expiry-burst
                         let --keys (100000) random keys expire together, and check elections, a probe, reads and events for
                         --seconds (120); accepts --profile
+  --experiment sessions compare sessions in two regions with Redis and its replica, and NATS KV and its mirror: CPU time
+                        and delay at --rate (1000), the highest sustained rate, and catching up on --writes (100000), in
+                        --rounds (3) of --seconds (4); takes about eight minutes
+  --experiment many-keys
+                        measure the memory of Skerry and etcd with --keys (1000000), after --seconds (30) of writes and
+                        after five minutes of rest
   --experiment session-costs
                         compare the cost of sessions with the previous release or --against, in --rounds (5) of
                         --seconds (3); takes about ten minutes; --part selects among
@@ -115,6 +120,8 @@ const experiments = [
   'expiry-writes',
   'expiry-steady',
   'expiry-burst',
+  'sessions',
+  'many-keys',
   'session-costs',
   'scaling',
 ] as const;
@@ -134,6 +141,8 @@ const defaultTimes = {
   'expiry-writes': { ...usual, rounds: 21, seconds: 1, warmUpSeconds: 0.15, primeSeconds: 9 },
   'expiry-steady': { ...usual, seconds: 300 },
   'expiry-burst': { ...usual, seconds: 120 },
+  sessions: { ...usual, seconds: 4, primeSeconds: 10 },
+  'many-keys': { ...usual, seconds: 30 },
   'session-costs': { ...usual, rounds: 5, seconds: 3, primeSeconds: 8 },
 };
 const defaultWorkloads: Readonly<Record<string, string>> = {
@@ -141,7 +150,12 @@ const defaultWorkloads: Readonly<Record<string, string>> = {
   against: 'set,weak-set,local-get',
   'expiry-writes': 'set',
 };
-const defaultKeys: Readonly<Record<string, string>> = { paging: '20000', 'expiry-burst': '100000' };
+const defaultKeys: Readonly<Record<string, string>> = {
+  paging: '20000',
+  'expiry-burst': '100000',
+  'many-keys': '1000000',
+};
+const defaultWrites: Readonly<Record<string, string>> = { regions: '100', sessions: '100000' };
 
 /** Where a number is null, each scenario of the fleet uses its own default. */
 export interface FleetFlags {
@@ -274,7 +288,7 @@ export function readFlags(args: readonly string[]): Flags {
     rampSeconds: countOf('--ramp-seconds', values['ramp-seconds'] ?? String(times.rampSeconds)),
     fleet: fleetFlagsOf(values),
     starting: countOf('--starting', values.starting),
-    writes: countOf('--writes', values.writes ?? (experiment === 'regions' ? '100' : '40')),
+    writes: countOf('--writes', values.writes ?? defaultWrites[experiment ?? ''] ?? '40'),
     pageSize: countOf('--page-size', values['page-size']),
     regionCounts: listOf(values.regions).map(regionCountOf),
     links: listOf(values.link).map((name) => oneOf('--link', name, ['direct', 'nats'] as const)),
@@ -331,9 +345,8 @@ interface ModeFlags {
 
 function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['experiment']): keyof typeof defaultTimes {
   if (full) return long ? 'other' : 'full';
-  if (experiment === 'allocation' || experiment === 'ramp' || experiment === 'start' || experiment === 'regions')
-    return experiment;
-  if (experiment !== null) return isExpiryExperiment(experiment) ? experiment : 'other';
+  if (experiment !== null)
+    return Object.hasOwn(defaultTimes, experiment) ? (experiment as keyof typeof defaultTimes) : 'other';
   if (quick) return 'quick';
   return against === undefined ? 'other' : 'against';
 }
@@ -344,7 +357,8 @@ function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['
   if (experiment === 'regions' || experiment === 'expiry-writes' || experiment === 'session-costs')
     return ['skerry', 'baseline'];
   if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
-  if (experiment === 'ramp') return ['skerry', 'etcd'];
+  if (experiment === 'ramp' || experiment === 'many-keys') return ['skerry', 'etcd'];
+  if (experiment === 'sessions') return ['skerry', 'redis-always', 'nats-always'];
   return experiment === null ? null : ['skerry'];
 }
 

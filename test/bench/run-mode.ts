@@ -1,3 +1,4 @@
+import { measureManyKeys } from './experiments/many-keys.ts';
 import { measureExpiryBurst } from './expiry/burst.ts';
 import { expiryReport, isExpiryExperiment } from './expiry/report.ts';
 import { measureSteadyExpiry } from './expiry/steady.ts';
@@ -25,6 +26,8 @@ import {
 } from './modes.ts';
 import { isCompared } from './quick/comparing.ts';
 import { measureSessionCosts } from './two-regions/costs.ts';
+import { sessionsReport } from './two-regions/sessions-report.ts';
+import { measureSessions } from './two-regions/sessions.ts';
 
 const expiryExperiments = {
   'expiry-writes': measureExpiryWrites,
@@ -50,6 +53,8 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   else if (flags.experiment === 'paging') yield await paging(flags, context);
   else if (flags.experiment === 'regions') yield await regions(flags, context);
   else if (flags.experiment === 'global') yield await globalCalls(flags, context);
+  else if (flags.experiment === 'sessions') yield sessionsReport(await measureSessions(flags, context));
+  else if (flags.experiment === 'many-keys') yield await measureManyKeys(flags, context);
   else if (flags.experiment === 'allocation') yield await allocation(flags, context);
   else if (flags.experiment === 'ramp') yield await ramp(flags, context);
   else if (flags.experiment === 'election') yield await election(flags, context);

@@ -22,9 +22,10 @@ export async function installedSystems(flags: Flags, say: (line: string) => void
   const missing: string[] = [];
   const wants = (id: string): boolean => flags.only?.some((chosen) => chosen.startsWith(id)) ?? true;
   const [etcds, natses] = [findPrograms('etcd', etcdPath), findPrograms('nats-server', natsServer)];
+  const hasOwnClients = flags.experiment === 'sessions';
   const needsGo =
     (etcds.length > 0 && wants('etcd')) ||
-    (natses.length > 0 && wants('nats')) ||
+    (natses.length > 0 && wants('nats') && !hasOwnClients) ||
     ['skerry-etcd', 'baseline-etcd'].some(wants);
   const goGenerator = needsGo ? goGeneratorOrNull(say) : null;
 

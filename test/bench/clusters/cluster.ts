@@ -1,5 +1,6 @@
 import type { RegionOptions } from '../../support/harness/region.ts';
 import type { Target } from '../sessions/session.ts';
+import type { Pair, PairOptions } from '../two-regions/pair.ts';
 
 /** The durability that a system guarantees before it responds. Only systems with the same durability are compared. */
 export type Durability = 'synced on a majority' | 'synced on one' | 'in memory, synced later';
@@ -23,6 +24,8 @@ export interface SystemUnderTest {
   /** Only for Skerry: the bundle, and the variables of its systemd unit. */
   readonly launch?: Pick<RegionOptions, 'bin' | 'env'>;
   readonly start: (options: StartOptions) => Promise<RunningCluster>;
+  /** Starts two regions instead, if the system can replicate between them with a sync of every write. */
+  readonly startPair?: (options: PairOptions) => Promise<Pair>;
 }
 
 export interface StartOptions {

@@ -7,6 +7,7 @@ import { Program } from '../../support/harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { freePorts } from '../../support/ports.ts';
 import { natsBucket } from '../sessions/nats.ts';
+import { startNatsPair } from '../two-regions/nats.ts';
 import type { SystemUnderTest } from './cluster.ts';
 
 /** `always`: every message is synced before it is acknowledged. Default: once in two minutes. */
@@ -20,12 +21,14 @@ export function natsSystem(program: string, version: string, sync: NatsSync): Sy
   const said = sync === 'always' ? 'sync_interval: always' : 'sync_interval: 2m (the default)';
   const limits = acceptsOptions(program, unlimitedConsumers) ? unlimitedConsumers : '';
   const options = (sync === 'always' ? syncAlways : '') + limits;
+  const inDomain = (folder: string, domain: string): string => jetstream(folder, `${options}  domain: ${domain}\n`);
   return {
     id: `nats-${sync}`,
     label: `NATS KV, ${said}`,
     version,
     durability: sync === 'always' ? 'synced on a majority' : 'in memory, synced later',
     settings: `JetStream on files, a replica on each server, history 1, no limit on consumers, ${said}`,
+    ...(sync === 'always' && { startPair: (pair) => startNatsPair({ program, jetstream: inDomain }, pair) }),
     start: async ({ nodes: count, folder }) => {
       const ports = await freePorts(2 * count);
       const members = Array.from({ length: count }, (_, index) => ({

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { Region } from '../../support/harness/region.ts';
 import { repositoryRoot } from '../lib/programs.ts';
+import { startSkerryPair } from '../two-regions/skerry.ts';
 import type { RaftState, SystemUnderTest } from './cluster.ts';
 import { packagePath } from '../../support/package-path.mjs';
 
@@ -42,6 +43,7 @@ export function skerrySystem(
     runsOnNode: true,
     binOf,
     launch,
+    startPair: (options) => startSkerryPair(launch, options),
     ...(goGenerator === undefined ? {} : { goGenerator, settings: 'etcd port; Go client, connected to the leader' }),
     start: async ({ nodes, folder, nodeArgs }) => {
       const settings = { ...more, unsafeFaultInjection: false, ...(partitions === null ? {} : { partitions }) };

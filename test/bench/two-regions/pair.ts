@@ -56,9 +56,12 @@ export async function untilQuiet({ processIds }: Pair): Promise<void> {
   await until('the servers to become idle', isQuiet, 120_000);
 }
 
-/** Waits until all short sessions have been deleted, and all work that follows is done. It polls rarely, because polls cost CPU time. */
-export async function untilGone(pair: Pair): Promise<void> {
-  await pause(shortLifetimeMs + pair.retentionMs);
+/**
+ * Waits until the short sessions of a load that ended at `endMs` have been deleted, and all work that follows is done. It polls
+ * rarely, because polls cost CPU time.
+ */
+export async function untilGone(pair: Pair, endMs: number = performance.now()): Promise<void> {
+  await pause(Math.max(0, endMs + shortLifetimeMs + pair.retentionMs - performance.now()));
   await until('the sessions to be deleted', () => pause(200).then(pair.isEmpty), 120_000);
   await pause(pair.retentionMs);
   await untilQuiet(pair);
