@@ -45,8 +45,8 @@ describe('figureSections', () => {
   });
 
   test('begins with the missed targets, and omits empty columns', () => {
-    const findings = { idle: { value: 1 }, heap: { value: 900 }, 'set-vs-etcd': { value: 2 } };
-    expect(figureSections(figuresOf(findings))).toMatch(/^## Targets missed\n\n.*\n.*\n\| node memory/);
+    const findings = { idle: { value: 1 }, restart: { value: 9 }, 'set-vs-etcd': { value: 2 } };
+    expect(figureSections(figuresOf(findings))).toMatch(/^## Targets missed\n\n.*\n.*\n\| time for a restarted/);
     expect(rowOf(findings, 'set throughput, relative to etcd')).toEqual(['Without a target', '2×']);
   });
 

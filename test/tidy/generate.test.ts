@@ -57,7 +57,7 @@ describe('benchmark text', () => {
       'set-vs-etcd': { value: 7, note: 'a note' },
       'etcd-port-set-vs-etcd': { value: 1.02 },
       'get-vs-etcd': { value: 0.2 },
-      heap: { value: 900 },
+      restart: { value: 9 },
       'set-vs-previous': { value: 2 },
       'ramp-success': { value: 0.92 },
     });
@@ -131,6 +131,20 @@ describe('benchmark text', () => {
     expect(headlineFigures(files)).toContain('| Memory of an idle node | 76 MiB; etcd 9 MiB | **worse** |');
   });
 
+  test('shows sessions in two regions, marks a lower bound, and says that the others accept writes in one place', () => {
+    const files = savedWith(0.1);
+    const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
+    const result = { cpuUs: 1, delayP50Ms: 1, delayP99Ms: 1, catchUpSeconds: 1 };
+    const results = [
+      { ...result, system: 'skerry', sustainedPerSecond: 3_140, isLowerBound: false },
+      { ...result, system: 'redis-always', sustainedPerSecond: 56_400, isLowerBound: true },
+    ];
+    files.write('docs/benchmarks/sessions.json', JSON.stringify({ ...run, perSecond: 1, writes: 1, results }));
+    const page = benchmarkPages(files).find(({ path }) => path.endsWith('/sessions.md'));
+    for (const text of [performanceSections(files), page?.render(null)])
+      expect(text).toMatch(/writes in only one place[^]*Redis with a replica[^]*\| 3,100 +\| at least 56,000 /);
+  });
+
   test('mentions targets neither in the README nor on the performance page', () => {
     for (const text of [headlineFigures, performanceSections]) expect(text(savedWith(0.1))).not.toMatch(/target/i);
   });
@@ -158,7 +172,9 @@ describe('benchmark text', () => {
   });
 
   test('names each missed target with its value', () => {
-    expect(targetSections(savedWith(0.1))).toMatch(/Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/);
+    expect(targetSections(savedWith(0.1))).toMatch(
+      /Targets missed:\n\n- time for a restarted.*: 9 s; target ≤ 3 s\n\n/,
+    );
   });
 
   test('names the versions that the saved run compared', () => {
