@@ -6,11 +6,11 @@ import { sessionValue, type Pair, type PairOptions } from './pair.ts';
 
 /** A primary and its replica. */
 export async function startRedisPair(
-  startServer: (folder: string) => Promise<RunningCluster>,
+  startRedis: (folder: string) => Promise<RunningCluster>,
   { folder, lifetimeMs }: PairOptions,
 ): Promise<Pair> {
   const start = async (): Promise<{ server: RunningCluster; client: Redis }> => {
-    const server = await startServer(createTestDirectory('redis', folder));
+    const server = await startRedis(createTestDirectory('redis', folder));
     return { server, client: new Redis(server.target.endpoints[0] as string, { enableAutoPipelining: true }) };
   };
   const [primary, replica] = [await start(), await start()];

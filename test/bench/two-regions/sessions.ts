@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { pause } from '../../support/harness/until.ts';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import type { Flags } from '../flags.ts';
