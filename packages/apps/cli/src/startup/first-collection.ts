@@ -18,8 +18,12 @@ export interface OwnHeap {
 export const ownHeap: OwnHeap = {
   activeMs: () => performance.eventLoopUtilization().active,
   usedBytes: () => getHeapStatistics().used_heap_size,
-  // Only this flavor returns the freed pages to the system immediately. Node.js 20 ignores it.
-  collect: () => (globalThis.gc ?? exposedCollector())({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
+  collect: () => {
+    const collector = globalThis.gc ?? exposedCollector();
+    collector();
+    // Only this flavor returns the freed pages to the system immediately, but in Node.js 20 the call collects only young objects.
+    collector({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+  },
 };
 
 /** Collects the garbage of the start when the node first rests. An idle node allocates so little that V8 would keep it for a long time. */
