@@ -48,6 +48,9 @@ export function noteAnswer(
   { token, node }: Views,
 ): void {
   if (request.shows || request.write) token.fold(request.partition, node);
+  // A resolved write joins the session, so that `replicated()` waits for it. Its ticket does not name all its partitions.
+  if (request.operation.kind === 'resolve' && 'outcome' in answer && answer.outcome === 'applied')
+    token.fold(null, node);
   if (request.others !== null) for (const partition of request.others) token.fold(partition, node);
   if (awaited !== null && request.shows) {
     if ('behind' in answer) node.stuck.add(request.partition);
