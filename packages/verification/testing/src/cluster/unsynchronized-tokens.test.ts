@@ -1,4 +1,4 @@
-/* A region that has not caught up with another cannot tell a revoked token from one that has yet to arrive. */
+/* Tokens and revocations that have not reached a region. */
 import { assertPresent, clientId, utf8Encode } from '@skerry/base';
 import { connectWith, type Client } from '@skerry/client';
 import { newToken, roleKey, tokenKey } from '@skerry/node';
@@ -17,20 +17,24 @@ function machinesOf({ regions }: VirtualCluster, name: string): Machine[] {
   ];
 }
 
-/** Stores a token and its role in us, as the HTTP API does. */
-async function createToken(cluster: VirtualCluster, name: string): Promise<string> {
-  const { id, hash, text } = newToken();
+/** Writes or deletes access records in us, as the HTTP API does. */
+async function writeRecords(cluster: VirtualCluster, records: Readonly<Record<string, object | null>>): Promise<void> {
   const { requests } = assertPresent(machinesOf(cluster, 'us')[0]?.node, 'a node');
-  const client = clientId(Math.floor(cluster.wallMs).toString(16).padStart(12, '0') + hash.slice(0, 20));
-  const records = [
-    [roleKey(name), { rules: [{ prefix: '', allow: ['read', 'write'] }] }],
-    [tokenKey(id), { name, hash, roles: [name], endMs: null, madeMs: 0 }],
-  ] as const;
-  for (const [at, [key, record]] of records.entries()) {
-    const operation = { kind: 'set', key, value: utf8Encode(JSON.stringify(record)), consistent: true } as const;
+  const client = clientId(Math.floor(cluster.wallMs).toString(16).padStart(12, '0') + newToken().hash.slice(0, 20));
+  for (const [at, [key, record]] of Object.entries(records).entries()) {
+    const value = utf8Encode(JSON.stringify(record));
+    const change = record === null ? ({ kind: 'delete' } as const) : ({ kind: 'set', value } as const);
+    const operation = { ...change, key, consistent: true } as const;
     const writeId = { client, sequence: at + 1, answeredBelow: 1, retry: false };
     await cluster.finish(requests.ask({ operation, id: writeId, timeoutMs: null }, null).answer);
   }
+}
+
+async function createToken(cluster: VirtualCluster, name: string, { id, hash, text } = newToken()): Promise<string> {
+  await writeRecords(cluster, {
+    [roleKey(name)]: { rules: [{ prefix: '', allow: ['read', 'write'] }] },
+    [tokenKey(id)]: { name, hash, roles: [name], endMs: null, madeMs: 0 },
+  });
   await cluster.converged();
   return text;
 }
@@ -92,5 +96,36 @@ describe.for(['rebuilt', 'restored'] as const)('a %s region that has not caught 
     await (await cluster.finish(waiting)).close();
     await cluster.advance(5_000);
     await expect(connectToEu(cluster, wrong)).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+  });
+});
+
+describe('a revocation in a region that is cut off, and then lost (docs/security.md)', () => {
+  test.for([
+    ['is lost too, although that region has refused the token', false, 'connected'],
+    ['stands once "skerry region sync" has returned', true, 'UNAUTHENTICATED'],
+  ] as const)('%s', async ([, isSynced, outcome]) => {
+    const regions = { eu: 1, us: 1, asia: 1 };
+    const cluster = await startVirtualCluster({ regions, partitions: 4, latencyMs: 20, bootstrapToken });
+    onTestFinished(() => cluster.close());
+    const token = newToken();
+    const accessToken = await createToken(cluster, 'stolen', token);
+    const outcomeIn = async (region: string): Promise<string> => {
+      await cluster.advance(1_000);
+      return cluster.connect(region, { accessToken }).then(
+        () => 'connected',
+        ({ code }: { code: string }) => code,
+      );
+    };
+    cluster.cut('us');
+    await writeRecords(cluster, { [tokenKey(token.id)]: null });
+    expect(await outcomeIn('us')).toBe('UNAUTHENTICATED');
+    if (isSynced) {
+      // The command has a new session, which has not seen the revocation.
+      const synced = (await cluster.connect('us', { accessToken: bootstrapToken })).replicated({ regions: 'all' });
+      cluster.heal();
+      await cluster.finish(synced);
+    }
+    cluster.destroy('us');
+    expect(await outcomeIn('eu')).toBe(outcome);
   });
 });

@@ -1,29 +1,14 @@
 /* The manual's advice on deletes in several regions, under the failure that it is meant for. */
 import type { Client } from '@skerry/client';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import type { VirtualClusterOptions } from './options.ts';
-import { startVirtualCluster, type VirtualCluster } from './virtual-cluster.ts';
-
-const majority = { regions: 'majority' } as const;
-
-interface Regions extends Readonly<Record<'eu' | 'us' | 'asia', Client>> {
-  readonly cluster: VirtualCluster;
-}
-
-async function start(options: VirtualClusterOptions = {}): Promise<Regions> {
-  const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, asia: 1 }, ...options });
-  onTestFinished(() => cluster.close());
-  const connect = (region: string): Promise<Client> => cluster.connect(region, { timeoutMs: 30_000 });
-  const [eu, us, asia] = [await connect('eu'), await connect('us'), await connect('asia')];
-  return { cluster, eu, us, asia };
-}
+import { describe, expect, test } from 'vitest';
+import { majority, start } from './page.ts';
 
 describe('a key that only a disconnected region has (docs/concepts.md)', () => {
   const local = { consistent: false } as const;
 
   /** Returns the keys that are left after `revoke` has run in us for a plain value and for a map. */
   async function leftAfter(revoke: (db: Client, key: string) => Promise<unknown>): Promise<string[]> {
-    const { cluster, eu, us, asia } = await start();
+    const { cluster, eu, us, ap } = await start({ latencyMs: 0 }, 30_000);
     cluster.cut('eu');
     await eu.set('plain', 'ana');
     await eu.map('map').update({ user: 'ana' });
@@ -33,7 +18,7 @@ describe('a key that only a disconnected region has (docs/concepts.md)', () => {
     cluster.heal();
     await cluster.finish(revoked);
     await cluster.converged();
-    return (await cluster.finish(asia.list(''))).entries.map(({ key }) => key);
+    return (await cluster.finish(ap.list(''))).entries.map(({ key }) => key);
   }
 
   test.for([
@@ -47,15 +32,15 @@ describe('a key that only a disconnected region has (docs/concepts.md)', () => {
 });
 
 test('a majority delete removes a key that was written with a majority, and has not arrived', async () => {
-  const { cluster, eu, us, asia } = await start();
+  const { cluster, eu, us, ap } = await start({ latencyMs: 0 }, 30_000);
   cluster.cut('us');
   await cluster.finish(eu.set('session/7', 'ana', majority));
   const deleted = us.delete('session/7', majority);
   await cluster.advance(1_000);
   cluster.cut('eu');
-  cluster.heal('us', 'asia');
+  cluster.heal('us', 'ap');
   expect(await cluster.finish(deleted)).toMatchObject({ valid: true });
   cluster.heal();
   await cluster.converged();
-  expect((await asia.get('session/7')).value).toBeNull();
+  expect((await ap.get('session/7')).value).toBeNull();
 });

@@ -1,0 +1,92 @@
+/* The advice of docs/recipes.md on holders that outlive their locks. */
+import type { Client } from '@skerry/client';
+import { election, lock, type Hold } from '@skerry/recipes';
+import { describe, expect, test } from 'vitest';
+import { blocksOf, lineOf, run, start } from './page.ts';
+
+const [guardedWrite] = blocksOf('recipes.md', 'Fencing tokens', 'ts');
+const write = (db: Client, hold: Hold): Promise<boolean> => run(`${guardedWrite} return succeeded;`, { db, hold });
+
+test('the transaction with a fencing token succeeds until the lock expires, and never afterward', async () => {
+  const { cluster } = await start();
+  const connect = (): Promise<Client> => cluster.connect('eu', { region: 'eu', failover: false });
+  const [first, second] = [await connect(), await connect()];
+  const paused = await cluster.finish(lock(first, 'report'));
+  await cluster.advance(25_000);
+  expect(await write(first, paused)).toBe(true);
+
+  const resume = cluster.disconnect(first);
+  const late = write(first, paused);
+  const next = await cluster.finish(lock(second, 'report'));
+  resume();
+  expect([await cluster.finish(late), await write(second, next)]).toEqual([false, true]);
+  await next.release();
+  expect([await write(first, paused), await write(second, next)]).toEqual([false, false]);
+});
+
+describe('after the eviction of a region whose clock was ahead', () => {
+  test.for([
+    ['the next holder of a regional lock gets a lower token', 'region', false],
+    ['the next holder of a global lock gets a higher token', 'global', true],
+  ] as const)('%s', async ([, scope, isHigher]) => {
+    const { cluster, eu, us } = await start();
+    if (scope === 'region') cluster.cut('eu');
+    cluster.moveClock(50_000, 'eu');
+    const first = await cluster.finish(lock(eu, 'report', { scope }));
+    cluster.destroy('eu');
+    cluster.disconnect(eu);
+    await cluster.advance(5_000);
+    await cluster.finish(us.evictRegion('eu'));
+    const next = await cluster.finish(lock(us, 'report', { scope }));
+    expect(next.token > first.token).toBe(isHigher);
+  });
+});
+
+test('a guarded write of an evicted region arrives after the next holder has missed it', async () => {
+  const { cluster, eu, us } = await start();
+  cluster.cut('eu');
+  expect(await write(eu, await cluster.finish(lock(eu, 'report')))).toBe(true);
+  cluster.stop('eu');
+  await cluster.advance(5_000);
+  await cluster.finish(us.evictRegion('eu'));
+  await cluster.finish(lock(us, 'report'));
+  expect((await us.get('report/status')).value).toBeNull();
+  cluster.heal();
+  await cluster.restart('eu');
+  await cluster.advance(20_000);
+  expect((await us.get('report/status')).value).toBe('done');
+});
+
+test('a leader that is cut off learns of its loss before another region elects its successor', async () => {
+  const { cluster, eu, us } = await start();
+  const [code] = blocksOf('recipes.md', 'Elect a leader', 'ts');
+  const campaign = (db: Client, name: string): Promise<Hold> =>
+    run(`${lineOf(code, 'election(').replace('worker-1', name)}${lineOf(code, '.campaign(')} return hold;`, {
+      db,
+      election,
+    });
+  const first = await cluster.finish(campaign(eu, 'worker-1'));
+  const wasLostFirst = campaign(us, 'worker-2').then(() => first.lost.aborted);
+  await cluster.advance(25_000);
+  expect(first.lost.aborted).toBe(false);
+  cluster.cut('eu');
+  expect(await cluster.finish(wasLostFirst)).toBe(true);
+});
+
+describe('a lease', () => {
+  const [code] = blocksOf('recipes.md', 'Leases', 'ts');
+
+  // The worst moment for an outage is just before a renewal.
+  test.for([0, 3_300])('survives an outage of two thirds of its TTL that begins after %i ms', async (afterMs) => {
+    const { cluster, eu } = await start();
+    const lost = await run<AbortSignal>(`${lineOf(code, 'db.lease(')}${lineOf(code, 'db.set(')} return lease.lost;`, {
+      db: eu,
+    });
+    await cluster.advance(afterMs);
+    const reconnect = cluster.disconnect(eu);
+    await cluster.advance(6_600);
+    reconnect();
+    await cluster.advance(10_000);
+    expect([lost.aborted, (await cluster.finish(eu.get('workers/7'))).value]).toEqual([false, 'up']);
+  });
+});
