@@ -1,11 +1,39 @@
 /* The advice of docs/recipes.md on holders that outlive their locks. */
-import type { Client } from '@skerry/client';
+import type { Client, ConnectOptions } from '@skerry/client';
 import { election, lock, type Hold } from '@skerry/recipes';
+import { simulate } from '@skerry/testing';
 import { describe, expect, test } from 'vitest';
 import { blocksOf, lineOf, run, start } from './page.ts';
 
 const [guardedWrite] = blocksOf('recipes.md', 'Fencing tokens', 'ts');
 const write = (db: Client, hold: Hold): Promise<boolean> => run(`${guardedWrite} return succeeded;`, { db, hold });
+
+describe('two processes of lock.mjs in different regions', () => {
+  const [program] = blocksOf('recipes.md', 'Locks', 'js');
+  const simulateBoth = (code: string): Promise<void> =>
+    simulate({ regions: { 'region-1': 1, 'region-2': 1 }, runs: 8, seed: 1 }, async (cluster) => {
+      const steps: string[] = [];
+      const runIn = (region: string): Promise<void> =>
+        run(code, {
+          lock,
+          connect: ({ endpoints: _, ...options }: ConnectOptions) => cluster.connect(region, options),
+          setTimeout: (resolve: () => void, ms: number) => {
+            steps.push(region);
+            void cluster.sleep(ms).then(resolve);
+          },
+        });
+      await cluster.withFaults(() => Promise.allSettled(['region-1', 'region-2'].map(runIn)));
+      const turns = steps.filter((region, at) => region !== steps[at - 1]);
+      expect(turns.length, 'the steps alternate').toBeLessThanOrEqual(2);
+      expect(steps).not.toEqual([]);
+    });
+
+  test('never work at the same time under faults', () => simulateBoth(program));
+
+  test('work at the same time without the option region', async () => {
+    await expect(simulateBoth(program.replace("region: 'region-1',", ''))).rejects.toThrow('the steps alternate');
+  });
+});
 
 test('the transaction with a fencing token succeeds until the lock expires, and never afterward', async () => {
   const { cluster } = await start();

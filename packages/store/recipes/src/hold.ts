@@ -20,7 +20,7 @@ export interface Hold {
   /**
    * The fencing token. Each later holder's token is greater, compared as strings. Send it to the protected resource,
    * and have the resource reject any token lower than the highest it has seen. Only this check protects against a
-   * holder that was paused past its lease.
+   * holder that was paused past its lease. A regional lock's token can be lower after its region was evicted or recovered.
    */
   readonly token: string;
   /**
