@@ -1,9 +1,8 @@
 /* The advice of docs/transactions.md and docs/data-types.md on selling stock once. */
 import { SkerryError, type Client } from '@skerry/client';
 import { simulate } from '@skerry/testing';
-import { proxyOf } from '@skerry/testing/internal';
 import { describe, expect, test } from 'vitest';
-import { blocksOf, majority, orTimeout, regions, run, start } from './page.ts';
+import { blocksOf, majority, orTimeout, run, start } from './page.ts';
 
 const [sale] = blocksOf('transactions.md', 'Sell an item', 'ts');
 const sell = (db: Client): Promise<boolean> => run(`${sale} return succeeded;`, { db });
@@ -56,7 +55,7 @@ describe('a sale that is repeated', () => {
     expect(await sell(eu)).toBe(true);
     // The first caller has crashed.
     const db = await cluster.connect('eu');
-    const byMajority = proxyOf(db, { txn: ((steps: never) => db.txn(steps, majority)) as Client['txn'] });
+    const byMajority = await cluster.connect('eu', majority);
     await cluster.advance(5_000);
     cluster.heal();
     expect(await cluster.finish(sell(awaitsReplication ? db : byMajority))).toBe(false);

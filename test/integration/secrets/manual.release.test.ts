@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
 import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { outputOf, Program } from '../../support/harness/program.ts';
-import { createIdentity, hasSops, sopsDecrypt, sopsEncrypt } from '../../support/encryption.ts';
+import { createIdentity, hasAge, hasSops, sopsDecrypt, sopsEncrypt } from '../../support/encryption.ts';
 import { Checkout } from '../cli/repository-checkout.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
@@ -152,6 +152,7 @@ test.skipIf(!hasSops)(
   },
 );
 
+// The allowlist is a feature of sops.
 test.skipIf(!hasSops)(
   "the agent's settings keep its Vault token from a server that a file names (skipped without age and sops)",
   async () => {
@@ -184,8 +185,9 @@ test.skipIf(!hasSops)(
   },
 );
 
-test.skipIf(!hasSops)(
-  'an encrypted backup needs no temporary file, can be restored, and fails with skerry (skipped without age and sops)',
+// The manual's commands run age.
+test.skipIf(!hasAge)(
+  'an encrypted backup needs no temporary file, can be restored, and fails with skerry (skipped without age)',
   async () => {
     const reader = await Reader.start();
     const [script] = blocksOf('Encryption at rest', 'sh', 'docs/security.md');
