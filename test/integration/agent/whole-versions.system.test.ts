@@ -69,6 +69,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
     expect([host.files(), config.value, config.problem?.kind]).toEqual([newer, newer, 'behind']);
     const status = async (): Promise<string> => (await skerry(regions.url('west'), ['rollout', 'status', 'shop/'])).out;
     await expect.poll(status, patience).toContain('west returned older values');
+    expect(await status()).not.toContain('(behind)');
     await commit(west, 'shop/', { hotfix: '3' });
     await expect.poll(() => [host.files(), config.value], patience).toEqual(Array(2).fill({ ...newer, hotfix: '3' }));
 

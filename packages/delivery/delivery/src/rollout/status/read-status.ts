@@ -74,7 +74,10 @@ async function compareVersions(
       .map(async (report) => {
         const layers = JSON.stringify(report.reads);
         if (!digests.has(layers)) digests.set(layers, digestOf(report.reads));
-        return { ...report, stored: (await digests.get(layers)) ?? null };
+        const stored = (await digests.get(layers)) ?? null;
+        // An instance that holds values which its region lacks says so in a note. It may be ahead instead of behind.
+        const hasNote = report.state !== 'unhealthy' && report.reason !== null && report.waiting === undefined;
+        return { ...report, stored: hasNote && stored !== report.version ? null : stored };
       }),
   );
   return {

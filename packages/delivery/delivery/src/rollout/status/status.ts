@@ -143,7 +143,7 @@ export interface RolloutStatus extends Trouble {
   readonly regions: readonly RegionInstances[];
   readonly headcount: Headcount;
   readonly backlog: Backlog;
-  /** With the option `storedDigestOf`: the names of the instances whose stored version is unknown. Absent if there are none. */
+  /** With the option `storedDigestOf`: the names of the instances that could not be compared. Absent if there are none. */
   readonly uncompared?: readonly string[];
   /** With the option `withLatestChange`, `rolloutStatus` adds it if instances are unhealthy or in other trouble. */
   readonly latestChange?: LatestChange;
