@@ -160,7 +160,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
         replace: 'if (reported === null || clusterMs - reported.clusterMs > 1_000) continue;',
       },
     ],
-    caughtBy: plan('deadlines-6'),
+    caughtBy: plan('deadlines-11052'),
   },
   {
     name: 'deadline-trusts-one-clock',
