@@ -118,7 +118,9 @@ export class ReportCollector {
       .map(({ region, report }) => this.#waiting.get(region)?.at(-1) ?? this.#counted.get(region) ?? report);
     return Array.from(state.header.origins).flatMap(([origin, log]) => {
       const reached = latest.map((report) => report?.positions.get(origin) ?? 0);
-      const until = Math.min(state.regions.applied(origin), ...reached) + 1;
+      // Held-back entries have their own copies. They must not hold the log, because the other parts of their transactions
+      // are pulled only once there is space.
+      const until = Math.min(state.regions.received(origin), ...reached) + 1;
       return log.bytes > 0 && state.values.log.canTrim(origin, log, until) ? [{ origin, until }] : [];
     });
   }

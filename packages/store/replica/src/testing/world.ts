@@ -285,8 +285,8 @@ export class World {
     this.#machine(name).hangs = hangs;
   }
 
-  setStorageFull(name: string, isFull: boolean): void {
-    this.core(name).setStorageFull(isFull, this.#now(this.#machine(name)));
+  setStorageFull(name: string, isFull: boolean, { isStalled = isFull }: { readonly isStalled?: boolean } = {}): void {
+    this.core(name).setStorageFull(isFull, this.#now(this.#machine(name)), isStalled);
   }
 
   setClock(name: string, offsetMs: number): void {
