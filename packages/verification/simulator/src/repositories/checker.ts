@@ -13,6 +13,8 @@ interface Attempt {
   readonly id: string;
   readonly prefix: string;
   readonly changes: Changes;
+  /** The region in which it started. */
+  readonly region: string;
   /** The commit that started it, and then any whose pipeline aborted it. */
   readonly commits: [number, ...number[]];
   /** The aborts that were sent, and not refused. */
@@ -85,11 +87,17 @@ export class RepositoryChecker {
       if (earlier !== undefined && state !== 'skipped' && state !== 'not-started')
         this.#fleet.violate('order', `${job.name} ran ${prefix}, although ${earlier.prefix} ended as ${earlier.state}`);
       const id = openRollout(job.before, prefix);
-      const startedBy = this.attempts.get(id ?? '')?.commits[0] ?? Infinity;
+      const attempt = this.attempts.get(id ?? '');
+      const startedBy = attempt?.commits[0] ?? Infinity;
       const hasFiles = (one: RegionState): boolean =>
         valuesText(below(prefix, one)) === valuesText(job.shape.revision.files);
       const isRevert = startedBy < job.shape.revision.number && hasFiles(job.before) && hasFiles(after);
-      if (isRevert && (state === 'unchanged' || reason === 'open') && openRollout(after, prefix) === id)
+      // Anti-entropy can bring the start of another region's rollout before its summary, which alone names the commit. The
+      // pipeline then cannot tell a revert from an older commit, so it must refuse.
+      const mayRefuse =
+        attempt?.region !== job.shape.world.region && !job.before.has(rolloutKeys(prefix).summary(id ?? ''));
+      const isLeft = state === 'unchanged' || (reason === 'open' && !mayRefuse);
+      if (isRevert && isLeft && openRollout(after, prefix) === id)
         this.#fleet.violate('I30', `${job.name} left the rollout ${id} open, whose change its commit reverts`);
     }
   }
@@ -100,6 +108,7 @@ export class RepositoryChecker {
       id,
       prefix,
       changes: below(prefix, new Map(changes.map((change) => [change.key, change.value]))),
+      region: shape.world.region,
       commits: [shape.revision.number],
       aborts: new Set(),
       isPardoned: false,
