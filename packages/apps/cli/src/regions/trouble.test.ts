@@ -64,6 +64,13 @@ test.each<readonly [string, Faults, readonly string[]]>([
   expect(textOf(faults).match(/^\S.*/gm) ?? []).toEqual(headings);
 });
 
+test('a link to a region that has only just failed is reported as unconfirmed', () => {
+  // The region a has noticed the loss of b, and c has not.
+  const text = textOf({ cutLinks: ['a b'], hidden: regionB });
+  expect(text).toContain('The link between a and b is down');
+  expect(text).toMatch(/\nThe regions need a few seconds to notice a failure\. .*\n$/);
+});
+
 test("a finding has its effect and its remedy, and a node's text cannot control the terminal", () => {
   const warnings = [{ ...halt, what: 'It wrote "\u001b[2J".' }];
   const text = textOf({ change: { 'b-1': { warnings } } });

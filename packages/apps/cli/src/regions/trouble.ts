@@ -20,6 +20,9 @@ export interface NodeReply {
   readonly reply: NodeStatus | { readonly problem: string };
 }
 
+/** A finding, and all regions that have it. */
+type FindingGroup = Finding & { readonly regions: string[] };
+
 /** Asks every node that `own` lists for the other regions. An evicted region is no longer expected to respond. */
 export function askOtherRegions(own: NodeStatus, connection: AdminConnection): Promise<NodeReply[]> {
   const others = own.regions.filter(({ state }) => state === 'up' || state === 'down');
@@ -41,16 +44,21 @@ export function troubleText(ownRegion: string, replies: readonly NodeReply[]): s
   for (const status of statuses) cluster = told(cluster, { kind: 'answered', status, isHost: false });
   for (const asked of replies)
     if ('problem' in asked.reply) cluster = told(cluster, { kind: 'silent', id: idOf(asked), atMs: 0 });
-  const lines = [...findingLines(cluster, ownRegion), ...unaskedLines(cluster, ownRegion, replies)];
+  const findings = findingsToShow(cluster, ownRegion);
+  const lines = [
+    ...findingLines(findings),
+    ...unaskedLines(cluster, ownRegion, replies),
+    ...unconfirmedLines(findings, replies),
+  ];
   return lines.length === 0 ? '' : `\n${lines.map(visible).join('\n')}\n`;
 }
 
-function findingLines(cluster: Cluster, ownRegion: string): string[] {
+function findingsToShow(cluster: Cluster, ownRegion: string): FindingGroup[] {
   const own = cluster.nodes.filter(({ region }) => region === ownRegion);
   const ownWarnings = new Set(own.flatMap(({ status }) => status?.warnings?.map(({ what }) => what) ?? []));
   const isOwnNode = (id: string): boolean => own.some((node) => node.id === id);
   // Some warnings, such as that of an unfinished upgrade, are the same in every region.
-  const groups = new Map<string, Finding & { readonly regions: string[] }>();
+  const groups = new Map<string, FindingGroup>();
   for (const finding of diagnose(cluster)) {
     const { id, region, nodes = [], title, effect, nextStep } = finding;
     const isShown = region === ownRegion || ownWarnings.has(effect) || (nodes.length > 0 && nodes.every(isOwnNode));
@@ -61,7 +69,11 @@ function findingLines(cluster: Cluster, ownRegion: string): string[] {
     groups.set(key, group);
     if (region !== undefined) group.regions.push(region);
   }
-  return [...groups.values()].flatMap(({ regions, title, effect, nextStep }, at, all) => [
+  return [...groups.values()];
+}
+
+function findingLines(findings: readonly FindingGroup[]): string[] {
+  return findings.flatMap(({ regions, title, effect, nextStep }, at, all) => [
     `Trouble${regions.length === 0 ? '' : ` in ${shortList(regions)}`}: ${title}.`,
     `  ${effect}`,
     // Each halted replica has a finding of its own, and all have one remedy.
@@ -84,4 +96,18 @@ function unaskedLines(cluster: Cluster, ownRegion: string, replies: readonly Nod
       first === undefined ? 'no node is known yet' : `${first.name}: ${problems.get(first.id) ?? 'not asked'}`;
     return [`Could not ask ${subject}, so a halt or a full disk there is not shown (${cause}).`];
   });
+}
+
+/**
+ * While only some regions have noticed that another one failed, their reports describe a broken link to a running region.
+ * The console waits for such a finding to last, but this command asks only once.
+ */
+function unconfirmedLines(findings: readonly Finding[], replies: readonly NodeReply[]): string[] {
+  const responding = new Set(replies.flatMap(({ region, reply }) => ('problem' in reply ? [] : [region])));
+  const hasSilentRegion = replies.some(({ region }) => !responding.has(region));
+  return hasSilentRegion && findings.some(({ mayBeTransient }) => mayBeTransient === true)
+    ? [
+        'The regions need a few seconds to notice a failure. If this trouble is new, run the command again before you act.',
+      ]
+    : [];
 }
