@@ -121,6 +121,8 @@ Examples:
     );
     if (existsSync(paths.deployScript))
       context.terminal.err(`To install the certificates, run: ${shellWord(resolve(paths.deployScript))} --replace\n`);
+    if (existsSync(paths.natsServers))
+      context.terminal.err('If you started the NATS servers by hand in this directory, send them SIGHUP instead.\n');
     return code;
   });
 }

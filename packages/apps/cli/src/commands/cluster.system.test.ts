@@ -159,7 +159,7 @@ describe('a directory with NATS servers', () => {
     const [before, names] = [contents(), holders.map(namesOf)];
     expect(await skerry('certs', 'renew', shop)).toMatchObject({
       code: 0,
-      err: expect.stringContaining('deploy.sh --replace'),
+      err: expect.stringMatching(/deploy\.sh --replace\n.*NATS servers.*SIGHUP/),
     });
     expect(filesIn(shop).filter((path) => read(path) !== before[path])).toEqual(
       holders.flatMap((path) => [`${path}-key.pem`, `${path}.pem`]),

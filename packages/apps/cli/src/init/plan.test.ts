@@ -204,6 +204,7 @@ test.each<[string, () => unknown]>([
   ['List all its NATS servers in one --nats-server', () => withOwnNats(['a=h1', 'a=h2'])],
   ['invalid --nats-server h: expected NAME=ADDRESSES', () => withOwnNats(['h'])],
   ['a-nats1 (a1:7108) and a-1 (a1:7110) would use the same port', () => withOwnNats(['a=a1:7108', 'b=h2', 'c=h3'])],
+  ['so correct the address, or give', () => withOwnNats(['a=h1', 'b=h2', 'c=h2'])],
   ['it excludes --nats', () => withOwnNats(['a=h'], { nats: { servers: ['tls://h'], credentials: [] } })],
   ['NATS only links regions', () => withOwnNats(['a=h'], { regions: ['a=a1'] })],
 ])('bad input is refused: %s', (message, attempt) => {

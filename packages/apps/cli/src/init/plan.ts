@@ -216,7 +216,7 @@ function requireDistinctPorts(servers: readonly PlannedServer[]): void {
     if (other === undefined) continue;
     throw new CliError(
       `${other.name} (${formatAddress(other.address)}) and ${server.name} (${formatAddress(server.address)}) would use the same port. ` +
-        'Each uses its port and the next two, so give the servers of one host ports such as 7110 and 7120',
+        'Each uses its port and the next two, so correct the address, or give the servers of one host ports that differ by at least 3',
     );
   }
 }

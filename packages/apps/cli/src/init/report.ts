@@ -26,7 +26,8 @@ export function reportText(plan: ClusterPlan, paths: ClusterPaths): string {
     ...commands.map((command) => `     ${command}`),
   ]);
   const heading = visible(`Created the files of the cluster ${plan.cluster} in ${paths.root}.`);
-  return `${heading}\n\n${table}\nRemaining steps (docs/deploy.md):\n${steps.map(visible).join('\n')}\n`;
+  const guide = plan.natsPasswords === null ? 'docs/deploy.md' : 'docs/nats.md';
+  return `${heading}\n\n${table}\nRemaining steps (${guide}):\n${steps.map(visible).join('\n')}\n`;
 }
 
 export function reportJson(plan: ClusterPlan, paths: ClusterPaths, warnings: readonly string[]): object {
