@@ -18,7 +18,6 @@ import {
 import type { FleetData } from '../../test/bench/fleet/measure.ts';
 import { fleetFigures, fleetReport, fleetTable, legendOf, workloadOf } from '../../test/bench/fleet/report.ts';
 import { runsOf, type ScenarioRecord } from '../../test/bench/fleet/records.ts';
-import { summaryTable } from '../../test/bench/fleet/scenario-report.ts';
 import type { ScenarioName } from '../../test/bench/fleet/scenarios.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
@@ -91,12 +90,13 @@ interface Comparison {
 }
 
 const writes = { id: 'set-vs-etcd', measure: 'Consistent writes per second', peer: 'etcd' } as const;
+const writesVsNats = { ...writes, id: 'set-vs-nats-always', peer: 'NATS KV with fsync' } as const;
 const reads = { id: 'get-vs-etcd', measure: 'Consistent reads per second', peer: 'etcd' } as const;
 const etcdApiWrites = { id: 'etcd-port-set-vs-etcd', measure: 'Writes per second, etcd API', peer: 'etcd' } as const;
 
 const throughputComparisons: readonly (Comparison & { readonly id: FigureId })[] = [
   writes,
-  { ...writes, id: 'set-vs-nats-always', peer: 'NATS KV with fsync' },
+  writesVsNats,
   etcdApiWrites,
   reads,
   { id: 'etcd-port-get-vs-etcd', measure: 'Reads per second, etcd API', peer: 'etcd' },
@@ -112,12 +112,11 @@ const throughputComparisons: readonly (Comparison & { readonly id: FigureId })[]
 /** The figures that a reader who compares stores looks for first, whether good or bad. */
 const headlineComparisons: readonly Comparison[] = [
   writes,
+  writesVsNats,
   etcdApiWrites,
   reads,
   { id: 'event-native', measure: 'Server CPU per watch event', peer: 'etcd' },
   { id: 'join-native', measure: 'Server CPU per starting instance', peer: 'etcd' },
-  { id: 'idle-fleet-vs-etcd', measure: 'Server CPU for 2,000 idle instances', peer: 'etcd' },
-  { id: 'idle-vs-etcd', measure: 'CPU of idle nodes', peer: 'etcd' },
   { id: 'idle-memory', peerId: 'idle-memory-etcd', measure: 'Memory of an idle node', peer: 'etcd' },
   {
     id: 'rare-write',
@@ -125,12 +124,11 @@ const headlineComparisons: readonly Comparison[] = [
     measure: 'Latency of rare sequential writes, new cluster',
     peer: 'etcd',
   },
-  { id: 'quorumless-latency', measure: 'Latency of back-to-back quorum-less writes', peer: 'consistent writes' },
   { id: 'one-node-vs-redis', measure: 'Quorum-less writes per second, one node', peer: 'Redis with fsync' },
 ];
 
 /** The scenarios of registered instances that those figures come from. */
-const headlineScenarios: readonly ScenarioName[] = ['idle', 'empty', 'rare-writes', 'serial-writes', 'one-node'];
+const headlineScenarios: readonly ScenarioName[] = ['empty', 'rare-writes', 'one-node'];
 
 /** Names each release and Node.js version that was measured. */
 function buildsOf(runs: readonly Saved[], records: readonly ScenarioRecord[]): string {
@@ -161,7 +159,7 @@ function comparisonTable(comparisons: readonly Comparison[], figures: readonly F
 }
 
 /** Repeated runs differ by more than 5%, so a smaller difference says nothing about which system is ahead. */
-function outcomeOf(ratio: number, { lowerIsBetter }: Figure<string>): string {
+function outcomeOf(ratio: number, { lowerIsBetter }: Pick<Figure<string>, 'lowerIsBetter'>): string {
   if (Math.abs(ratio - 1) <= 0.05) return 'about equal';
   return ratio < 1 === lowerIsBetter ? 'better' : '**worse**';
 }
@@ -176,18 +174,28 @@ function clientWarningsOf(quick: Published['quick']): string[] {
   return warning === null ? [] : [warning];
 }
 
+function sessionsRow(sessions: SessionsData | null): string[] {
+  const [ours, redis] = ['skerry', 'redis-always'].map((id) => sessions?.results.find(({ system }) => system === id));
+  if (ours === undefined || redis === undefined) return [];
+  const ratio = ours.cpuUs / redis.cpuUs;
+  const outcome = outcomeOf(ratio, { lowerIsBetter: true });
+  return [`| Server CPU per session, two regions | ${ratio.toFixed(1)}× Redis with a replica | ${outcome} |`];
+}
+
 /** The README's section: one table, and a link to the performance page. */
 export function headlineFigures(files: Files): string {
   const { fleet, quick, runs } = loadPublished(files);
   const figures = runs.flatMap((run) => run.figures);
   const records = (fleet?.records ?? []).filter(({ setup }) => headlineScenarios.includes(setup.scenario));
+  const sessions = loadOptional(files, 'sessions') as Saved<SessionsData> | null;
+  const saved = [quick, fleet, sessions].filter((run) => run !== null);
   return [
-    comparisonTable(headlineComparisons, figures),
-    `Measured with ${buildsOf(fleet === null ? [quick] : [quick, fleet], records)}.\n` +
+    [comparisonTable(headlineComparisons, figures), ...sessionsRow(sessions)].join('\n'),
+    `Measured with ${buildsOf(saved, records)}.\n` +
       `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, the commands and more figures.`,
     ...clientWarningsOf(quick),
-    ...(fleet === null ? [] : [...doubtsAbout(fleet), ...doubtsAboutScenarios(records)]),
-    ...doubtsAbout(quick),
+    ...saved.flatMap(doubtsAbout),
+    ...doubtsAboutScenarios(records),
   ].join('\n\n');
 }
 
@@ -197,7 +205,13 @@ export function performanceSections(files: Files): string {
   const elections = loadOptional(files, 'elections') as Saved<{ elections: Elections[] }> | null;
   const sessions = loadOptional(files, 'sessions') as Saved<SessionsData> | null;
   const linkTo = (name: Run['name'], text: string): string[] =>
-    runs.flatMap((run) => (run.name === name ? [`## ${titles[name]}`, text, ...doubtsAbout(run.saved)] : []));
+    runs
+      .filter((run) => run.name === name)
+      .flatMap(({ saved }) => [
+        `## ${titles[name]}`,
+        `${text} They were measured with Skerry ${versionOf(saved)}.`,
+        ...doubtsAbout(saved),
+      ]);
   return [
     ...(sessions === null ? [] : sessionsSection(sessions)),
     ...(fleet === null ? [] : fleetSection(fleet)),
@@ -231,20 +245,11 @@ function sessionsSection(saved: Saved<SessionsData>): string[] {
 const fleetRows = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs'] as const;
 
 function fleetSection(fleet: Saved<FleetData>): string[] {
-  const { records = [] } = fleet;
   return [
     `## ${titles.fleet}`,
     `${workloadOf(fleet)} ${legendOf(fleet)}`,
     fleetTable(fleet, { rows: fleetRows, systems: ['skerry', 'skerry-etcd', 'etcd'] }),
-    `${provenanceOf(fleet)} See the [full results](benchmarks/fleet.md).`,
-    ...(records.length === 0
-      ? []
-      : [
-          'Registered instances also hold a lease of 15 s with a key. The [full results](benchmarks/fleet.md#registered-instances) describe each scenario, and name its command.',
-          summaryTable(records),
-          `Measured with ${buildsOf([], records)}.`,
-          ...doubtsAboutScenarios(records),
-        ]),
+    `${provenanceOf(fleet)} The [full results](benchmarks/fleet.md) also cover instances with leases, pauses and CPU quotas.`,
   ];
 }
 

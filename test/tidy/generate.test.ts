@@ -110,7 +110,7 @@ describe('benchmark text', () => {
       files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, ...fleetDataOf({ skerry: [{}] }), records }));
       return headlineFigures(files);
     };
-    expect(withBusy('idle')).toMatch(
+    expect(withBusy('empty')).toMatch(
       /1\.8\.0 on Node\.js 26\.1\.0, and Skerry 1\.7\.0 on Node\.js 20\.1\.0\.[^]*hints/,
     );
     expect(withBusy('capacity')).not.toMatch(/1\.7\.0|hints/);
@@ -136,13 +136,14 @@ describe('benchmark text', () => {
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
     const result = { cpuUs: 1, delayP50Ms: 1, delayP99Ms: 1, catchUpSeconds: 1 };
     const results = [
-      { ...result, system: 'skerry', sustainedPerSecond: 3_140, isLowerBound: false },
+      { ...result, cpuUs: 4, system: 'skerry', sustainedPerSecond: 3_140, isLowerBound: false },
       { ...result, system: 'redis-always', sustainedPerSecond: 56_400, isLowerBound: true },
     ];
     files.write('docs/benchmarks/sessions.json', JSON.stringify({ ...run, perSecond: 1, writes: 1, results }));
     const page = benchmarkPages(files).find(({ path }) => path.endsWith('/sessions.md'));
     for (const text of [performanceSections(files), page?.render(null)])
       expect(text).toMatch(/writes in only one place[^]*Redis with a replica[^]*\| 3,100 +\| at least 56,000 /);
+    expect(headlineFigures(files)).toContain('two regions | 4.0× Redis with a replica | **worse** |');
   });
 
   test('mentions targets neither in the README nor on the performance page', () => {

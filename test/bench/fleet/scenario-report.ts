@@ -234,12 +234,6 @@ function measuredFigures(records: Records): (Figure<string> & { readonly value: 
   return scenarioFigures(records).flatMap(({ value, ...figure }) => (value === null ? [] : [{ ...figure, value }]));
 }
 
-/** The measured figures without their targets. */
-export function summaryTable(records: Records): string {
-  const rows = measuredFigures(records).map((figure) => [figure.label, shown(figure, figure.value)]);
-  return textTable(['three nodes', 'measured'], rows);
-}
-
 function targetTable(records: Records): string[] {
   const rows = measuredFigures(records).map((figure) => {
     const { label, value, reach, aim, lowerIsBetter, note } = figure;
