@@ -120,6 +120,27 @@ describe('a history that exceeds its budget', () => {
     expect(changesOf(ask, 'app/config').map(textOf)).toEqual(['c', 'b', 'a']);
   });
 
+  it.each<[string, number, (random: SeededRandom) => string]>([
+    ['are divided among 16 tenants', 20_000, (random) => `t${randomInt(random, 1, 16)}/${idOf(random)}`],
+    [
+      'have one key that takes most of their writes',
+      1,
+      (random) => (randomChance(random, 0.55) ? 'bot' : idOf(random)),
+    ],
+  ])('keeps the configuration next to sessions that %s', (_, configBytes, nameOf) => {
+    const { ask } = started({ nodeCount: 1, limits: { historyBytesMax: 100_000 } });
+    const random = new SeededRandom(7);
+    const values = ['a'.repeat(configBytes), ...'bcdefghijk'];
+    for (const value of values) ask(set('prod/config', value));
+    for (let round = 0; round < 600; round++) {
+      const key = `prod/session/${nameOf(random)}`;
+      for (const value of ['x'.repeat(500), 'y']) ask(set(key, value));
+    }
+    expect(statusOf(ask).oldestRevision).toBeGreaterThan(500);
+    expect(statusOf(ask, 'prod/config').oldestMs).toBe(0);
+    expect(changesOf(ask, 'prod/config').map(textOf).reverse()).toEqual(values);
+  });
+
   it('keeps a quiet key when its budget is lowered, and when its partition splits', () => {
     const { world, ask } = started({ nodeCount: 1, limits: { historyBytesMax: 4_000_000 } });
     const random = new SeededRandom(3);

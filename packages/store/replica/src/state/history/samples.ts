@@ -57,7 +57,7 @@ export class Samples {
   }
 
   /** The prefixes to trim. The result is [''] while most of the log is from before cluster version 0.8, which took no samples. */
-  busiest(): string[] {
+  busiest(): readonly string[] {
     const sampledBytes = this.#all.reduce((sum, { bytes }) => sum + bytes, 0);
     if (2 * sampledBytes <= this.#meta.bytes) return [''];
     return busiestPrefixes(this.#all.sort((a, b) => compareText(a.key, b.key)));
