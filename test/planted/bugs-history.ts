@@ -84,7 +84,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'chunkNamePrefix(2 ** 47), to',
       },
     ],
-    caughtBy: plan('history+keys-35330244'),
+    caughtBy: plan('history+keys-43710260'),
   },
   {
     name: 'history-trims-late',
@@ -135,7 +135,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: "if (prefix === '' && floor.oldestRevision > oldestRevision) {",
       },
     ],
-    caughtBy: plan('front-ends-84641749'),
+    caughtBy: plan('front-ends-50181100'),
   },
   {
     name: 'history-merges-to-lower-floor',
