@@ -112,6 +112,24 @@ describe('the deletion of expired values in three regions', () => {
   });
 });
 
+it('the second region deletes a value that the first one holds back because of its clock, although other deletes arrive', () => {
+  const world = new RegionsWorld({ nodes: [1, 1], timing: { tombstoneKeepMs: 500 } });
+  world.awaitLeaders();
+  world.run(1_000);
+  // This region hides every value when it arrives, and then deletes the values in that order.
+  world.world('r1').setClock('n1', 60_000);
+  const writeFor = (ms: number): void => {
+    for (const untilMs = world.nowMs + ms; world.nowMs < untilMs; world.run(500))
+      world.ask('r2', expiring(10_000, set(`long/${world.nowMs}`, 'a')));
+  };
+  writeFor(12_000);
+  world.ask('r2', expiring(100, set('short', 'a')));
+  const isHidden = (): boolean => stateOf(world.world('r2')).values.read('short')?.hiddenAtMs !== undefined;
+  world.until(isHidden);
+  writeFor(7_000);
+  expect(isHidden()).toBe(false);
+});
+
 it('a renewal reads its record from the storage once, and decodes it once', () => {
   const { world, ask } = withRevisions({ nodeCount: 1 });
   ask(expiring(dayMs, set('session', 'a')));

@@ -169,9 +169,9 @@ export class DeadlineSweep {
     if (nodeContext.now.monoMs - this.#boundsMs >= deleteEveryMs) {
       this.#boundsMs = nodeContext.now.monoMs;
       const bounds = proposals.isLogRestored ? null : this.#bounds();
-      const isDeletable = bounds !== null && deletableKeys(state, bounds, 1).length > 0;
-      if (!isDeletable) this.#turn.reset();
-      const isDue = isDeletable && this.#turn.isDue();
+      const [oldest] = bounds === null ? [] : deletableKeys(state, bounds, 1);
+      if (oldest === undefined) this.#turn.reset();
+      const isDue = bounds !== null && oldest !== undefined && this.#turn.isDue(oldest);
       this.#deletion = isDue ? { kind: 'deleteExpired', logs: state.regions.reportedLogs(), bounds, limits } : null;
     }
     if (this.#deletion === null) return;
