@@ -20,5 +20,7 @@ test('a program counts as missing unless it is on PATH or its environment variab
   vi.stubEnv('PATH', '');
   vi.stubEnv('SKERRY_CHROMIUM', '');
   vi.stubEnv('SKERRY_NATS_SERVER', 'elsewhere');
-  expect(missingPrograms(systemPrograms)).toEqual(systemPrograms.filter(({ name }) => name !== 'nats-server'));
+  expect(missingPrograms(systemPrograms)).toEqual(
+    systemPrograms.filter(({ variable }) => variable !== 'SKERRY_NATS_SERVER'),
+  );
 });
