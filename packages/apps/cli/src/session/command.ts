@@ -13,6 +13,7 @@ import { keyFromArgument } from '../output/key-text.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import { localTimeNotices } from './local-times.ts';
 import { originWarnings } from './origin-warnings.ts';
+import { warnWithoutQuorum } from './quorum-warning.ts';
 import { allEndpointsOf, homeRegionOf, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 
 export interface ConnectOptions extends Credentials {
@@ -267,7 +268,7 @@ export function settingsOf(context: CliContext, flags: ConnectionFlags): Setting
 /** Connects, runs `body`, and closes the connection. Connecting gets the full `--timeout`. */
 export async function runSession(
   context: CliContext,
-  flags: TimedFlags,
+  flags: TimedFlags & { readonly local?: boolean; readonly consistent?: boolean },
   body: (session: Session, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
@@ -285,9 +286,13 @@ export async function runSession(
     ...bound,
   });
   const checkOrigin = originWarnings(db, terminal, { isGlobal: flags.waitRegions === 'global' });
+  const isConsistent = flags.local !== true && flags.consistent !== false;
+  const waitsIndefinitely = flags.wait === true && flags.timeout === undefined;
+  const stopWarning = isConsistent && waitsIndefinitely ? warnWithoutQuorum(db, terminal) : null;
   try {
     return await body({ db, checkOrigin, terminal, output, home }, performance.now() - startedMs);
   } finally {
+    stopWarning?.();
     await db.close();
   }
 }
