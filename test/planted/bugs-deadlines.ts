@@ -110,7 +110,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
         replace: '{ atMs: Math.min(unsetMs, winningMs(inForce)), isGiven: true }',
       },
     ],
-    caughtBy: plan('deadlines-6'),
+    caughtBy: plan('deadlines-28112016'),
   },
   {
     name: 'deadline-renewal-undoes-a-logout',
@@ -136,7 +136,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
         replace: "if (key !== '') return;",
       },
     ],
-    caughtBy: plan('deadlines-28112016'),
+    caughtBy: plan('deadlines-51'),
   },
   {
     name: 'deadline-sweep-falls-behind',
