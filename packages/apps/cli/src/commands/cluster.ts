@@ -10,6 +10,7 @@ import { planWarnings } from '../init/warnings.ts';
 import { writeCluster } from '../init/write.ts';
 import { formatJson, type OutputFormat } from '../output/format.ts';
 import { collect, onRun, parseCount, withOutput, type CliContext } from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
 import { resolveOutput } from '../session/settings.ts';
 
 export function clusterCommand(context: CliContext): Command {
@@ -67,6 +68,10 @@ function initCommand(context: CliContext): Command {
     )
     .option('--days <count>', 'days until the certificates expire', parseCount, 365)
     .addHelpText('after', helpText);
+  groupOptions(command, {
+    'Cluster options:': ['--region', '--cluster', '--partitions', '--listen', '--days'],
+    'NATS options:': ['--nats-server', '--nats', '--nats-credentials'],
+  });
   return onRun<InitFlags>(context, command, (flags, [directory = '']) => init(context, flags, directory));
 }
 
