@@ -45,9 +45,9 @@ export function testSeparateClusters(link: LinkKind): void {
       expect(await skerry(south.clientUrl, ['kv', 'set', 'database', 'test, again'])).toMatchObject({ code: 0 });
       expect(await skerry(north.clientUrl, ['kv', 'set', 'only-in-production', 'still'])).toMatchObject({ code: 0 });
       for (const node of [north, south]) {
-        const warnings = async (): Promise<string> => (await skerry(node.clientUrl, ['status'])).err;
-        await expect.poll(warnings, eventually).toContain('belongs to a separate cluster');
-        expect(await node.metric('skerry_region_strangers')).toBe(1);
+        // The status also shows the other region's warning, which can come first, so only the metric tells when this node has noticed.
+        await expect.poll(() => node.metric('skerry_region_strangers'), eventually).toBe(1);
+        expect((await skerry(node.clientUrl, ['status'])).err).toContain('belongs to a separate cluster');
         expect(node.log).toContain('separate cluster');
         expect((await node.status())?.regions.map(({ state }) => state).sort()).toEqual(['down', 'self']);
       }
