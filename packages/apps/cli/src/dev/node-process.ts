@@ -57,7 +57,7 @@ export class NodeProcess {
     const child = spawn(this.#options.command, [...this.#options.args, ...extraArgs], {
       stdio: ['ignore', log, log, 'ipc'],
       // With fixed thresholds, glibc returns freed memory to the system, as in the image and the systemd unit.
-      env: { MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_TRIM_THRESHOLD_: '131072', ...process.env },
+      env: { MALLOC_MMAP_THRESHOLD_: '1048576', MALLOC_TRIM_THRESHOLD_: '33554432', ...process.env },
     });
     closeSync(log);
     this.#child = child;
