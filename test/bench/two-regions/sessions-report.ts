@@ -68,7 +68,7 @@ export function sessionsReport(data: SessionsData): Results {
     `- A rate is sustained if, after ${2 * seconds} s, writes and replication are less than a second behind, and deletion less than two. One search finds it to within 15%. "At least" means that the client may have been the limit.`,
     '- The delay lasts from the response until the second server returns the session, which is polled every millisecond.',
     '- To catch up, the second server resumes after a pause during the writes. This runs once.',
-    '- A single NATS server syncs each message separately, so the disk limits its rates. [A replicated bucket](figures.md) is faster.',
+    '- NATS reaches higher rates with [a replicated bucket](figures.md) than with this single server.',
   ].join('\n');
   const page = `${sessionsSummary(data)}\n\n${method}`;
   return {
