@@ -4,6 +4,14 @@ import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
 const operator = clientId('0'.repeat(24).padEnd(32, 'f'));
+/** Another workload's operator may rebuild a region this long after the faults. */
+const lookAfterFaultsMs = 60_000;
+
+/** A rebuilt or restored region starts from its settings or its backup, and so without history again. */
+function isOffIn({ members, machines }: World): boolean {
+  const replicas = [...members].flatMap((name) => machines.get(name)?.core?.replicasForTests[0] ?? []);
+  return replicas.length > 0 && replicas.every(({ state }) => !state.header.history.isEnabled);
+}
 
 /** Enables history in upgraded regions, and purges keys while the faults last. */
 export function operateHistory({ plan, worlds, queue, sometimes }: System, random: SeededRandom): void {
@@ -18,7 +26,12 @@ export function operateHistory({ plan, worlds, queue, sometimes }: System, rando
       if (isDone) sometimes.saw('history enabled under load');
     });
     // The front ends need the history, so a request that the last fault has lost is repeated too.
-    queue.after(500, () => isDone || queue.nowMs > plan.safetyMs + 10_000 || enable(world));
+    const look = (): void => {
+      if (queue.nowMs > plan.safetyMs + lookAfterFaultsMs) return;
+      if (isDone && !isOffIn(world)) queue.after(500, look);
+      else enable(world);
+    };
+    queue.after(500, look);
   };
   if (enableAtMs !== null) for (const world of worlds) queue.after(enableAtMs, () => enable(world));
   if (purgeEveryMs === null) return;
