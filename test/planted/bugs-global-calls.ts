@@ -403,7 +403,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [{ file: `${global}/majority.ts`, find: '[majorityOf(view.set) - 1]', replace: '[0]' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
-      'a holder that is a year ahead neither drops an outcome early nor refuses later writes',
+      'a holder that stays a year ahead for several retentions refuses no later write',
     ),
   },
   {
@@ -514,6 +514,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
         find: '&& hearsMajority(replica, view));',
         replace: '&& (hearsMajority(replica, view) || attempt === 0));',
       },
+      { file: `${global}/call.ts`, find: 'this.#voters.view) !== null;', replace: 'this.#voters.view) !== -1;' },
     ],
     caughtBy: test(`${global}/calls.test.ts`, 'is not applied, and logs nothing, on a node that hears no majority'),
   },

@@ -257,6 +257,15 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r3', create)).toBe('applied');
   });
 
+  it('a holder that stays a year ahead for several retentions refuses no later write', () => {
+    const world = startedWithHolder(3, { timing: followsJumps });
+    jumpAhead(world, 'r1');
+    // This outcome stays the oldest for so long that steady clocks overrule cluster time.
+    expect(writeGlobally(world, 'r2', { ...create, with: { clockOffsetMs: 2 * retentionMs } })).toBe('applied');
+    world.run(3 * retentionMs);
+    expect(writeGlobally(world, 'r3', del('k'))).toBe('applied');
+  });
+
   it('a client that is a year ahead finds its outcome after the retention', () => {
     const world = startedWithHolder(3, { timing });
     const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: yearMs } });
