@@ -1,4 +1,4 @@
-import { cachedDataVersionTag } from 'node:v8';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { collectAtFirstRest, ownHeap } from './first-collection.ts';
 
@@ -25,6 +25,8 @@ test('a node with a large heap does not pause for that collection', () => {
 });
 
 test("the collection frees garbage, and leaves V8's flags as the code cache needs them", async () => {
+  // A node starts without this flag, but another test in this process may have set it.
+  setFlagsFromString('--no-expose-gc');
   const tag = cachedDataVersionTag();
   const garbage = new WeakRef({});
   // A weak reference keeps its target until the end of the current job.
