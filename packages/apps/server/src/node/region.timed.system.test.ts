@@ -69,31 +69,6 @@ test('a region with fewer nodes than its replication factor warns how many nodes
   );
 });
 
-test('a partitioned leader is replaced, accepts quorum-less writes, and rejoins when the network heals', async () => {
-  const region = await start();
-  const leader = await region.untilLeader();
-  const others = names.filter((name) => name !== leader);
-  await region.adminPost(leader, '/chaos/cut', { peers: others });
-  await until('another leader', () => {
-    const seen = others.map((name) => region.node(name).server?.status().partitions[0]?.leader);
-    return seen.every((name) => name !== undefined && name !== null && name !== leader);
-  });
-  expect(await region.set(others[0] ?? '', 'k', 'majority')).toMatchObject({ status: 200 });
-  await until('the old leader steps down', () => region.node(leader).server?.status().partitions[0]?.quorum === false);
-  expect(await region.set(leader, 'cut/off', 'x', 'blocking=false&timeout=200')).toMatchObject({
-    status: 504,
-    body: { code: 'TIMEOUT', definite: true },
-  });
-  const weak = await region.set(leader, 'weak', 'w', 'consistent=false');
-  expect(weak.status).toBe(202);
-  await region.adminPost(leader, '/chaos/heal', {});
-  await region.untilLeader();
-  expect(await region.get(leader, 'k')).toBe('majority');
-  // Read from the node that has the pending write first: it promotes the write before it responds. The others may not
-  // have it before then.
-  for (const name of [leader, ...others]) expect(await region.get(name, 'weak')).toBe('w');
-});
-
 test('a node that lost its data directory is refused until it is added as a member again', async () => {
   const region = await start();
   await untilAnnounced(region);

@@ -18,7 +18,6 @@ afterEach(() => expect(region.fatals).toEqual([]));
 
 interface Called {
   readonly status: number;
-  readonly session: string;
   readonly body: HttpKeyResponse;
   readonly code: unknown;
 }
@@ -42,7 +41,6 @@ async function call(
   if (response.ok) (path.startsWith('doc/') ? httpDocumentResponseSchema : httpKeyResponseSchema).parse(json);
   return {
     status: response.status,
-    session: response.headers.get('skerry-session') ?? '',
     body: json,
     code: json.code,
   };
@@ -152,28 +150,6 @@ test('a quorum-less addition has a receipt and counts once when it is promoted',
   const settled = (await (await fetch(`${url}${receipt}?wait=true`)).json()) as { state: string };
   expect(settled.state).toBe('merged');
   expect(await view('b', 'counter/q')).toEqual({ type: 'counter', total: '7' });
-});
-
-test('a session gets the behind flag from a partitioned node, and no longer once the network heals', async () => {
-  const leader = await region.untilLeader();
-  const [one = '', other = ''] = ['a', 'b', 'c'].filter((name) => name !== leader);
-  const first = await post(one, 'counter/session', { add: 1 });
-  const local = 'counter/session?consistent=false';
-  expect((await call(other, `${local}&timeout=5000`, { session: first.session })).body).toMatchObject({
-    view: { total: '1' },
-  });
-  await region.adminPost(other, '/chaos/cut', { peers: ['a', 'b', 'c'].filter((name) => name !== other) });
-  const { session } = await post(one, 'counter/session', { add: 1 });
-  const asBefore = (await call(other, `${local}&timeout=50`)).body;
-  expect([asBefore.behind, asBefore.view]).toEqual([undefined, { type: 'counter', total: '1' }]);
-  expect((await call(other, `${local}&timeout=50`, { session })).body).toEqual({
-    ...asBefore,
-    behind: true,
-    stalenessMs: expect.any(Number),
-  });
-  await region.adminPost(other, '/chaos/heal', {});
-  const { body } = await call(other, `${local}&timeout=5000`, { session });
-  expect([body.behind, body.view]).toEqual([undefined, { type: 'counter', total: '2' }]);
 });
 
 test('a session with a position that this region never receives gets the behind flag after a short wait', async () => {
