@@ -1,15 +1,11 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { replicaId } from '@skerry/base';
 import { knowsAddedFields, knowsLaterTypes } from '@skerry/protocol';
 import { expect, test } from 'vitest';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { nextRequestId } from './dispatch/open-calls.ts';
 import { Lease } from './operations/lease.ts';
 import { NodeSeen } from './session/token.ts';
 import { FakeHost } from './testing/fake-host.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
 
 test('a lease does not retain the abort signals of its past renewals', async () => {
   const host = new FakeHost();

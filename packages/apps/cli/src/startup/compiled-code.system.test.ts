@@ -1,12 +1,13 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { CompiledCode } from './compiled-code.ts';
 
 // Disable V8's in-process compilation cache, so that each start behaves like a new process.
 setFlagsFromString('--no-compilation-cache');
+afterAll(() => setFlagsFromString('--compilation-cache'));
 
 let folder: string;
 let kept: string;

@@ -1,13 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { Operation } from '@skerry/protocol';
 import { expect, test } from 'vitest';
+import { collectGarbage } from '../../../../../test/support/garbage.ts';
 import { anyone } from '../callers/table.ts';
 import { Node, set } from '../testing/admission-harness.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
 
 /** The owner of a request over HTTP or a front end refers to the whole call, with its body and its socket. */
 function openRequest(node: Node, operation: Operation): WeakRef<object> {

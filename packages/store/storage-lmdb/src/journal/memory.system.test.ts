@@ -1,8 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { Fifo, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
+import { collectGarbage } from '../../../../../test/support/garbage.ts';
 import { defaultGroupCommitLimits } from '../group-commit.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryTree } from '../testing/memory-tree.ts';
@@ -10,13 +9,10 @@ import { encodeJournalBatch } from './batch.ts';
 import { JournalStorage } from './journal-storage.ts';
 import { Journal, makeJournal } from './journal.ts';
 
-setFlagsFromString('--expose-gc');
-const collect = runInNewContext('gc') as () => void;
-
 async function isGone(memory: WeakRef<object>): Promise<boolean> {
   // A WeakRef keeps its target alive until the end of the current job, so wait before collecting.
   await nextTurn();
-  collect();
+  collectGarbage();
   return memory.deref() === undefined;
 }
 
