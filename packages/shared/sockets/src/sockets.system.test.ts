@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { dial, dialFailure, isPortFree, listen, makeServer, request } from './index.ts';
@@ -25,12 +26,17 @@ test('a server accepts HTTP requests and WebSockets on the port that listen retu
   expect(await isPortFree(port)).toBe(true);
 });
 
-/** Whether the kernel's table of connections shows the keepalive timer, which has the number 2, for this local port. */
-function isProbing(port: number): boolean {
-  const address = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+/**
+ * Whether the kernel's table of connections shows the keepalive timer, which has the number 2, for the dialing end of an accepted socket.
+ * Both ports must match, because a connection of another process to another server can have the same local port.
+ */
+function isProbing({ remotePort = 0, localPort = 0 }: Socket): boolean {
+  const [from, to] = [remotePort, localPort].map(
+    (port) => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`,
+  );
   const rows = readFileSync('/proc/net/tcp', 'utf8').split('\n');
   const columns = rows.map((row) => row.trim().split(/ +/));
-  return columns.some(([, local, , , , timer]) => local === address && timer?.startsWith('02:'));
+  return columns.some(([, local, remote, , , timer]) => local === from && remote === to && timer?.startsWith('02:'));
 }
 
 test('the kernel probes an accepted dial until the node responds, and not afterwards', async ({ skip }) => {
@@ -42,10 +48,10 @@ test('the kernel probes an accepted dial until the node responds, and not afterw
     server.close();
   });
   const [upgrade, tcp, head] = await once(server, 'upgrade');
-  await expect.poll(() => isProbing(tcp.remotePort)).toBe(true);
+  await expect.poll(() => isProbing(tcp)).toBe(true);
   new WebSocketServer({ noServer: true }).handleUpgrade(upgrade, tcp, head, () => {});
   await once(socket, 'open');
-  expect(isProbing(tcp.remotePort)).toBe(false);
+  expect(isProbing(tcp)).toBe(false);
 });
 
 test('listening on a port that is in use fails with EADDRINUSE', async () => {
