@@ -1,5 +1,5 @@
 import { globalTicketOf, globalTicketText, notAGlobalCall, type WriteId } from '@skerry/protocol';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { ticketAddress } from './problem.ts';
 
@@ -28,10 +28,11 @@ test("each global write has an ID of its own, with the time of the node's wall c
 });
 
 test('a global write that is open when the node stops gets a global ticket', async () => {
-  harness.reply = () => null;
+  const arrived = new Promise<void>((resolve) => (harness.reply = () => (resolve(), null)));
   const headers = { 'idempotency-key': 'once' };
   const writing = harness.call('PUT', '/v1/kv/k?regions=global', { body: 'v', headers });
-  await vi.waitFor(() => expect(harness.requests).toHaveLength(1));
+  await arrived;
+  expect(harness.requests).toHaveLength(1);
   const stopping = harness.api.stop(0);
   const id = harness.requests[0]?.id as WriteId;
   expect(id.idempotency?.mode).toBe('write');

@@ -118,10 +118,13 @@ it('a failed checkpoint is reported immediately, and later submits are rejected'
   await tree.writeJournalState(state);
   tree.submit = () => Promise.reject(new Error('EIO'));
   const failures: string[] = [];
-  const storage = await open(disk, tree, ({ message }) => failures.push(message));
+  let onReported = (): void => {};
+  const reported = new Promise<void>((resolve) => (onReported = resolve));
+  const storage = await open(disk, tree, ({ message }) => (failures.push(message), onReported()));
   // A file holds three batches, so the seventh batch closes the second file and triggers a checkpoint.
   for (let number = 1; number <= 7; number++) await storage.submit([{ key: `k${number}`, value: null }]);
-  await expect.poll(() => failures).toEqual(['a checkpoint failed: EIO']);
+  await reported;
+  expect(failures).toEqual(['a checkpoint failed: EIO']);
   await expect(storage.submit(batchOf(1))).rejects.toMatchObject({ name: 'StorageFailedError' });
   await storage.close();
 });

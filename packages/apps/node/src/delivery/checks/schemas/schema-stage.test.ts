@@ -2,7 +2,7 @@ import { clientId, regionId, utf8Decode, utf8Encode } from '@skerry/base';
 import { encodeSchemaRecord, schemaKeys } from '@skerry/delivery-records';
 import type { RequestMessage } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { schemaPrefix } from '../../../callers/records.ts';
 import { Rights } from '../../../callers/rights.ts';
 import { anyone } from '../../../callers/table.ts';
@@ -208,6 +208,8 @@ it('a write with a timeout of 30 days waits for its validation, and leaves no ti
 });
 
 it('a change of a schema record gets its response only when the node enforces it', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
   const { send, reply, answers, table } = setUp();
   const change = { key: schemaKeys('shop/').current, value: encodeSchemaRecord({ schemas: [] }) };
   send({ kind: 'txn', compares: [], then: [{ kind: 'set', ...change }], otherwise: [] });
@@ -215,5 +217,6 @@ it('a change of a schema record gets its response only when the node enforces it
   await reply({ kind: 'txn', timeout: false, outcome: 'applied', succeeded: true, results: [] });
   expect(answers.size).toBe(0);
   table.apply([change]);
-  await vi.waitFor(() => expect(answers.get(1)).toMatchObject({ succeeded: true }), { timeout: 500, interval: 5 });
+  await vi.advanceTimersByTimeAsync(500);
+  expect(answers.get(1)).toMatchObject({ succeeded: true });
 });
