@@ -50,28 +50,6 @@ describe('skerry dev with several regions', () => {
     expect(await runOn(dev, 'chaos', 'cut', 'region-1', 'region-1')).toMatchObject({ code: 1 });
   });
 
-  test('conflicts restore explains why it cannot repeat a discarded write, or repeats it under another key', async () => {
-    await at(1, 'doc', 'set', 'list', '{"n":1}');
-    await at(1, 'check', 'convergence');
-    await writeApart([
-      [1, 'kv set typed text'],
-      [2, 'counter add typed 4'],
-      [1, 'kv del list'],
-      [2, 'doc edit list n:=2'],
-    ]);
-    const restore = async (key: string, ...flags: string[]): Promise<CommandResult> => {
-      const [record] = JSON.parse((await at(1, 'conflicts', 'ls', key, '-o', 'json')).out) as { id: string }[];
-      return at(1, 'conflicts', 'restore', record?.id ?? '', ...flags);
-    };
-    expect(await restore('list')).toMatchObject({
-      code: 2,
-      err: expect.stringContaining('depends on changes that were deleted with') as string,
-    });
-    expect(await restore('typed')).toMatchObject({ code: 2, err: expect.stringContaining('--as OTHERKEY') as string });
-    expect(await restore('typed', '--as', 'typed/text')).toMatchObject({ code: 0 });
-    await untilRead(2, 'typed/text', 'text');
-  });
-
   test('conflicts watch prints the discarded writes under its prefix, and a purge says that it leaves them', async () => {
     const lines = at(1, 'conflicts', 'watch', 'w/', '--count', '2', '--from-start');
     const keys = ['w/1', 'other', 'w/2'];

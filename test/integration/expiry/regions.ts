@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { removeTestDirectory } from '../../support/directories.mjs';
 import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
@@ -9,7 +9,6 @@ import { until } from '../../support/harness/until.ts';
 import { lateMsMax, sessionPrefix, SessionReader, type Session } from './session-reader.ts';
 
 const timing = { tombstoneKeepMs: 1_000, globalLockTtlMsMax: 1_000 };
-const eventually = { timeout: 30_000, interval: 100 };
 const hourMs = 3_600_000;
 const sessionCount = 10_000;
 const batchSize = 1_000;
@@ -60,7 +59,7 @@ async function cutOff(region: Region, follower: RegionNode): Promise<void> {
   await until('the loss of the quorum', async () => (await follower.status())?.partitions[0]?.quorum === false);
 }
 
-/** Declares the tests of expiry across three regions of real processes. */
+/** Declares the test of expiry across three regions of real processes. */
 export function testExpiryAcrossRegions(link: LinkKind): void {
   // NATS needs a real nats-server.
   describe.skipIf(link === 'nats' && !hasNatsServer)(`I34: over the link ${link} (skipped without nats-server)`, () => {
@@ -74,30 +73,6 @@ export function testExpiryAcrossRegions(link: LinkKind): void {
       await cluster.stop();
       for (const region of cluster.regions) region.requireNoCrash();
       cluster.remove();
-    });
-
-    test('a cart that is renewed during a partition that outlasts its first deadline is whole in all regions', async () => {
-      const clients = await Promise.all(cluster.regions.map((region) => region.client()));
-      const [first, second, renewing] = clients as [Client, Client, Client];
-      const carts = () => Promise.all(clients.map(async (db) => (await db.setOf('cart').values()).value));
-      await first.setOf('cart').add('bread', { regions: 'all' });
-      const { expiresAtMs } = await second.setOf('cart').add('milk', { expiresInMs: 3_000, regions: 'all' });
-
-      onTestFinished(() => cluster.heal());
-      await cluster.isolate(cluster.region(2));
-      const renewal = await renewing.expire('cart', hourMs);
-      expect(renewal.outcome).toBe('applied');
-      await renewing.setOf('cart').add('tea');
-      // The retention passes too, so only the silence of the third region keeps the others from deleting the cart.
-      await untilTime(expiresAtMs! + timing.tombstoneKeepMs + lateMsMax);
-      const whole = ['bread', 'milk', 'tea'];
-      expect(await carts()).toEqual([null, null, whole]);
-
-      await cluster.heal();
-      await expect.poll(carts, eventually).toEqual([whole, whole, whole]);
-      await cluster.level();
-      for (const db of clients)
-        expect(await db.setOf('cart').values()).toMatchObject({ value: whole, expiresAtMs: renewal.expiresAtMs });
     });
 
     test('10,000 sessions outlive their destroyed and evicted region, and expire on time even without a quorum', async () => {

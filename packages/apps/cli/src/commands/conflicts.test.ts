@@ -259,7 +259,7 @@ describe('conflicts restore', () => {
       ),
     ],
     ['0:0 --as x', 'is a delete and cannot be restored', async () => loseDelete(await startWith(), 'k')],
-    ['0:0', 'is no longer a flag', losing((db) => db.flag('k').enable())],
+    ['0:0', 'is no longer a flag. Use --as OTHERKEY', losing((db) => db.flag('k').enable())],
     ['0:1', 'the conflict ledger of region-1 has no record 0:1', losing(set('k', 'old'))],
     ['17', 'has no record for key 17', losing(set('k', 'old'))],
     ['0:0', 'depends on changes that were deleted with the document', startWithOrphanedChange],
