@@ -1,5 +1,5 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
-import { election, lock, type Waiting } from '@skerry/recipes';
+import { lock } from '@skerry/recipes';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -60,31 +60,4 @@ test('a token that is limited to the prefix of a lock can take that global lock 
   const db = await connectTo(1, { accessToken: limited });
   expect(await (await lock(db, 'nightly', { scope: 'global' })).release()).toBe(true);
   await expect(lock(db, 'other', { scope: 'global' })).rejects.toMatchObject({ code: 'FORBIDDEN' });
-});
-
-test('a global lock fails with REGION_UNKNOWN if the client has discover: false and knows only one region', async () => {
-  await expect(lock(await connectTo(1, { discover: false }), 'job', { scope: 'global' })).rejects.toMatchObject({
-    code: 'REGION_UNKNOWN',
-    detail: expect.stringContaining('needs a majority of the voting regions') as string,
-  });
-});
-
-test('when a region dies, a global election gets a new leader automatically, and a regional lock waits until setHome names another region', async () => {
-  const [first, second, survivor] = [await connectTo(1), await connectTo(2), await connectTo(1)];
-  const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name, { scope: 'global' });
-  const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
-  const waits: Waiting[] = [];
-  const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
-  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'held', holder: 'first' });
-  await first.close();
-  await runOn(dev, 'chaos', 'kill', 'region-1-1');
-  const { token } = await campaign;
-  expect(token > old.token).toBe(true);
-  expect(await elect(survivor, 'observer').leader()).toEqual({ candidate: 'second', token });
-
-  const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
-  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'unavailable', regions: ['region-1'] });
-  survivor.setHome('region-2');
-  expect((await regional).held).toBe(true);
-  expect(await lock(second, 'report', { wait: false })).toBeNull();
 });

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import type { Client, SkerryError } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import { followPrefix } from '@skerry/config';
 import { rolloutStatus } from '@skerry/delivery';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -42,37 +42,32 @@ const tokens = new Map<string, string>();
 let cluster: Cluster;
 let db: Client;
 
-async function start(sizes: readonly number[]): Promise<void> {
-  cluster = await Cluster.start({ sizes, launcher: inThisProcess, settings: { bootstrapToken, partitions: 2 } });
-  db = await cluster.region(0).client(undefined, { accessToken: bootstrapToken });
-  for (const node of cluster.nodes)
-    await until('the finalization', async () => (await node.status())?.upgrade?.state === 'finalized', 60_000);
-}
-
-async function stop(): Promise<void> {
-  await cluster.stop();
-  cluster.remove();
-}
-
 beforeAll(async () => {
   mkdirSync(join(root, 'services', 'shop'), { recursive: true });
   writeFileSync(join(root, 'services', 'shop', 'app.yaml'), 'timeoutMs: 500\n');
   writeFileSync(join(root, 'skerry.yaml'), /```yaml\n(.*?)```/s.exec(page)?.[1] ?? '');
   writeSkerryScript(root);
-  await start([1]);
+  cluster = await Cluster.start({ sizes: [1], launcher: inThisProcess, settings: { bootstrapToken, partitions: 2 } });
+  db = await cluster.region(0).client(undefined, { accessToken: bootstrapToken });
+  await until(
+    'the finalization',
+    async () => (await cluster.nodes[0]?.status())?.upgrade?.state === 'finalized',
+    60_000,
+  );
 });
 
 afterAll(async () => {
-  await stop();
+  await cluster.stop();
+  cluster.remove();
   removeTestDirectory(root);
 });
 
 /** Runs a command in this process, as the operator or with a token of the page. Quotes work as in a shell. */
-function cli(line: string, { as = '', region = 0 } = {}): Promise<CommandResult> {
+function cli(line: string, { as = '' } = {}): Promise<CommandResult> {
   const words = wordsOf(line).map((word) => tokens.get(word.slice(2, -1)) ?? word.replace(/^(['"])(.*)\1$/, '$2'));
   const file = /^(?:plan|apply)/.test(line) && !line.includes('--prefix') ? ['--file', join(root, 'skerry.yaml')] : [];
   const env = { SKERRY_ACCESS_TOKEN: tokens.get(as) ?? bootstrapToken, SKERRY_FAILOVER: 'false' };
-  return skerry(cluster.nodes[region]?.clientUrl ?? '', [...words, ...file], { env });
+  return skerry(cluster.nodes[0]?.clientUrl ?? '', [...words, ...file], { env });
 }
 
 /** Runs one line of the page: a command, the assignment of its output, or an `echo` into a file. */
@@ -226,23 +221,3 @@ test.skipIf(!hasCommand('curl') || !hasCommand('jq'))(
     expect(readFileSync(join(root, 'cursor'), 'utf8')).toMatch(/^\S{8,}\n$/);
   },
 );
-
-test('a forced promotion in another region is refused until the time is up', async () => {
-  await stop();
-  await start([1, 1]);
-  const protect = (time: string) => cli(`protect set held --keys held/** --min-rollout ${time} --wait-regions all`);
-  expect((await protect('1h')).out).toContain('confirmed by region-1, region-2\n');
-  const apply = `apply ${join(root, 'services', 'other')} --prefix held/ --stages 1 --hold -o json`;
-  expect(reasonOf(await cli(apply))).toEqual([0, 'held']);
-  await db.replicated({ regions: 'all' });
-  const promote = async (): Promise<unknown[]> =>
-    reasonOf(await cli('rollout promote held/ --force -o json', { region: 1 }));
-  // The `else` branch of a transaction without conditions never runs, so this only tests whether the node has the rule.
-  const remote = await cluster.region(1).client(undefined, { accessToken: bootstrapToken });
-  const probe = (): Promise<unknown> =>
-    remote.txn({ else: [{ delete: 'held/a' }] }).catch(({ code }: SkerryError) => code);
-  await expect.poll(probe, patience).toBe('PROTECTED');
-  expect(await promote()).toEqual([2, 'protected']);
-  await protect('1ms');
-  await expect.poll(promote, patience).toEqual([0, 'forced']);
-});

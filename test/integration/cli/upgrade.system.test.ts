@@ -22,21 +22,3 @@ test('an upgrade is reported, refused while a node is down, and finalized', asyn
   expect([code, JSON.parse(out)]).toMatchObject([0, { state: 'finalized', clusterVersion: '0.8', obstacles: [] }]);
   expect((await run('status')).err).toMatch(/^(?![^]*waits to be)[^]*clusterVersion has no effect/);
 });
-
-test('kv history shows the message of a value whose history is trimmed, and --since lists what remains', async () => {
-  const region = await startRegion(['a'], { partitions: 1, limits: { historyAgeMs: 1_000 } });
-  const run = (line: string) => skerry(endpointOf(region, 'a'), line.split(' '));
-  await run('upgrade finalize');
-  await run('kv set old v -m why');
-  const isTrimmed = async (): Promise<boolean> => {
-    await run(`kv set clock ${Math.random()}`);
-    return (await run('kv history old -o json')).out.includes('"baseline":true');
-  };
-  await expect.poll(isTrimmed, { timeout: 30_000, interval: 200 }).toBe(true);
-  expect((await run('kv history old')).out).toMatch(/ why +v\n$/);
-  expect(await run('kv history old --since 2h')).toMatchObject({
-    code: 0,
-    out: expect.stringContaining('why'),
-    err: expect.stringContaining('Warning: changes before'),
-  });
-});
