@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { cleanedUp, killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
-import { Program } from '../../support/harness/program.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -82,6 +82,16 @@ function cookieOf(id: string): string {
   const signature = createHmac('sha256', secret).update(id).digest('base64').replace(/=+$/, '');
   return `connect.sid=${encodeURIComponent(`s:${id}.${signature}`)}`;
 }
+
+test('with requireMajority, a confirmed logout survives the loss of its region, and any other is a 503', async () => {
+  const code = [blocksOf('js', page)[0]!, blocksOf('js', 'docs/testing.md')[1]!];
+  const options = { cwd: import.meta.dirname, env: { SESSION_SECRET: secret } };
+  const program = new Program([process.execPath, 'logout.mjs', ...code], options);
+  const { duringFaults, ...scripted } = JSON.parse(await outputOf(program)) as Record<string, string[]>;
+  expect(scripted).toEqual({ byDefault: ['204 200'], cutOff: ['503 200'], repeated: ['503 204 401'] });
+  expect(duringFaults!.filter((statuses) => !statuses.startsWith('503'))).toEqual(['204 401']);
+  expect(program.stderr).toBe('');
+});
 
 // The journey needs a NATS server and nginx.
 test.skipIf(!hasNatsServer || !hasNginx)(

@@ -151,6 +151,22 @@ test('without a quorum, every operation proceeds after a brief wait, and the ses
   expect(await eu.load()).toMatchObject({ user: 'ana', theme: 'dark' });
 });
 
+test.for(['its links', 'its quorum'])(
+  'with requireMajority, writes fail in a region without %s, and reads and renewals proceed',
+  async (lost) => {
+    const { cluster } = await start({ eu: 3, us: 1, ap: 1 });
+    const eu = await openStore(cluster, 'eu', { requireMajority: true });
+    await eu.set(ana());
+    if (lost === 'its links') cluster.cut('eu');
+    else for (const node of cluster.nodes('eu')) if (node !== eu.db.connection!.node) cluster.stop(node);
+    const data = (await eu.load())!;
+    await eu.touch(data);
+    await expect(eu.set(data)).rejects.toMatchObject({ code: 'TIMEOUT', definite: false });
+    await expect(eu.destroy()).rejects.toThrow('has not reached a majority of the regions in 500 ms');
+    expect(await eu.load()).toBeUndefined();
+  },
+);
+
 test('a logout that is in flight while its region is lost is repeated in the next', async () => {
   const { cluster, eu, us } = await startSignedIn();
   const ended = eu.destroy();
@@ -225,4 +241,5 @@ test('wrong arguments name their remedy', async () => {
   expect(() => sessionStore(session, Promise.resolve(eu.db) as never)).toThrow('await connect()');
   expect(() => sessionStore(session, eu.db, { ttl: 60 } as never)).toThrow('ttl: unknown option');
   expect(() => sessionStore(session, eu.db, { ttlMs: 0 })).toThrow('ttlMs: expected a number');
+  expect(() => sessionStore(session, eu.db, { requireMajority: 'no' as never })).toThrow('expected a boolean');
 });

@@ -7,6 +7,8 @@ export interface SessionStoreOptions extends StoreOptions {
   readonly ttlMs?: number;
   /** How long a save, a logout or a miss waits for a majority of the regions, in milliseconds. The default is 500. */
   readonly majorityMs?: number;
+  /** Whether a save, a login or a logout fails with `TIMEOUT` if it has not reached a majority in that time. The default is false. */
+  readonly requireMajority?: boolean;
 }
 
 type Callback<T = void> = (error: unknown, result?: T) => void;
@@ -21,13 +23,13 @@ type Generate = (request: { sessionID?: string }) => void;
 
 /** Only the request that got a new ID needs its entry, so the limit has to cover the requests in flight. */
 const replacedIdsMax = 10_000;
-const optionNames = ['prefix', 'timeoutMs', 'ttlMs', 'majorityMs'];
+const optionNames = ['prefix', 'timeoutMs', 'ttlMs', 'majorityMs', 'requireMajority'];
 const ttlMsDefault = 86_400_000;
 const majorityMsDefault = 500;
 
 /**
  * Returns a store for express-session, whose module is the first argument. Once a region has a logout, no concurrent save
- * or renewal undoes it. The store needs no quorum, and reports an error if no node responds.
+ * or renewal undoes it. By default the store needs no quorum. It reports an error if no node responds.
  */
 export function sessionStore<Store extends object>(
   session: { readonly Store: abstract new () => Store },
@@ -37,10 +39,18 @@ export function sessionStore<Store extends object>(
   if (typeof session?.Store !== 'function')
     throw new TypeError('sessionStore takes the module express-session first, as in sessionStore(session, db)');
   checkNames(options, optionNames);
-  const { prefix = 'session/', ttlMs = ttlMsDefault, majorityMs = majorityMsDefault } = options;
+  const {
+    prefix = 'session/',
+    ttlMs = ttlMsDefault,
+    majorityMs = majorityMsDefault,
+    requireMajority = false,
+  } = options;
+  if (typeof requireMajority !== 'boolean')
+    throw new TypeError(`requireMajority: expected a boolean, got ${typeof requireMajority}`);
   const sessions = new Sessions(new Keyspace(db, { ...options, prefix }), {
     ttlMs: checkDuration('ttlMs', ttlMs),
     majorityMs: checkDuration('majorityMs', majorityMs),
+    requireMajority,
   });
   /** The session objects that came from the store, or have been saved. Saving any other one is a login. */
   const stored = new WeakSet<object>();

@@ -23,18 +23,19 @@ export interface SessionData {
   };
 }
 
-interface Durations {
+interface Settings {
   readonly ttlMs: number;
   readonly majorityMs: number;
+  readonly requireMajority: boolean;
 }
 
 export class Sessions {
   readonly #keys: Keyspace;
-  readonly #durations: Durations;
+  readonly #settings: Settings;
 
-  constructor(keys: Keyspace, durations: Durations) {
+  constructor(keys: Keyspace, settings: Settings) {
     this.#keys = keys;
-    this.#durations = durations;
+    this.#settings = settings;
   }
 
   /** Returns null if there is no such session. Throws if no node responds. */
@@ -68,19 +69,21 @@ export class Sessions {
 
   /** A delete would leave the fields that this region has not received yet. If those have a later deadline, the mark gets it too. */
   end(id: string): Promise<void> {
-    return this.#write(id, { logout: true, data: null }, lifetimeOf(this.#durations.ttlMs));
+    return this.#write(id, { logout: true, data: null }, lifetimeOf(this.#settings.ttlMs));
   }
 
   async #write(id: string, fields: Partial<Fields>, expiresInMs: number): Promise<void> {
     const map = this.#map(id);
-    await this.#awaitMajority(
-      await this.#keys.repeatable((options) => map.update(fields, { ...options, expiresInMs })),
-    );
+    const written = await this.#keys.repeatable((options) => map.update(fields, { ...options, expiresInMs }));
+    if (!(await this.#reachesMajority(written)) && this.#settings.requireMajority) {
+      const detail = `the write of a session has not reached a majority of the regions in ${this.#settings.majorityMs} ms`;
+      throw new SkerryError({ code: 'TIMEOUT', detail, definite: false });
+    }
   }
 
-  /** The write is already durable on one node, and replicates in any case, so only its rejection is an error. */
-  async #awaitMajority({ receipt }: WriteResponse): Promise<void> {
-    if (receipt === undefined) return;
+  /** The write is already durable on one node, and replicates in any case, so only its rejection throws. */
+  async #reachesMajority({ receipt }: WriteResponse): Promise<boolean> {
+    if (receipt === undefined) return false;
     const status = await this.#keys.db
       .receipt(receipt)
       .wait(this.#briefly)
@@ -89,10 +92,11 @@ export class Sessions {
         throw error;
       });
     if (status?.state === 'rejected') throw new Error(`Skerry rejected the write of a session: ${status.reason}`);
+    return status !== null && status.timeout !== true && status.state !== 'unknown';
   }
 
   get #briefly(): { readonly regions: 'majority'; readonly blocking: false; readonly timeoutMs: number } {
-    return { regions: 'majority', blocking: false, timeoutMs: this.#durations.majorityMs };
+    return { regions: 'majority', blocking: false, timeoutMs: this.#settings.majorityMs };
   }
 
   #map(id: string): MapOf<Fields> {
@@ -104,6 +108,6 @@ export class Sessions {
     const { originalMaxAge, maxAge, expires } = cookie;
     const untilExpiresMs =
       expires == null || typeof expires === 'boolean' ? null : Number(new Date(expires)) - Date.now();
-    return lifetimeOf([originalMaxAge, maxAge, untilExpiresMs].find(Number.isFinite) ?? this.#durations.ttlMs);
+    return lifetimeOf([originalMaxAge, maxAge, untilExpiresMs].find(Number.isFinite) ?? this.#settings.ttlMs);
   }
 }
