@@ -12,6 +12,8 @@ const lookEveryMs = 250;
 const drainMsMax = 60_000;
 /** A deadline within this time counts as a short one, even if a fast clock has set it. */
 const soonMs = 60_000;
+/** The start of a value's or an index record's name, up to the user's key. */
+const beforeKey = /^(k|[EX]\/[\da-f]{12})\//;
 
 export function retentionMsOf({ plan }: System): number {
   return plan.timing.tombstoneKeepMs ?? defaultTiming.tombstoneKeepMs;
@@ -36,9 +38,8 @@ function leftover(system: System): string | null {
     const { state } = replica;
     const keysUnder = (start: string, end = `${start}\uffff`): string[] => {
       const range = { from: state.keys.from + start, to: state.keys.from + end };
-      return Array.from(state.store.scan(range), ({ key }) => key.slice(key.indexOf(prefix)));
+      return Array.from(state.store.scan(range), ({ key }) => key.slice(state.keys.from.length).replace(beforeKey, ''));
     };
-    let expiringCount = 0;
     for (const key of keysUnder(`k/${prefix}`)) {
       const record = state.read(key);
       if (record === null || isTombstone(record.value)) {
@@ -47,7 +48,6 @@ function leftover(system: System): string | null {
       }
       const deadlineMs = deadlineOf(record.value) ?? Infinity;
       const isHidden = record.hiddenAtMs !== undefined;
-      if (deadlineMs < Infinity) expiringCount++;
       if (isHidden ? isCollected || deadlineMs > nowMs : deadlineMs < nowMs + soonMs)
         return `${name} still ${isHidden ? 'hides' : 'shows'} ${key}, whose deadline is ${deadlineMs}`;
       if ((record.indexedAtMs ?? Infinity) < nowMs + soonMs) return `${name} still has ${key} at its first deadline`;
@@ -58,9 +58,11 @@ function leftover(system: System): string | null {
       ...(isCollected ? keysUnder('X/') : []),
     ];
     if (overdue !== undefined) return `${name} still has an index record for ${overdue}`;
+    // The index also holds the keys of other workloads, so it is compared with all values of the partition.
+    const expiring = keysUnder('k/').filter((key) => deadlineOf(state.read(key)?.value ?? null) !== undefined);
     const indexed = [...keysUnder('E/'), ...keysUnder('X/')].filter(state.owns);
-    if (indexed.length !== expiringCount)
-      return `${name} has ${expiringCount} values with a deadline, but index records for ${indexed.join(', ')}`;
+    if (indexed.toSorted().join() !== expiring.toSorted().join())
+      return `${name} has deadlines for [${expiring.join(', ')}], but index records for [${indexed.join(', ')}]`;
   }
   return null;
 }
