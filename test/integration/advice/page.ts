@@ -1,7 +1,13 @@
 /* Runs the manual's code on a cluster in virtual time. */
 import { compileFunction } from 'node:vm';
-import { SkerryError, type Client } from '@skerry/client';
-import { startVirtualCluster, type VirtualCluster, type VirtualClusterOptions } from '@skerry/testing/internal';
+import { connectWith, SkerryError, type Client } from '@skerry/client';
+import type { NodeCore } from '@skerry/replica';
+import {
+  startVirtualCluster,
+  type Machine,
+  type VirtualCluster,
+  type VirtualClusterOptions,
+} from '@skerry/testing/internal';
 import { onTestFinished } from 'vitest';
 
 export { blocksOf, sectionOf } from '../containers/manual.ts';
@@ -41,4 +47,18 @@ export async function start(options: VirtualClusterOptions = {}, timeoutMs = 5_0
   onTestFinished(() => cluster.close());
   const connect = (region: string): Promise<Client> => cluster.connect(region, { timeoutMs });
   return { cluster, eu: await connect('eu'), us: await connect('us'), ap: await connect('ap') };
+}
+
+export function machineOf(cluster: VirtualCluster, node: string): Machine {
+  return cluster.regions.flatMap(({ machines }) => [...machines.values()]).find(({ name }) => name === node)!;
+}
+
+export function coreOf(cluster: VirtualCluster, node: string): NodeCore {
+  return machineOf(cluster, node).core!;
+}
+
+/** Connects a client that uses only this node. */
+export function connectTo(cluster: VirtualCluster, node: string): Promise<Client> {
+  const options = { endpoints: [`ws://${node}/client`], discover: false, timeoutMs: 5_000 };
+  return cluster.finish(connectWith(cluster.host(machineOf(cluster, node).region), options));
 }

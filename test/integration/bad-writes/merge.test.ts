@@ -4,63 +4,20 @@ import { connectWith, type Client } from '@skerry/client';
 import { plantBug, type VirtualCluster } from '@skerry/testing/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { mergeBackups } from '../../../packages/apps/cli/src/backup/merge.ts';
-import { restore } from '../../../packages/apps/cli/src/backup/restore.ts';
-import type { BackupInput } from '../../../packages/apps/cli/src/backup/read.ts';
 import { startCli } from '../../../packages/apps/cli/src/testing/test-cli.ts';
-import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { BackupMerge } from '../../../packages/apps/server/src/admin/backup-merge.ts';
-import { BackupSnapshot } from '../../../packages/apps/server/src/admin/backup-snapshot.ts';
-import { localPieces } from '../../../packages/apps/server/src/admin/local-backup.ts';
 import { MergeError } from '../../../packages/apps/server/src/index.ts';
 import { contentsOf, type Contents } from '../merged/oversized-values.ts';
+import { backupsOf, merged, restoreKeys } from './backups.ts';
 
 const local = { consistent: false } as const;
 const expiresAtMs = Date.UTC(2_999);
 const timing = { tickMs: 250, heartbeatTicks: 1, electionTicksMin: 4, electionTicksMax: 8 };
-const { signal } = new AbortController();
-
-function inputOf(name: string, text: string): BackupInput {
-  return { name, bytes: () => testTerminal({ input: text }).input() };
-}
-
-/** The local backup of each running node. */
-async function backupsOf(cluster: VirtualCluster, initialPartitions: number): Promise<Record<string, string>> {
-  // A node saves its applied state with a delay.
-  await cluster.advance(2_000);
-  const backups: Record<string, string> = {};
-  for (const { region, machines } of cluster.regions)
-    for (const [node, { core, node: running }] of machines) {
-      if (core === null || running === null) continue;
-      const origin = { cluster: 'test', region, node };
-      const applied = (): (number | null)[] =>
-        core.status.node().partitions.map((one) => (one.role === 'elsewhere' ? null : one.applied));
-      const { requests } = running;
-      const parts = { requests, applied, save: () => {}, core: () => core, initialPartitions, origin };
-      const snapshot = new BackupSnapshot(parts, 'hosted');
-      backups[node] = [...(await localPieces(snapshot, { ...origin, prefix: '', timeMs: 0 }))].join('');
-      snapshot.release();
-    }
-  return backups;
-}
-
-async function merged(backups: Record<string, string>, without: string[] = []): Promise<[string, string]> {
-  const inputs = Object.entries(backups).map(([name, text]) => inputOf(name, text));
-  const { pieces, warnings } = await mergeBackups(inputs, { without, signal });
-  return [[...pieces].join(''), warnings.join('')];
-}
 
 /** The contents of an empty cluster after the restore of the backup. */
 async function restoredContents(backup: string): Promise<Contents> {
   const cli = await startCli();
-  const call = { blocking: true, consistent: true, signal };
-  await restore(inputOf('backup', backup), await cli.session(), {
-    mode: 'merge',
-    prefix: '',
-    isNew: true,
-    keys: 0,
-    call,
-  });
+  await restoreKeys(cli, backup);
   return contentsOf(cli.db);
 }
 

@@ -41,6 +41,25 @@ ${script}`,
   return { code, printed: withoutRegionWarnings(readFileSync(join(root, 'printed'), 'utf8')) };
 }
 
+const timeouts = 'cat ../web-[123]/app.json';
+
+/** Checks what the page's text promises and its output does not show. Each check follows the block that `before` introduces. */
+const promises = [
+  {
+    before: 'Each instance now has its configuration and its secret',
+    script:
+      'skerry kv get shop/password.age --bytes | cmp - shop/password.age; git grep -c swordfish HEAD || echo none',
+    printed: 'none\n',
+  },
+  { before: 'The rollout stops at the first instance', script: timeouts, printed: '{ "timeoutMs": 3000 }\n'.repeat(3) },
+  {
+    before: 'does not overwrite your hotfix',
+    script: 'skerry kv get shop/app.json',
+    printed: '{ "timeoutMs": 8000 }\n',
+  },
+  { before: 'keeps its files', script: timeouts, printed: '{ "timeoutMs": 8000 }'.repeat(3) },
+];
+
 // The tutorial encrypts its secret with the real age.
 test.skipIf(!hasAge)(
   'every step of the delivery tutorial prints what the page shows (skipped without age)',
@@ -59,12 +78,18 @@ test.skipIf(!hasAge)(
     const flags = /^npx skerry dev (.*)$/m.exec(install?.script ?? '')?.[1];
     await startShell(root, `exec node_modules/.bin/skerry dev ${flags} --base-port ${basePort}`).prints('Ready');
 
+    const checked = [];
     for (const { introduction, script, code, output } of steps) {
       const printed = output === undefined ? expect.any(String) : expect.stringMatching(patternOf(output));
       const run = async (): Promise<object> => ({ script, ...(await enter(root, script)) });
       if (introduction.includes('Repeat this command until'))
         await expect.poll(run, { timeout: 30_000, interval: 500 }).toEqual({ script, code, printed });
       else expect(await run()).toEqual({ script, code, printed });
+      const promise = promises.find(({ before }) => introduction.includes(before));
+      if (promise === undefined) continue;
+      expect(await enter(root, promise.script)).toEqual({ code: 0, printed: promise.printed });
+      checked.push(promise);
     }
+    expect(checked).toEqual(promises);
   },
 );

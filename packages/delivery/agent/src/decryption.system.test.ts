@@ -116,6 +116,7 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
       'indentation, a byte-order mark and a stray line',
       (text) => `\uFEFFPublic key: x\r\n${text.replaceAll(/^/gm, '  ')}`,
     ],
+    ['another key first', (text) => readFileSync(other.file, 'utf8') + text],
     ['UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
   ])('an identity file with %s opens age files and SOPS files alike', async (_, save) => {
     const identity = join(root, 'saved.key');
