@@ -10,6 +10,7 @@ import {
   type MachineEvents,
   type RegionEvents,
 } from '@skerry/testing/internal';
+import { BlindWrites } from './faults/blind-writes.ts';
 import { Observer } from './observer.ts';
 import type { Plan } from './plan.ts';
 import { OwnWrites } from './returns/own-writes.ts';
@@ -23,6 +24,7 @@ import { machineSettingsOf } from './machine-settings.ts';
 interface OpenRequest {
   readonly machine: Machine;
   readonly life: number;
+  readonly request: ClientRequest;
   readonly caller: Caller;
   /** The node's handle, once its process has taken the request. */
   nodeHandle: RequestHandle | undefined;
@@ -92,6 +94,7 @@ export class World extends Region {
   /** While this is true, clients start no writes in this region. */
   isClosed = false;
   readonly #alarms: Shared['alarms'];
+  readonly #blindWrites: BlindWrites;
   readonly #clientNet: SeededRandom;
   readonly #open: Map<RequestHandle, OpenRequest> = new Map();
   #nextHandle = 1;
@@ -116,6 +119,7 @@ export class World extends Region {
     this.inParts = shared.inParts;
     this.evicted = shared.evicted;
     this.#alarms = shared.alarms;
+    this.#blindWrites = new BlindWrites(shared.queue, this.members);
     this.observer = new Observer(plan, shared);
     this.ownWrites = plan.returns === undefined ? null : new OwnWrites();
     this.writers = plan.history === undefined ? null : new Writers(region);
@@ -127,6 +131,7 @@ export class World extends Region {
     if (machine.isSoleSurvivor) this.observer.standsAlone();
     this.observer.starts(machine);
     super.start(machine);
+    this.#blindWrites.started(machine);
   }
 
   override crash(machine: Machine, reset: boolean): void {
@@ -185,7 +190,7 @@ export class World extends Region {
         this.queue.after(this.#clientDelayMs(), () => caller.onLost());
         return;
       }
-      const open: OpenRequest = { machine, life, caller, nodeHandle: undefined, over: false };
+      const open: OpenRequest = { machine, life, request, caller, nodeHandle: undefined, over: false };
       this.#open.set(handle, open);
       this.trace.line(`${machine.name} < #${handle} ${describeRequest(request)}`);
       machine.receive(life, () => {
@@ -193,6 +198,7 @@ export class World extends Region {
         const onAnswer = (_: number, answer: Answer): void => {
           if (machine.life === life && machine.survivesStep()) this.#answered(machine, handle, answer);
         };
+        this.#blindWrites.received(machine, request);
         const signed = this.writers?.sign(request, keepsAuthor()) ?? request;
         open.nodeHandle = machine.node?.requests.open({ onAnswer }, signed, null);
       });
@@ -209,8 +215,12 @@ export class World extends Region {
       }
   }
 
-  /** Whether the data directory of the process `label` (`node#incarnation.life`) has been wiped. */
-  isWipedSince(label: string): boolean {
+  /**
+   * Whether the pending write that the process `label` (`node#incarnation.life`) acknowledged with `receipt` may be lost,
+   * because its data directory has been wiped or because it may have reused a dot.
+   */
+  mayHaveLost(label: string, receipt: string): boolean {
+    if (this.#blindWrites.has(label, receipt)) return true;
     const [name, rest = ''] = label.split('#');
     return this.machine(name as NodeId).incarnation !== Number.parseInt(rest, 10);
   }
@@ -243,6 +253,7 @@ export class World extends Region {
       return;
     }
     const label = machine.hasOlderDisk ? `${machine.label} (older disk)` : machine.label;
+    this.#blindWrites.answered(machine, open.request, { answer, label });
     const seen = this.plan.others.length > 0 ? (machine.core?.status.seen() ?? null) : null;
     // Streamed responses use a fixed delay, so that they arrive in order, as on a real connection.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>
