@@ -16,16 +16,17 @@ import {
   type Verdict,
 } from '../../test/bench/figures.ts';
 import type { FleetData } from '../../test/bench/fleet/measure.ts';
-import { fleetFigures, fleetReport, fleetTable, legendOf, workloadOf } from '../../test/bench/fleet/report.ts';
+import { fleetFigures, fleetReport, workloadOf } from '../../test/bench/fleet/report.ts';
 import { runsOf, type ScenarioRecord } from '../../test/bench/fleet/records.ts';
 import type { ScenarioName } from '../../test/bench/fleet/scenarios.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
-import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
+import { pageOf, releaseOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
 import type { RegionsData } from '../../test/bench/regions/measure.ts';
 import { regionsFigures, regionsReport } from '../../test/bench/regions/report.ts';
 import * as reports from '../../test/bench/reports.ts';
 import type { Throughput } from '../../test/bench/scaling/throughput.ts';
+import { sizingReport, sizingSummary, type SizingData } from '../../test/bench/sizing/report.ts';
 import {
   sessionsReport,
   sessionsSummary,
@@ -53,6 +54,7 @@ interface Run {
   /** Of its files in {@link directory}. */
   readonly name: 'fleet' | 'paging' | 'regions' | 'global' | 'figures';
   readonly saved: Saved;
+  /** Each has its release. */
   readonly figures: readonly Figure<string>[];
 }
 
@@ -70,13 +72,16 @@ function loadPublished(files: Files): Published {
   const global = loadOptional(files, 'global') as Saved<GlobalData> | null;
   const quick = loadFigures(files);
   const runs: Run[] = [];
-  if (fleet !== null)
-    runs.push({ name: 'fleet', saved: fleet, figures: withBaselineVersion(fleetFigures(fleet), fleet.systems) });
+  if (fleet !== null) runs.push({ name: 'fleet', saved: fleet, figures: fleetFigures(fleet) });
   if (paging !== null) runs.push({ name: 'paging', saved: paging, figures: pagingFigures(paging) });
   if (regions !== null) runs.push({ name: 'regions', saved: regions, figures: regionsFigures(regions) });
   if (global !== null) runs.push({ name: 'global', saved: global, figures: globalFigures(global) });
   runs.push({ name: 'figures', saved: quick, figures: quick.figures });
-  return { fleet, quick, runs };
+  const withReleases = (run: Run): Run => ({
+    ...run,
+    figures: run.figures.map((figure) => ({ ...figure, release: figure.release ?? versionOf(run.saved) })),
+  });
+  return { fleet, quick, runs: runs.map(withReleases) };
 }
 
 /** A measured ratio of Skerry to another system, in the words of the README and the performance page. */
@@ -109,12 +114,7 @@ const throughputComparisons: readonly (Comparison & { readonly id: FigureId })[]
   { id: 'single-set-latency-vs-etcd', measure: 'Latency of back-to-back writes', peer: 'etcd' },
 ];
 
-/** The figures that a reader who compares stores looks for first, whether good or bad. */
-const headlineComparisons: readonly Comparison[] = [
-  writes,
-  writesVsNats,
-  etcdApiWrites,
-  reads,
+const fleetComparisons: readonly Comparison[] = [
   { id: 'event-native', measure: 'Server CPU per watch event', peer: 'etcd' },
   { id: 'join-native', measure: 'Server CPU per starting instance', peer: 'etcd' },
   { id: 'idle-memory', peerId: 'idle-memory-etcd', measure: 'Memory of an idle node', peer: 'etcd' },
@@ -126,6 +126,9 @@ const headlineComparisons: readonly Comparison[] = [
   },
   { id: 'one-node-vs-redis', measure: 'Quorum-less writes per second, one node', peer: 'Redis with fsync' },
 ];
+
+/** The figures that a reader who compares stores looks for first, whether good or bad. */
+const headlineComparisons: readonly Comparison[] = [writes, writesVsNats, etcdApiWrites, reads, ...fleetComparisons];
 
 /** The scenarios of registered instances that those figures come from. */
 const headlineScenarios: readonly ScenarioName[] = ['empty', 'rare-writes', 'one-node'];
@@ -141,21 +144,38 @@ function buildsOf(runs: readonly Saved[], records: readonly ScenarioRecord[]): s
 }
 
 function versionOf({ systems }: Saved): string | undefined {
-  return systems.find(({ id }) => id.startsWith('skerry'))?.version;
+  return releaseOf(systems);
+}
+
+interface Row {
+  readonly measure: string;
+  readonly value: string;
+  readonly outcome: string;
+  readonly release: string | undefined;
 }
 
 /** Leaves out a comparison that was not measured. */
-function comparisonTable(comparisons: readonly Comparison[], figures: readonly Figure<string>[]): string {
-  const rows = comparisons.flatMap(({ id, measure, peer, peerId }) => {
+function comparisonRows(comparisons: readonly Comparison[], runs: readonly Run[]): Row[] {
+  const figures = runs.flatMap((run) => run.figures);
+  return comparisons.flatMap(({ id, measure, peer, peerId }) => {
     const figure = figures.find((candidate) => candidate.id === id);
     if (figure === undefined || figure.value === null) return [];
-    const ours = shown(figure, figure.value);
-    if (peerId === undefined) return [`| ${measure} | ${ours} ${peer} | ${outcomeOf(figure.value, figure)} |`];
+    const [ours, row] = [shown(figure, figure.value), { measure, release: figure.release }];
+    if (peerId === undefined) return [{ ...row, value: `${ours} ${peer}`, outcome: outcomeOf(figure.value, figure) }];
     const theirs = figures.find((candidate) => candidate.id === peerId)?.value ?? null;
     if (theirs === null) return [];
-    return [`| ${measure} | ${ours}; ${peer} ${shown(figure, theirs)} | ${outcomeOf(figure.value / theirs, figure)} |`];
+    const outcome = outcomeOf(figure.value / theirs, figure);
+    return [{ ...row, value: `${ours}; ${peer} ${shown(figure, theirs)}`, outcome }];
   });
-  return ['| Measure | Skerry | Result |', '| --- | --- | --- |', ...rows].join('\n');
+}
+
+/** If the rows come from several releases, each names its own. */
+function comparisonTable(rows: readonly Row[]): string {
+  const isMixed = new Set(rows.map(({ release }) => release)).size > 1;
+  const lines = rows.map(
+    ({ measure, value, outcome, release }) => `| ${measure} | ${value}${isMixed ? ` (${release})` : ''} | ${outcome} |`,
+  );
+  return ['| Measure | Skerry | Result |', '| --- | --- | --- |', ...lines].join('\n');
 }
 
 /** Repeated runs differ by more than 5%, so a smaller difference says nothing about which system is ahead. */
@@ -174,25 +194,29 @@ function clientWarningsOf(quick: Published['quick']): string[] {
   return warning === null ? [] : [warning];
 }
 
-function sessionsRow(sessions: SessionsData | null): string[] {
+function sessionsRow(sessions: Saved<SessionsData> | null): Row[] {
   const [ours, redis] = ['skerry', 'redis-always'].map((id) => sessions?.results.find(({ system }) => system === id));
-  if (ours === undefined || redis === undefined) return [];
+  if (sessions === null || ours === undefined || redis === undefined) return [];
   const ratio = ours.cpuUs / redis.cpuUs;
   const outcome = outcomeOf(ratio, { lowerIsBetter: true });
-  return [`| Server CPU per session, two regions | ${ratio.toFixed(1)}× Redis with a replica | ${outcome} |`];
+  const value = `${ratio.toFixed(1)}× Redis with a replica`;
+  return [{ measure: 'Server CPU per session, two regions', value, outcome, release: versionOf(sessions) }];
+}
+
+function headlineRecordsOf(fleet: FleetData | null): ScenarioRecord[] {
+  return (fleet?.records ?? []).filter(({ setup }) => headlineScenarios.includes(setup.scenario));
 }
 
 /** The README's section: one table, and a link to the performance page. */
 export function headlineFigures(files: Files): string {
   const { fleet, quick, runs } = loadPublished(files);
-  const figures = runs.flatMap((run) => run.figures);
-  const records = (fleet?.records ?? []).filter(({ setup }) => headlineScenarios.includes(setup.scenario));
+  const records = headlineRecordsOf(fleet);
   const sessions = loadOptional(files, 'sessions') as Saved<SessionsData> | null;
   const saved = [quick, fleet, sessions].filter((run) => run !== null);
   return [
-    [comparisonTable(headlineComparisons, figures), ...sessionsRow(sessions)].join('\n'),
+    comparisonTable([...comparisonRows(headlineComparisons, runs), ...sessionsRow(sessions)]),
     `Measured with ${buildsOf(saved, records)}.\n` +
-      `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, the commands and more figures.`,
+      `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, more figures, and tables for sizing.`,
     ...clientWarningsOf(quick),
     ...saved.flatMap(doubtsAbout),
     ...doubtsAboutScenarios(records),
@@ -201,30 +225,28 @@ export function headlineFigures(files: Files): string {
 
 /** The generated sections of the performance page. They have measurements only; {@link targetSections} has the targets. */
 export function performanceSections(files: Files): string {
-  const { fleet, quick, runs } = loadPublished(files);
-  const elections = loadOptional(files, 'elections') as Saved<{ elections: Elections[] }> | null;
+  const sizing = loadOptional(files, 'sizing') as Saved<SizingData> | null;
   const sessions = loadOptional(files, 'sessions') as Saved<SessionsData> | null;
-  const linkTo = (name: Run['name'], text: string): string[] =>
-    runs
-      .filter((run) => run.name === name)
-      .flatMap(({ saved }) => [
-        `## ${titles[name]}`,
-        `${text} They were measured with Skerry ${versionOf(saved)}.`,
-        ...doubtsAbout(saved),
-      ]);
+  const links = Object.entries(furtherResults).flatMap(([name, text]) => {
+    const saved = loadOptional(files, name);
+    return saved === null ? [] : [`- [${text}](benchmarks/${name}.md) (Skerry ${versionOf(saved)})`];
+  });
   return [
+    ...(sizing === null ? [] : [sizingSummary(sizing), provenanceOf(sizing)]),
+    ...comparisonSection(loadPublished(files)),
     ...(sessions === null ? [] : sessionsSection(sessions)),
-    ...(fleet === null ? [] : fleetSection(fleet)),
-    ...throughputSection(quick),
-    ...linkTo('paging', '[These results](benchmarks/paging.md) compare ranges and paging with etcd.'),
-    ...linkTo(
-      'regions',
-      '[These results](benchmarks/regions.md) show what idle regions cost as their number grows, and how long a write takes to reach all of them.',
-    ),
-    ...linkTo('global', '[These results](benchmarks/global.md) show their latency, throughput and failover.'),
-    ...(elections === null ? [] : electionSection(elections)),
+    ...(links.length === 0 ? [] : ['## More results', links.join('\n')]),
   ].join('\n\n');
 }
+
+/** The saved runs that the performance page only links to. */
+const furtherResults = {
+  global: 'Latency and throughput of global calls',
+  regions: 'Dozens of regions',
+  paging: 'Ranges and paging through the etcd API',
+  elections: 'The duration of elections',
+  scaling: 'Scaling out to 12 nodes, simulated',
+};
 
 const titles: Readonly<Record<Run['name'], string>> = {
   fleet: 'A fleet',
@@ -236,20 +258,9 @@ const titles: Readonly<Record<Run['name'], string>> = {
 
 function sessionsSection(saved: Saved<SessionsData>): string[] {
   return [
-    `## ${sessionsTitle}`,
+    `### ${sessionsTitle}`,
     sessionsSummary(saved),
     `${provenanceOf(saved)} See the [method](benchmarks/sessions.md).`,
-  ];
-}
-
-const fleetRows = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs'] as const;
-
-function fleetSection(fleet: Saved<FleetData>): string[] {
-  return [
-    `## ${titles.fleet}`,
-    `${workloadOf(fleet)} ${legendOf(fleet)}`,
-    fleetTable(fleet, { rows: fleetRows, systems: ['skerry', 'skerry-etcd', 'etcd'] }),
-    `${provenanceOf(fleet)} The [full results](benchmarks/fleet.md) also cover instances with leases, pauses and CPU quotas.`,
   ];
 }
 
@@ -260,26 +271,25 @@ function doubtsAboutScenarios(records: readonly ScenarioRecord[]): string[] {
     : [];
 }
 
-function throughputSection(quick: Published['quick']): string[] {
+function comparisonSection({ fleet, quick, runs }: Published): string[] {
   return [
-    `## ${titles.figures}`,
+    '## Comparison with other systems',
     reports.methodOf(quick),
-    comparisonTable(throughputComparisons, quick.figures),
+    comparisonTable(comparisonRows(throughputComparisons, runs)),
     `${provenanceOf(quick)} See the [full results](benchmarks/figures.md).`,
+    ...(fleet === null ? [] : fleetSection(fleet, runs)),
   ];
 }
 
-function electionSection(saved: Saved<{ elections: Elections[] }>): string[] {
-  const { plots, isTimed } = reports.electionsReport(saved.elections, subtitleOf(saved));
-  const image = (name: string, text: string): string[] => (name in plots ? [`![${text}](benchmarks/${name}.svg)`] : []);
+function fleetSection(fleet: Saved<FleetData>, runs: readonly Run[]): string[] {
+  const records = headlineRecordsOf(fleet);
   return [
-    '## Elections',
-    'The leader of five nodes crashes. The plots show how long the election takes and how many packets it needs, for several ranges of election timeouts.\n' +
-      'The trials are simulated, with 2 to 7 ms of network delay, except for the curve of real processes. Those notice a killed leader sooner, because its connections close.\n' +
-      'The [full results](benchmarks/elections.md) compare them with Raft without pre-vote.',
-    ...image('elections-skerry', 'The time from the crash of a leader to a new leader'),
-    ...image('elections-packets-skerry', 'The packets that an election needs'),
-    ...(isTimed ? doubtsAbout(saved) : []),
+    '### Many clients, idle nodes and one node',
+    `For the first two rows, ${workloadOf(fleet)}`,
+    comparisonTable(comparisonRows(fleetComparisons, runs)),
+    `Measured with ${buildsOf([fleet], records)}. The [full results](benchmarks/fleet.md) have the commands, and also cover leases during faults.`,
+    ...doubtsAbout(fleet),
+    ...doubtsAboutScenarios(records),
   ];
 }
 
@@ -295,9 +305,10 @@ function summaryOf({ name, saved, figures }: Run): string[] {
     targets.filter((figure) => verdicts.includes(publishedVerdictOf(figure)));
   const list = (title: string, verdict: PublishedVerdict): string[] =>
     having(verdict).length === 0 ? [] : [title, having(verdict).map(lineOf).join('\n')];
+  const releases = new Set(targets.filter(({ value }) => value !== null).map(({ release }) => release));
   return [
     `## ${titles[name]}`,
-    `Skerry meets ${having('aim', 'reach').length} of ${targets.length} targets in [these results](../benchmarks/${name}.md).`,
+    `Skerry meets ${having('aim', 'reach').length} of ${targets.length} targets in [these results](../benchmarks/${name}.md) of ${[...releases].toSorted().join(' and ')}.`,
     ...list('Targets missed:', 'missed'),
     ...list('Targets met only in some runs:', 'unreliable'),
     ...list('Not measured:', 'not measured'),
@@ -306,8 +317,8 @@ function summaryOf({ name, saved, figures }: Run): string[] {
 }
 
 function lineOf(figure: Figure<string>): string {
-  const { label, value, note, reach } = figure;
-  return `- ${label}: ${value === null ? note : shown(figure, value)}; target ${bound(figure, reach)}`;
+  const { label, value, note, reach, release } = figure;
+  return `- ${label}: ${value === null ? note : `${shown(figure, value)} in ${release}`}; target ${bound(figure, reach)}`;
 }
 
 function provenanceOf(saved: Saved): string {
@@ -360,7 +371,12 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
     case 'figures':
       return reports.figuresReport(loadFigures(files), subtitleOf(saved));
     case 'fleet':
-      return fleetReport(saved as Saved<FleetData>);
+      return fleetReport(saved as Saved<FleetData>, { isBrief: true });
+    case 'sizing':
+      return {
+        ...sizingReport(saved as Saved<SizingData>),
+        page: '[Performance](../performance.md#sizing) has the tables.',
+      };
     case 'paging':
       return pagingReport(saved as Saved<PagingData>);
     case 'regions':

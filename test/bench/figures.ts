@@ -1,3 +1,4 @@
+import type { Circumstances } from './lib/machine.ts';
 import { filledTable } from './lib/table.ts';
 import type { Spread } from './lib/statistics.ts';
 
@@ -171,13 +172,18 @@ export interface Figure<Id extends string = FigureId> extends FigureKind {
   readonly cold: number | null;
   readonly verdict: Verdict;
   readonly note: string;
+  /** The release of Skerry and the run that measured it, where a page has figures of several runs. */
+  readonly release?: string | undefined;
+  readonly run?: Circumstances;
 }
+
+export const notRequested = 'not requested';
 
 export type Verdict = 'aim' | 'reach' | 'missed' | 'no target' | 'not measured';
 
 /** All figures in the order of the table, those that were not found too. */
 export function figuresOf(findings: Findings): Figure[] {
-  return figureIds.map((id) => judged(id, figureKinds[id], findings[id] ?? { value: null, note: 'not requested' }));
+  return figureIds.map((id) => judged(id, figureKinds[id], findings[id] ?? { value: null, note: notRequested }));
 }
 
 export function judged<Id extends string>(id: Id, kind: FigureKind, finding: Finding): Figure<Id> {
@@ -215,7 +221,10 @@ export function withBaselineVersion<Id extends string>(
   if (baseline === undefined) return figures;
   return figures.map((figure) => ({
     ...figure,
-    label: figure.label.replace('the previous release', `Skerry ${baseline.version}`),
+    label:
+      figure.release === undefined
+        ? figure.label.replace('the previous release', `Skerry ${baseline.version}`)
+        : figure.label,
   }));
 }
 
@@ -245,9 +254,10 @@ export function figureSections(figures: readonly Figure<string>[]): string {
 }
 
 function cellsOf(figure: Figure<string>): string[] {
-  const { label, value, reach, aim, cold, verdict, note } = figure;
+  const { label, value, reach, aim, cold, verdict, note, release } = figure;
   const stretch = aim === null || aim === reach ? '' : `stretch ${bound(figure, aim)}`;
   const notes = [
+    release === undefined ? '' : `Skerry ${release}`,
     verdict === 'aim' ? 'stretch target met' : '',
     cold === null ? '' : `${shown(figure, cold)} before warm-up`,
     note,
@@ -269,7 +279,7 @@ export function bound(figure: FigureKind, value: number | null): string {
   return mark + shown(figure, value);
 }
 
-export function shown({ unit }: FigureKind, value: number): string {
+export function shown({ unit }: Pick<FigureKind, 'unit'>, value: number): string {
   switch (unit) {
     case 'ratio':
       return `${Number(value.toFixed(2))}×`;

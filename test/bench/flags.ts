@@ -26,7 +26,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --quick               measure the main figures within twelve minutes, beside the previous release; accepts --only,
                         --against, --rounds, --seconds and --ramp-seconds
   --part NAMES          with --quick: peers (other systems), ramp, allocation, size (and idle CPU), regions, restart;
-                        default all
+                        default all; --save keeps the saved figures of the other parts
   --against DIR         compare this checkout with the built checkout in DIR, or with the last release if DIR is
                         "previous", in under a minute; defaults to --workload set,weak-set,local-get, which fail
                         below 0.9 times the baseline, also with --quick
@@ -62,9 +62,10 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --experiment sessions compare sessions in two regions with Redis and its replica, and NATS KV and its mirror: CPU time
                         and delay at --rate (1000), the highest sustained rate, and catching up on --writes (100000), in
                         --rounds (3) of --seconds (4); takes about eight minutes
-  --experiment many-keys
-                        measure the memory of Skerry and etcd with --keys (1000000), after --seconds (30) of writes and
-                        after five minutes of rest
+  --experiment sizing   measure a node's memory, disk and CPU time with --keys (100000,1000000), at 100 and 1,000 writes
+                        and sessions a second for --seconds (12) after --warm-up (6), and idle among --regions (2,3) over
+                        each --link (direct,nats); takes about seven minutes, and needs Linux's ss; to try it, pass
+                        --keys 1000 --nodes 1 --regions 2 --seconds 1 --warm-up 0.5
   --experiment session-costs
                         compare the cost of sessions with the previous release or --against, in --rounds (5) of
                         --seconds (3); takes about ten minutes; --part selects among
@@ -121,7 +122,7 @@ const experiments = [
   'expiry-steady',
   'expiry-burst',
   'sessions',
-  'many-keys',
+  'sizing',
   'session-costs',
   'scaling',
 ] as const;
@@ -142,7 +143,7 @@ const defaultTimes = {
   'expiry-steady': { ...usual, seconds: 300 },
   'expiry-burst': { ...usual, seconds: 120 },
   sessions: { ...usual, seconds: 4, primeSeconds: 10 },
-  'many-keys': { ...usual, seconds: 30 },
+  sizing: { ...usual, seconds: 12, warmUpSeconds: 6 },
   'session-costs': { ...usual, rounds: 5, seconds: 3, primeSeconds: 8 },
 };
 const defaultWorkloads: Readonly<Record<string, string>> = {
@@ -153,7 +154,7 @@ const defaultWorkloads: Readonly<Record<string, string>> = {
 const defaultKeys: Readonly<Record<string, string>> = {
   paging: '20000',
   'expiry-burst': '100000',
-  'many-keys': '1000000',
+  sizing: '100000,1000000',
 };
 const defaultWrites: Readonly<Record<string, string>> = { regions: '100', sessions: '100000' };
 
@@ -233,7 +234,7 @@ const options = {
   instances: { type: 'string' },
   starting: { type: 'string', default: '200' },
   writes: { type: 'string' },
-  regions: { type: 'string', default: '3,12,24' },
+  regions: { type: 'string' },
   link: { type: 'string', default: 'direct,nats' },
   'page-size': { type: 'string', default: '500' },
   distribution: { type: 'string', default: 'uniform' },
@@ -290,7 +291,7 @@ export function readFlags(args: readonly string[]): Flags {
     starting: countOf('--starting', values.starting),
     writes: countOf('--writes', values.writes ?? defaultWrites[experiment ?? ''] ?? '40'),
     pageSize: countOf('--page-size', values['page-size']),
-    regionCounts: listOf(values.regions).map(regionCountOf),
+    regionCounts: listOf(values.regions ?? (experiment === 'sizing' ? '2,3' : '3,12,24')).map(regionCountOf),
     links: listOf(values.link).map((name) => oneOf('--link', name, ['direct', 'nats'] as const)),
     trials: countOf('--trials', values.trials),
     realTrials: secondsOf('--real-trials', values['real-trials']),
@@ -357,7 +358,7 @@ function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['
   if (experiment === 'regions' || experiment === 'expiry-writes' || experiment === 'session-costs')
     return ['skerry', 'baseline'];
   if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
-  if (experiment === 'ramp' || experiment === 'many-keys') return ['skerry', 'etcd'];
+  if (experiment === 'ramp') return ['skerry', 'etcd'];
   if (experiment === 'sessions') return ['skerry', 'redis-always', 'nats-always'];
   return experiment === null ? null : ['skerry'];
 }

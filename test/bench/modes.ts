@@ -17,14 +17,17 @@ import { runFleet } from './fleet/run.ts';
 import type { ClosedRun } from './generator.ts';
 import { guardedFigures, regressionsOf } from './guard.ts';
 import type { Circumstances } from './lib/machine.ts';
-import { descriptionOf, type Results } from './lib/results.ts';
+import { descriptionOf, savedResults, type Results } from './lib/results.ts';
 import type { WorkloadName } from './lib/workloads.ts';
 import { measureMatrix, type Gate } from './matrix.ts';
 import { measureScaling } from './scaling/measure.ts';
+import { withEarlierFigures } from './quick/earlier.ts';
 import { measureParts, partNamed } from './quick/quick.ts';
 import { measureManyRegions } from './regions/measure.ts';
 import { regionsReport } from './regions/report.ts';
 import * as reports from './reports.ts';
+import { measureSizing } from './sizing/measure.ts';
+import { sizingReport } from './sizing/report.ts';
 
 export interface ModeContext {
   readonly systems: readonly SystemUnderTest[];
@@ -55,12 +58,17 @@ export async function* quick(flags: Flags, context: ModeContext): AsyncGenerator
     stepMs: flags.rampSeconds * 1_000,
   };
   const deadlineMs = flags.hasDefaultTimes && flags.quick ? quickDeadlineMs : Infinity;
+  const saved = savedResults<reports.FiguresData>(flags.save, 'figures');
+  const described = systems.map(descriptionOf);
   let partsLeft = flags.parts.length;
   for await (const { findings, series, ramps } of measureParts(flags.parts.map(partNamed), options, deadlineMs)) {
     // `etcdOwnLoad` is always null, and remains for programs that read the JSON output.
     const data = { figures: figuresOf(findings), method: { rounds, seconds }, etcdOwnLoad: null, series, ramps };
-    const report = reports.figuresReport({ ...data, systems: systems.map(descriptionOf) }, subtitle);
-    yield { ...report, data, isPartial: --partsLeft > 0, problems: regressionsOf(data.figures) };
+    const fresh = { ...data, systems: described };
+    const results = reports.figuresReport(saved === null ? fresh : withEarlierFigures(fresh, saved), subtitle);
+    const merged = { results, circumstances: context.circumstances, systems: described };
+    const report = reports.figuresReport(fresh, subtitle);
+    yield { ...report, data, merged, isPartial: --partsLeft > 0, problems: regressionsOf(data.figures) };
   }
 }
 
@@ -96,6 +104,11 @@ export async function regions(flags: Flags, { systems, folder, say }: ModeContex
 export async function globalCalls(flags: Flags, { say }: ModeContext): Promise<Results> {
   requireLinks(flags);
   return globalReport(await measureGlobalCalls({ ...flags, say }));
+}
+
+export async function sizing(flags: Flags, context: ModeContext): Promise<Results> {
+  requireLinks(flags);
+  return sizingReport(await measureSizing(flags, context));
 }
 
 function requireLinks({ links }: Flags): void {

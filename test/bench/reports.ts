@@ -7,7 +7,7 @@ import { startTable, type Start } from './experiments/start.ts';
 import { figureSections, withBaselineVersion, type Figure } from './figures.ts';
 import { bottleneckLegend, shortBottleneck } from './lib/bottleneck.ts';
 import type { Measurement } from './lib/measured-system.ts';
-import type { Results, SystemDescription } from './lib/results.ts';
+import { runLineOf, subtitleOf, type Results, type SystemDescription } from './lib/results.ts';
 import { describe, describeCpu, type Series } from './lib/rounds.ts';
 import { textTable } from './lib/table.ts';
 import { matrixTable, type MatrixResult } from './matrix.ts';
@@ -24,20 +24,31 @@ export interface FiguresData {
   readonly systems: readonly SystemDescription[];
 }
 
+/** A figure of the ramp, if that comes from an earlier run. */
+export function earlierRampOf({ figures }: Pick<FiguresData, 'figures'>): Figure | undefined {
+  return figures.find(({ id, run }) => id.startsWith('ramp-') && run !== undefined);
+}
+
 export function figuresReport(data: FiguresData, subtitle: string): Results {
   const { series, ramps } = data;
   const hasRates = Object.keys(series).length > 0;
   const figures = hasRates ? data.figures.map(withoutRates) : data.figures;
+  const earlierRuns = new Set(figures.flatMap(({ run }) => (run === undefined ? [] : runLineOf(run))));
+  const { run: rampRun, release: rampRelease } = earlierRampOf(data) ?? {};
+  const rampTitle = `## Load ramp on five nodes${rampRelease === undefined ? '' : ` (Skerry ${rampRelease})`}`;
   const page = [
     methodOf(data),
     'Higher is better for throughput and goodput, and lower for all other figures. Quartiles are in parentheses.',
     figureSections(withBaselineVersion(figures, data.systems)),
+    ...(earlierRuns.size === 0 ? [] : ['The figures that name a release come from:', [...earlierRuns].join('\n')]),
     ...(hasRates ? ['## Rates and CPU time', bottleneckLegend, seriesTable(series)] : []),
-    ...(ramps.length === 0 ? [] : ['## Load ramp on five nodes', rampTable(ramps)]),
+    ...(ramps.length === 0 ? [] : [rampTitle, rampTable(ramps)]),
   ].join('\n\n');
-  const plots = Object.entries(ramps.length === 0 ? {} : rampPlots(ramps, subtitle));
+  const rampSubtitle = rampRun === undefined ? subtitle : subtitleOf(rampRun);
+  const plots = Object.entries(ramps.length === 0 ? {} : rampPlots(ramps, rampSubtitle));
   const named = Object.fromEntries(plots.map(([name, svg]) => [`figures-${name}`, svg]));
-  return { name: 'figures', title: 'Throughput and latency', page, plots: named, isTimed: true, data };
+  const [title, hasEarlierFigures] = ['Throughput and latency', earlierRuns.size > 0];
+  return { name: 'figures', title, page, plots: named, isTimed: true, hasEarlierFigures, data };
 }
 
 /** Drops a note that has only the rates or latencies of the two sides, because the table of rates lists them. */

@@ -6,10 +6,10 @@ import {
   targetSections,
 } from '../../infra/generate/benchmarks.ts';
 import { generate, sectionEnd, sectionOf, sectionStart, type Files, type Page } from '../../infra/generate/page.ts';
-import type { Elections } from '../bench/experiments/election.ts';
-import { figuresOf } from '../bench/figures.ts';
+import { figuresOf, type Findings } from '../bench/figures.ts';
 import { scenarios } from '../bench/fleet/scenarios.ts';
 import { fleetDataOf } from '../bench/fleet/testing.ts';
+import { withEarlierFigures } from '../bench/quick/earlier.ts';
 
 function filesOf(texts: Record<string, string>): Files {
   return {
@@ -116,19 +116,21 @@ describe('benchmark text', () => {
     expect(withBusy('capacity')).not.toMatch(/1\.7\.0|hints/);
   });
 
-  test('in the README gives the memory of both systems', () => {
+  test('gives the memory of both systems, with the release that was measured', () => {
     const files = savedWith(0.1);
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
     const setup = { ...scenarios.empty, scenario: 'empty', nodes: 3 };
     const records = Object.entries({ skerry: 76, etcd: 9 }).map(([system, memoryMiB]) => ({
       setup,
       system,
-      description: system,
+      description: system === 'skerry' ? 'Skerry 1.7.0: defaults' : system,
       run,
       turns: [{ system, round: 1, result: { memoryMiB } }],
     }));
     files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, ...fleetDataOf({ skerry: [{}] }), records }));
-    expect(headlineFigures(files)).toContain('| Memory of an idle node | 76 MiB; etcd 9 MiB | **worse** |');
+    expect(headlineFigures(files)).toContain('| Memory of an idle node | 76 MiB; etcd 9 MiB (1.7.0) | **worse** |');
+    const page = benchmarkPages(files).find(({ path }) => path.endsWith('/fleet.md'));
+    expect(page?.render(null)).toMatch(/memory of a node +\| 76 MiB +\| 9 MiB +\| 1\.7\.0 /);
   });
 
   test('shows sessions in two regions, marks a lower bound, and says that the others accept writes in one place', () => {
@@ -150,19 +152,42 @@ describe('benchmark text', () => {
     for (const text of [headlineFigures, performanceSections]) expect(text(savedWith(0.1))).not.toMatch(/target/i);
   });
 
-  test('on the performance page shows the plots of election times and packets once they are saved', () => {
+  test('on the performance page names the release of each result that it links to', () => {
     const files = savedWith(0.1);
-    expect(performanceSections(files)).not.toContain('Elections');
-    const messages = { median: 16, min: 12, max: 30, q1: 14, q3: 20 };
-    const elections: Elections[] = [
-      { name: '150–300 ms, pre-vote', trials: 2, electedMs: [160, 200], gaveUp: 0, messages, messageCounts: [12, 30] },
-    ];
+    expect(performanceSections(files)).not.toContain('elections');
+    files.write('docs/benchmarks/elections.json', JSON.stringify({ systems: [{ id: 'skerry', version: '1.2.0' }] }));
+    expect(performanceSections(files)).toContain('(benchmarks/elections.md) (Skerry 1.2.0)');
+  });
+
+  test('on the performance page shows a rate that was not reached, and idle traffic per day', () => {
+    const files = savedWith(0.1);
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
-    files.write('docs/benchmarks/elections.json', JSON.stringify({ ...run, elections }));
-    expect(performanceSections(files).match(/benchmarks\/[\w-]+\.svg/g)).toEqual([
-      'benchmarks/elections-skerry.svg',
-      'benchmarks/elections-packets-skerry.svg',
-    ]);
+    const usage = { cpuPercent: 12.3, memoryMiB: 99 };
+    const load = { ...usage, kind: 'writes', count: 5, offered: 1_000, p99Ms: 7 };
+    const loads = [995, 800].map((reached) => ({ ...load, reached }));
+    const idle = [{ ...usage, regions: 2, link: 'nats', bytesPerSecond: 1_000 }];
+    files.write('docs/benchmarks/sizing.json', JSON.stringify({ ...run, method: {}, stored: [], loads, idle }));
+    expect(performanceSections(files)).toMatch(
+      /\| 1,000 writes +\| 5 +\| 12% \| 99 MiB [^]*\| \*\*800 of 1,000\*\* writes [^]*over NATS .*\| 86 MB /,
+    );
+  });
+
+  test('gives each figure its own release after a later release has repeated only some parts', () => {
+    const files = savedWith(0.1);
+    const path = 'docs/benchmarks/figures.json';
+    const repeat = (version: string, findings: Findings): void => {
+      const saved = JSON.parse(files.read(path) ?? '') as Parameters<typeof withEarlierFigures>[1];
+      const systems = [{ ...saved.systems[0]!, version }];
+      const merged = withEarlierFigures({ ...saved, systems, figures: figuresOf(findings) }, saved);
+      files.write(path, JSON.stringify({ ...merged, commit: `of-${version}` }));
+    };
+    repeat('1.9.0', { 'get-vs-etcd': { value: 4 } });
+    repeat('2.0.0', { 'set-vs-etcd': { value: 3 }, 'etcd-port-set-vs-etcd': { value: null, note: 'failed' } });
+    expect(headlineFigures(files)).toMatch(/3× etcd \(2\.0\.0\) \| better \|\n.*4× etcd \(1\.9\.0\)/);
+    expect(targetSections(files)).toContain('9 s in 1.8.0');
+    expect(benchmarkPages(files)[0]?.render(null)).toMatch(
+      /Skerry 2\.0\.0, unless[^]*\| 9 s .*\| Skerry 1\.8\.0 [^]*commit of-1\.9\.0[^]*commit abc/,
+    );
   });
 
   test('says that the figures flatter Skerry if etcd was driven through Node', () => {
@@ -174,7 +199,7 @@ describe('benchmark text', () => {
 
   test('names each missed target with its value', () => {
     expect(targetSections(savedWith(0.1))).toMatch(
-      /Targets missed:\n\n- time for a restarted.*: 9 s; target ≤ 3 s\n\n/,
+      /Targets missed:\n\n- time for a restarted.*: 9 s in 1\.8\.0; target ≤ 3 s\n\n/,
     );
   });
 
@@ -192,15 +217,13 @@ describe('benchmark text', () => {
     expect(rest).toContain('share of the peak: 92.00 %');
   });
 
-  test('shows the fleet figures of both APIs, lists their missed targets, and marks uncommitted code', () => {
+  test('shows the fleet figures, lists the missed targets, and marks uncommitted code', () => {
     const files = savedWith(0.1);
     const fleet = fleetDataOf({ skerry: [{ eventCpuUs: 0.5 }], 'skerry-etcd': [{ eventCpuUs: 2 }], etcd: [{}] });
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
     files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, changed: true, ...fleet }));
     expect(headlineFigures(files)).toMatch(/watch event \| 0\.5× etcd \| better[^]*uncommitted changes/);
-    expect(performanceSections(files)).toMatch(
-      /^## A fleet\n\n10 instances[^]*0\.5 \(0\.50×\) +\| 2 \(2\.00×\)[^]*uncommitted changes/,
-    );
+    expect(performanceSections(files)).toMatch(/10 instances[^]*watch event \| 0\.5× etcd[^]*uncommitted changes/);
     expect(targetSections(files)).toMatch(
       /^## A fleet[^#]*Targets missed:\n\n- server CPU per delivered event \(etcd port\).*: 2×[^#]*uncommitted changes/,
     );

@@ -32,6 +32,11 @@ export function mergeRecords(saved: readonly ScenarioRecord[], fresh: readonly S
   return [...new Map(entries).values()];
 }
 
+/** The version in the description of a record of Skerry. */
+export function releaseOfRecord({ description }: ScenarioRecord): string | undefined {
+  return /^Skerry (\S+):/.exec(description)?.[1];
+}
+
 export function runsOf(records: readonly ScenarioRecord[]): Circumstances[] {
   return [...new Map(records.map(({ run }) => [run.startedAt, run])).values()];
 }

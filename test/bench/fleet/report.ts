@@ -18,7 +18,10 @@ const metrics = {
   clientEventCpuUs: 'client CPU per delivered event, µs',
 } as const;
 
-export type FleetMetric = keyof typeof metrics;
+type FleetMetric = keyof typeof metrics;
+
+const allMetrics = Object.keys(metrics) as FleetMetric[];
+const briefMetrics = allMetrics.filter((metric) => !metric.startsWith('client'));
 
 interface Target {
   readonly metric: FleetMetric;
@@ -84,16 +87,13 @@ export function workloadOf({ load }: FleetData): string {
   );
 }
 
-export function legendOf({ rounds }: FleetData): string {
+function legendOf({ rounds }: FleetData): string {
   return `Lower is better. Each figure is the median of ${rounds} ${rounds === 1 ? 'round' : 'rounds'}, with its ratio to etcd in parentheses.`;
 }
 
 /** The last row counts the failures of all rounds. */
-export function fleetTable(
-  data: FleetData,
-  { rows, systems }: { readonly rows: readonly FleetMetric[]; readonly systems: readonly string[] },
-): string {
-  const shown = systems.filter((system) => systemsOf(data.turns).includes(system));
+function fleetTable(data: FleetData, rows: readonly FleetMetric[]): string {
+  const shown = systemsOf(data.turns);
   const cell = (metric: FleetMetric, system: string): string => {
     const median = medianText(valuesByRound(data.turns, system, (result) => result[metric]));
     const ratio = system === 'etcd' ? null : ratioOf(data, metric, [system, 'etcd']).value;
@@ -120,20 +120,22 @@ function failureLines(turns: FleetData['turns']): string[] {
     });
 }
 
-function watcherSections(data: FleetData): string[] {
+function watcherSections(data: FleetData, rows: readonly FleetMetric[]): string[] {
   const failures = failureLines(data.turns).map((line) => `- ${line}`);
   return [
     `${workloadOf(data)} ${legendOf(data)}`,
-    fleetTable(data, { rows: Object.keys(metrics) as FleetMetric[], systems: systemsOf(data.turns) }),
+    fleetTable(data, rows),
     figureSections(watcherFigures(data)),
     ...(failures.length === 0 ? [] : ['## Failures', failures.join('\n')]),
   ];
 }
 
-export function fleetReport({ load, rounds, turns, records = [] }: FleetData): Results {
+export function fleetReport({ load, rounds, turns, records = [] }: FleetData, { isBrief = false } = {}): Results {
   const data = { load, rounds, turns, records };
-  const page = [...(turns.length === 0 ? [] : watcherSections(data)), ...scenarioSections(records)].join('\n\n');
+  const watchers = turns.length === 0 ? [] : watcherSections(data, isBrief ? briefMetrics : allMetrics);
+  const page = [...watchers, ...scenarioSections(records, { isBrief })].join('\n\n');
   const problems = [...failureLines(turns.filter(isOwn)), ...scenarioProblems(records)];
   const figures = fleetFigures(data);
-  return { name: 'fleet', title: 'A fleet', page, plots: {}, isTimed: true, data: { ...data, figures }, problems };
+  const heading = { name: 'fleet', title: 'A fleet', isTimed: true, hasEarlierFigures: records.length > 0 };
+  return { ...heading, page, plots: {}, data: { ...data, figures }, problems };
 }

@@ -1,12 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { pause } from '../../support/harness/until.ts';
 import { createTestDirectory } from '../../support/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { ownMemoryMiB } from '../experiments/memory.ts';
 import type { Flags } from '../flags.ts';
 import type { Circumstances } from '../lib/machine.ts';
-import { descriptionOf, type Results, type SystemDescription } from '../lib/results.ts';
+import { descriptionOf, savedResults, type Results, type SystemDescription } from '../lib/results.ts';
 import { sum } from '../lib/statistics.ts';
 import { takeTurns, type Turn, type TurnOptions } from '../lib/turns.ts';
 import { measureWatchers, type FleetData } from './measure.ts';
@@ -17,7 +15,7 @@ import { canLimitCpu, noCpuLimits, Stage } from './stage.ts';
 import { steps, turnProbeArgs, type StagedName } from './steps.ts';
 
 type Options = Flags & TurnOptions & { readonly circumstances: Circumstances };
-type SavedFleet = Circumstances & FleetData & { readonly systems: readonly SystemDescription[] };
+type SavedFleet = FleetData & { readonly systems: readonly SystemDescription[] };
 type ScenarioTurn = Turn<Metrics> & { readonly scenario: ScenarioName };
 
 /** Yields the results after each group of scenarios, so that an interrupted run has saved what it measured. */
@@ -26,8 +24,7 @@ export async function* runFleet(
   options: Options,
 ): AsyncGenerator<Results, void, undefined> {
   const names = runnableScenarios(options);
-  const file = options.save === null ? null : join(options.save, 'fleet.json');
-  const saved = file !== null && existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as SavedFleet) : null;
+  const saved = savedResults<SavedFleet>(options.save, 'fleet');
   const watched = systems.filter(({ id }) => roundsOf('watchers', id, options) > 0);
   const watchersOf = (some: readonly SystemUnderTest[]): Promise<FleetData> =>
     measureWatchers(some, { ...options, instances: setupOf('watchers', options).instances });

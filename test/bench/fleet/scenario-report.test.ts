@@ -53,10 +53,10 @@ test('the capacity is the largest fleet that lost no lease', () => {
   expect(figureOf(records, 'capacity')).toMatchObject({ value: 7_000, verdict: 'missed' });
 });
 
-test('a rerun replaces only its own system, and the page says which bounds hold', () => {
+test('a rerun replaces only its own system, and the page shows both systems', () => {
   const saved = ['skerry', 'etcd'].map((system) => recordOf({ scenario: 'recovery' }, system, [{ backSeconds: 17 }]));
-  const merged = mergeRecords(saved, [recordOf({ scenario: 'recovery' }, 'skerry', [{ backSeconds: 20 }])]);
-  expect(scenarioSections(merged).join('\n')).toMatch(/\| 20 s +\| ≤ 25 s +\| yes +\| ≤ 17 s +\| \*\*no\*\* /);
+  const merged = mergeRecords(saved, [recordOf({ scenario: 'recovery' }, 'skerry', [{ backSeconds: 30 }])]);
+  expect(scenarioSections(merged).join('\n')).toMatch(/\| 30 s +\| 17 s +\| ≤ 25 s, \*\*missed\*\* /);
 });
 
 test('a ratio needs both systems from the same run', () => {

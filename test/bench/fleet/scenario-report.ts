@@ -1,16 +1,15 @@
 import { bound, judged, shown, type Figure, type FigureKind, type Finding } from '../figures.ts';
-import { isBusy } from '../lib/machine.ts';
+import { runLineOf } from '../lib/results.ts';
 import { spreadOf } from '../lib/statistics.ts';
 import { filledTable, textTable } from '../lib/table.ts';
 import { medianText, ratioByRound, systemName, valuesByRound } from '../lib/turns.ts';
-import { keyOfSetup, runsOf, type ScenarioRecord, type Setup } from './records.ts';
+import { keyOfSetup, releaseOfRecord, runsOf, type ScenarioRecord, type Setup } from './records.ts';
 import {
   leaseTtlMs,
   metricLabels,
   probeTiming,
   scenarioNames,
   scenarios,
-  waitSecondsMax,
   type Metric,
   type Scenario,
   type ScenarioName,
@@ -31,12 +30,12 @@ interface Target {
   readonly aim?: number | 'etcd';
 }
 
-const peerNames = { etcd: 'etcd', baseline: 'the baseline', 'redis-always': 'one Redis server with fsync' } as const;
+const peerNames = { etcd: 'etcd', baseline: 'the previous release', 'redis-always': 'Redis with fsync' } as const;
 
 const targets: Readonly<Record<string, Target>> = {
-  'idle-entries': { label: '2,000 idle instances: log entries a second', of: ['idle', 'entriesPerSecond'], reach: 5 },
+  'idle-entries': { label: '2,000 idle instances: Raft entries a second', of: ['idle', 'entriesPerSecond'], reach: 5 },
   'idle-syncs': {
-    label: '2,000 idle instances: syncs a second on each node',
+    label: '2,000 idle instances: disk syncs a second on each node',
     of: ['idle', 'syncsPerSecond'],
     reach: 10,
   },
@@ -48,15 +47,9 @@ const targets: Readonly<Record<string, Target>> = {
     aim: 0.7,
   },
   'idle-fleet-secure': {
-    label: '2,000 idle instances, with access control and TLS only in Skerry: server CPU',
+    label: '2,000 idle instances, with TLS and access control in Skerry: server CPU',
     of: ['idle', 'serverCpu'],
     system: 'skerry-secure',
-    peer: 'etcd',
-  },
-  'idle-fleet-old-clients': {
-    label: '2,000 idle instances with baseline clients: server CPU',
-    of: ['idle', 'serverCpu'],
-    system: 'baseline-clients',
     peer: 'etcd',
   },
   capacity: {
@@ -71,70 +64,69 @@ const targets: Readonly<Record<string, Target>> = {
     reach: 2,
     aim: 1,
   },
-  'long-pause-dials': { label: 'all nodes pause for 20 s: dials per instance', of: ['long-pause', 'dials'], reach: 6 },
+  'long-pause-dials': {
+    label: 'all nodes pause for 20 s: connection attempts per instance',
+    of: ['long-pause', 'dials'],
+    reach: 6,
+  },
   recovery: {
-    label: 'a pause at a quarter of a core: time until 90% of 1,500 instances are registered again',
+    label: 'nodes with 25% of a core pause for 10 s: time until 90% of 1,500 instances are back',
     of: ['recovery', 'backSeconds'],
     reach: 25,
     aim: 'etcd',
   },
-  'recovery-old-clients': {
-    label: 'a pause at a quarter of a core, with baseline clients: time until 90% are registered again',
-    of: ['recovery', 'backSeconds'],
-    system: 'baseline-clients',
-  },
-  'starved-gap': { label: 'a tenth of a core: longest gap of the probe', of: ['starved', 'gapMs'] },
+  'starved-gap': { label: 'nodes have 10% of a core: longest interruption of writes', of: ['starved', 'gapMs'] },
   'expiry-turn': {
-    label: '10,000 leases expire: CPU time of the longest turn',
+    label: '10,000 leases expire together: longest block of the event loop',
     of: ['expiry', 'turnMs'],
     reach: 100,
     aim: 20,
   },
   'reads-after-write': {
-    label: 'consistent reads after a write',
+    label: 'consistent reads a second',
     of: ['reads', 'readsPerSecond'],
     peer: 'etcd',
     reach: 2.5,
     aim: 4,
   },
   'killed-leader-lost': {
-    label: 'a killed leader: leases lost in the worst round',
+    label: 'the leader is killed: leases lost in the worst round',
     of: ['killed-leader', 'lost'],
     reach: 0,
   },
   'killed-leader-gap': {
-    label: 'a killed leader: longest gap of the probe',
+    label: 'the leader is killed: longest interruption of writes',
     of: ['killed-leader', 'gapMs'],
     peer: 'etcd',
     reach: 1,
   },
   'paused-leader-lost': {
-    label: 'a paused leader: leases lost in the worst round',
+    label: 'the leader pauses for up to 20 s: leases lost in the worst round',
     of: ['paused-leader', 'lost'],
     reach: 0,
   },
   'paused-leader-gap': {
-    label: 'a paused leader: longest gap of the probe',
+    label: 'the leader pauses for up to 20 s: longest interruption of writes',
     of: ['paused-leader', 'gapMs'],
     peer: 'etcd',
     reach: 1,
   },
   'idle-vs-previous': {
-    label: 'no clients, settled: server CPU',
+    label: 'no clients: server CPU',
     of: ['empty', 'serverCpu'],
     peer: 'baseline',
     reach: 1,
   },
   'idle-vs-etcd': {
-    label: 'no clients, settled: server CPU',
+    label: 'no clients: server CPU',
     of: ['empty', 'serverCpu'],
     peer: 'etcd',
     reach: 0.8,
     aim: 0.4,
   },
-  'idle-memory': { label: 'no clients, settled: memory of a node', of: ['empty', 'memoryMiB'] },
+  'idle-memory': { label: 'no clients: memory of a node', of: ['empty', 'memoryMiB'] },
   'idle-memory-etcd': {
-    label: 'no clients, settled: memory of an etcd node',
+    label: 'no clients: memory of an etcd node',
     of: ['empty', 'memoryMiB'],
     system: 'etcd',
   },
@@ -151,7 +143,7 @@ const targets: Readonly<Record<string, Target>> = {
     aim: 0.3,
   },
   'one-node-vs-redis': {
-    label: 'one node only: quorum-less writes a second',
+    label: 'one node: quorum-less writes a second',
     of: ['one-node', 'writesPerSecond'],
     peer: 'redis-always',
   },
@@ -164,6 +156,7 @@ const units: Readonly<Partial<Record<Metric, FigureKind['unit']>>> = {
   writeMs: 'ms',
   latencyRatio: 'ratio',
   memoryMiB: 'MiB',
+  serverCpu: '% of a core',
 };
 const higherIsBetter: ReadonlySet<Metric> = new Set(['joined', 'readsPerSecond', 'writesPerSecond']);
 
@@ -214,7 +207,7 @@ export function scenarioFigures(records: Records): Figure<string>[] {
   return Object.entries(targets).map(([id, target]) => {
     const {
       label,
-      of: [, metric],
+      of: [scenario, metric],
       peer,
       reach = null,
       aim = reach,
@@ -226,32 +219,40 @@ export function scenarioFigures(records: Records): Figure<string>[] {
       unit: peer === undefined ? (units[metric] ?? 'count') : 'ratio',
       lowerIsBetter: !higherIsBetter.has(metric),
     };
-    return judged(id, kind, findingFor(records, target));
+    const [record] = standardRecords(records, scenario, target.system ?? 'skerry');
+    return { ...judged(id, kind, findingFor(records, target)), release: record && releaseOfRecord(record) };
   });
 }
 
-function measuredFigures(records: Records): (Figure<string> & { readonly value: number })[] {
-  return scenarioFigures(records).flatMap(({ value, ...figure }) => (value === null ? [] : [{ ...figure, value }]));
+/** The value of one system with its unit, or null if the run of Skerry did not measure that system. */
+function valueText(records: Records, { peer: _, ...target }: Target, system: string): string | null {
+  const [scenario, metric] = target.of;
+  const [own] = standardRecords(records, scenario, target.system ?? 'skerry');
+  const ofRun = records.filter(({ run }) => scenario === 'capacity' || run.startedAt === own?.run.startedAt);
+  const { value } = findingFor(ofRun, { ...target, system });
+  const unit = units[metric] ?? 'count';
+  if (value === null) return null;
+  return unit === 'count' ? Number(value.toPrecision(3)).toLocaleString('en') : shown({ unit }, value);
 }
 
 function targetTable(records: Records): string[] {
-  const rows = measuredFigures(records).map((figure) => {
-    const { label, value, reach, aim, lowerIsBetter, note } = figure;
-    const cells = (limit: number | null): string[] =>
-      limit === null
-        ? ['', '']
-        : [bound(figure, limit), (lowerIsBetter ? value <= limit : value >= limit) ? 'yes' : '**no**'];
-    return [label, shown(figure, value), ...cells(reach), ...cells(aim === reach ? null : aim), note];
+  const rows = scenarioFigures(records).flatMap((figure) => {
+    const { id, value, reach, verdict, release = '' } = figure;
+    const target = targets[id] as Target;
+    const { label, system = 'skerry', peer } = target;
+    if (value === null || system === 'etcd') return [];
+    const theirs = valueText(records, target, peer ?? 'etcd') ?? '';
+    const other = peer === undefined || peer === 'etcd' ? theirs : `${peerNames[peer]}: ${theirs}`;
+    const ratio = peer === undefined ? '' : shown(figure, value);
+    const goal = `${bound(figure, reach)}${verdict === 'missed' ? ', **missed**' : ''}`;
+    return [[label, valueText(records, target, system) ?? '', other, ratio, goal, release]];
   });
-  const header = ['three nodes', 'measured', 'required', 'holds', 'aim', 'holds', 'notes'];
-  return rows.length === 0 ? [] : [filledTable(header, rows)];
+  return rows.length === 0 ? [] : [filledTable(['figure', 'Skerry', 'etcd', 'ratio', 'target', 'release'], rows)];
 }
 
 const method = [
-  `Each instance is a client with default settings, a watch, and a lease of ${leaseTtlMs / 1_000} s with a key. An instance that loses its lease registers again.`,
-  `Disturbances run beside a lock holder and a probe, which writes every ${probeTiming.intervalMs} ms and gives each write ${probeTiming.timeoutMs / 1_000} s.`,
-  `A wait for the fleet ends after ${waitSecondsMax} s, so a time of that length means that the fleet did not recover.`,
-  'Each figure is the median of its rounds. The generator shares the cores with the servers.',
+  `Each instance is a client with a watch and a lease of ${leaseTtlMs / 1_000} s, and registers again if it loses the lease. Three nodes serve 2,000 instances, unless a row says otherwise.`,
+  `During a fault, one more client writes every ${probeTiming.intervalMs} ms. Server CPU is the total of all nodes, as a share of one core. Each figure is the median of its rounds.`,
 ].join('\n');
 
 /** The records of one setup. */
@@ -285,27 +286,21 @@ function failureLines(records: Records): string[] {
   );
 }
 
-function provenanceLines(records: Records): string[] {
-  const runs = runsOf(records).map((run) => {
-    const { command, commit, changed, startedAt, cores, processor, node, loadBefore } = run;
-    const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
-    const load = `load average ${loadBefore}${isBusy(run) ? ' (**busy, so the figures are hints**)' : ''}`;
-    return `- \`${command}\`: measured at ${startedAt} with ${code}; ${cores} cores of \`${processor}\`, Node ${node}; ${load}`;
-  });
-  return [...runs, ...new Set(records.map(({ system, description }) => `- \`${system}\` is ${description}`))];
-}
-
-export function scenarioSections(records: Records): string[] {
+/** The published page leaves out the table of each scenario, which the JSON file still has. */
+export function scenarioSections(records: Records, { isBrief = false } = {}): string[] {
   if (records.length === 0) return [];
   const ordered = scenarioNames.flatMap((name) => records.filter(({ setup }) => setup.scenario === name));
   const setups = [...new Set(ordered.map(({ setup }) => keyOfSetup(setup)))];
+  const others = records.filter(({ system }) => !system.startsWith('skerry') && system !== 'baseline-clients');
   return [
     '## Registered instances',
     method,
     ...targetTable(records),
-    ...setups.flatMap((key) => setupSection(ordered.filter(({ setup }) => keyOfSetup(setup) === key))),
+    ...(isBrief
+      ? failureLines(records)
+      : setups.flatMap((key) => setupSection(ordered.filter(({ setup }) => keyOfSetup(setup) === key)))),
     '### Runs of these scenarios',
-    provenanceLines(records).join('\n'),
+    [...runsOf(records).map(runLineOf), ...new Set(others.map(({ description }) => `- ${description}`))].join('\n'),
   ];
 }
 

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { isBusy, type Circumstances } from './machine.ts';
@@ -14,6 +14,8 @@ export interface Results {
   readonly data: object;
   /** False: all of it happened in virtual time and is the same on any machine, however busy. */
   readonly isTimed: boolean;
+  /** Some figures come from earlier runs, and name their own release. */
+  readonly hasEarlierFigures?: boolean;
   /** A later result of the same name will replace this one, so it is saved but not printed. */
   readonly isPartial?: boolean;
   /** Failures and regressions. They do not prevent saving, but the run exits with 1. */
@@ -43,6 +45,19 @@ export function descriptionOf({
   return { id, label, version, durability, settings, client: goGenerator === undefined ? 'Node' : 'Go' };
 }
 
+/** The version of the measured checkout. */
+export function releaseOf(systems: readonly SystemDescription[]): string | undefined {
+  return systems.find(({ id }) => id.startsWith('skerry'))?.version;
+}
+
+/** The provenance of a run, as one item of a list. */
+export function runLineOf(run: Circumstances): string {
+  const { command, commit, changed, startedAt, cores, processor, node, loadBefore } = run;
+  const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
+  const load = `load average ${loadBefore}${isBusy(run) ? ' (**busy, so the figures are hints**)' : ''}`;
+  return `- \`${command}\`: ${startedAt.slice(0, 10)}, ${code}; ${cores} cores of \`${processor}\`, Node ${node}; ${load}`;
+}
+
 /** The provenance line under the title of a plot. */
 export function subtitleOf(run: Circumstances): string {
   const hint = isBusy(run) ? ', a hint: the machine was busy' : '';
@@ -51,13 +66,16 @@ export function subtitleOf(run: Circumstances): string {
 
 /** The page with all that a figure needs to be judged by. */
 export function pageOf(
-  { title, page, plots, isTimed }: Results,
+  { title, page, plots, isTimed, hasEarlierFigures = false }: Results,
   circumstances: Circumstances,
   systems: readonly SystemDescription[],
 ): string {
   const { processor, cores, memoryGiB, system, node, commit, changed, command, startedAt, loadBefore } = circumstances;
+  const release = releaseOf(systems);
+  const exception = hasEarlierFigures ? ', unless a figure names another release' : '';
   const lines = [
     `# ${title}`,
+    ...(release === undefined ? [] : [`Measured with Skerry ${release}${exception}.`]),
     ...(isTimed && isBusy(circumstances)
       ? [`**A hint, not a result: the machine was busy when the run started (load average ${loadBefore}).**`]
       : []),
@@ -71,6 +89,12 @@ export function pageOf(
     ].join('\n'),
   ];
   return `${lines.join('\n\n')}\n`;
+}
+
+/** The contents of the JSON file that {@link saveResults} wrote, or null if there is none. */
+export function savedResults<Data>(folder: string | null, name: string): (Circumstances & Data) | null {
+  const file = folder === null ? null : join(folder, `${name}.json`);
+  return file !== null && existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Circumstances & Data) : null;
 }
 
 /** Returns the files that were written. */
