@@ -159,16 +159,17 @@ describe('benchmark text', () => {
     expect(performanceSections(files)).toContain('(benchmarks/elections.md) (Skerry 1.2.0)');
   });
 
-  test('on the performance page shows a rate that was not reached, and idle traffic per day', () => {
+  test('on the performance page shows a rate that was not reached, the growth of the history, and idle traffic per day', () => {
     const files = savedWith(0.1);
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
     const usage = { cpuPercent: 12.3, memoryMiB: 99 };
-    const load = { ...usage, kind: 'writes', count: 5, offered: 1_000, p99Ms: 7 };
+    const load = { ...usage, kind: 'writes', count: 5, offered: 1_000, p99Ms: 7, historyMiB: 3 };
+    const [method, stored] = [{ warmUpSeconds: 1, seconds: 1 }, [{ kind: 'keys', count: 5, historyMiB: 2 }]];
     const loads = [995, 800].map((reached) => ({ ...load, reached }));
     const idle = [{ ...usage, regions: 2, link: 'nats', bytesPerSecond: 1_000 }];
-    files.write('docs/benchmarks/sizing.json', JSON.stringify({ ...run, method: {}, stored: [], loads, idle }));
+    files.write('docs/benchmarks/sizing.json', JSON.stringify({ ...run, method, stored, loads, idle }));
     expect(performanceSections(files)).toMatch(
-      /\| 1,000 writes +\| 5 +\| 12% \| 99 MiB [^]*\| \*\*800 of 1,000\*\* writes [^]*over NATS .*\| 86 MB /,
+      /\| 1,000 writes +\| 5 +\| 12% \| 99 MiB [^]*\| \*\*800 of 1,000\*\* writes [^]*added 260 bytes[^]*to 90 and[^]*over NATS .*\| 86 MB /,
     );
   });
 

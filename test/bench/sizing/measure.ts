@@ -30,7 +30,7 @@ const warmUpsPerRest = 8;
 const windowsPerIdleWindow = 5;
 
 interface Run extends Pick<ModeContext, 'say'> {
-  readonly value: string;
+  readonly value: () => string;
   readonly warmUpMs: number;
   readonly windowMs: number;
 }
@@ -43,7 +43,8 @@ export async function measureSizing(flags: Flags, { systems, folder, say }: Mode
   socketList();
   const { nodes, seconds, warmUpSeconds } = flags;
   const [keyCounts, valueBytes] = [flags.keys.toSorted((a, b) => a - b), flags.valueBytes[0] as number];
-  const value = randomBytes(valueBytes).toString('base64').slice(0, valueBytes);
+  // Equal values would understate the size of the history.
+  const value = (): string => randomBytes(valueBytes).toString('base64').slice(0, valueBytes);
   const run = { say, value, warmUpMs: 1_000 * warmUpSeconds, windowMs: 1_000 * seconds };
   const clusters: Cluster[] = [];
   const start = async (count: number, link: LinkKind = 'direct'): Promise<Cluster> => {
@@ -120,9 +121,9 @@ async function measureReceived(cluster: Cluster, count: number, run: Run): Promi
 async function set(
   db: Client,
   key: string,
-  { value, expiresInMs }: { readonly value: string; readonly expiresInMs?: number },
+  { value, expiresInMs }: Run & { readonly expiresInMs?: number },
 ): Promise<void> {
-  const { valid, outcome } = await db.set(key, value, expiresInMs === undefined ? {} : { expiresInMs });
+  const { valid, outcome } = await db.set(key, value(), expiresInMs === undefined ? {} : { expiresInMs });
   if (!valid) throw new Error(`a write ended as ${outcome}`);
 }
 
@@ -140,7 +141,7 @@ async function fill(cluster: Cluster, { from, count, key, ...expiry }: Fill, { v
   await inParallel({ count: Math.ceil((count - from) / keysPerTransaction), open: 8 }, async (batch) => {
     const first = from + batch * keysPerTransaction;
     const length = Math.min(keysPerTransaction, count - first);
-    await db.txn({ then: Array.from({ length }, (_, at) => ({ set: key(first + at), value, ...expiry })) });
+    await db.txn({ then: Array.from({ length }, (_, at) => ({ set: key(first + at), value: value(), ...expiry })) });
   });
   await db.close();
   await cluster.level(300_000);

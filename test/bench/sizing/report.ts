@@ -1,5 +1,6 @@
 import type { LinkKind } from '../../support/harness/cluster.ts';
 import type { Results } from '../lib/results.ts';
+import { sum } from '../lib/statistics.ts';
 import { textTable } from '../lib/table.ts';
 
 // These functions are pure, so `npm run generate` can apply them to saved data.
@@ -67,19 +68,32 @@ function storedSection({ stored }: SizingData): string[] {
   ]);
   return [
     '### Stored data',
-    'Each key was written once, as fast as possible. The keys are short and were written in order, whereas sessions have random keys and a deadline. Disk is the whole data directory, with the history and the logs.',
+    'The data was loaded as fast as possible. Plain keys are short and arrive in order, whereas sessions have random keys and a deadline. Disk is the whole data directory, which includes the history and the logs.',
     textTable(['Data', 'Memory while loading', 'Disk', 'History', 'Logs'], rows),
   ];
 }
 
-function loadSection({ loads, method }: SizingData): string[] {
+/** The growth of the history during the loads that followed the first fill of a kind, in bytes per call. */
+function historyBytesOf({ stored, loads, method }: SizingData, kind: 'writes' | 'sessions'): number {
+  const before = stored.find((row) => row.kind === (kind === 'writes' ? 'keys' : kind));
+  const rows = loads.filter((row) => row.kind === kind && row.count === before?.count);
+  const calls = sum(rows.map(({ offered }) => offered)) * (method.warmUpSeconds + method.seconds);
+  return (2 ** 20 * ((rows.at(-1)?.historyMiB ?? Number.NaN) - (before?.historyMiB ?? Number.NaN))) / calls;
+}
+
+function loadSection(data: SizingData): string[] {
+  const { loads, method } = data;
+  const [perWrite, perSession] = [historyBytesOf(data, 'writes'), historyBytesOf(data, 'sessions')];
+  const hourly = (bytes: number): string => twoDigits((bytes * 100 * 3_600) / 2 ** 20);
   const rows = loads
     .filter(({ kind }) => kind !== 'received')
     .map((row) => [`${rateOf(row)} ${row.kind}`, integer(row.count), ...usageCells(row), `${twoDigits(row.p99Ms)} ms`]);
   return [
     '### Writes and sessions',
-    `Each consistent write replaces a random key. Each session is a new key that expires after ${method.warmUpSeconds} s. Its removal from the disk an hour later is not included.`,
+    `Each consistent write replaces a random key. Each session is a new key that expires after ${method.warmUpSeconds} s. Its removal from the disk an hour later is not included.\n` +
+      'The loads follow the loading of the data without a rest, so memory includes what that has left.',
     textTable(['Each second', 'Stored keys', 'CPU', 'Memory', 'Latency, p99'], rows),
+    `A write added ${twoDigits(perWrite)} bytes to the history, and a session ${twoDigits(perSession)}. At 100 a second, that extrapolates to ${hourly(perWrite)} and ${hourly(perSession)} MiB an hour.`,
   ];
 }
 
@@ -105,7 +119,7 @@ function regionSection({ loads, idle, method }: SizingData): string[] {
 export function sizingSummary(data: SizingData): string {
   const { nodes, valueBytes, seconds } = data.method;
   const legend =
-    `Each region has ${nodes} nodes with default settings and no memory limit, and values have ${valueBytes} bytes. Each figure is that of the node that needs most.\n` +
+    `Each region has ${nodes} nodes with default settings and no memory limit, and values are ${valueBytes} random characters. Each figure is that of the node that needs most.\n` +
     `CPU is the share of one core, over ${seconds} s of load. Memory is the peak, without the page cache, which holds the mapped database.`;
   return [legend, ...storedSection(data), ...loadSection(data), ...regionSection(data)].join('\n\n');
 }
