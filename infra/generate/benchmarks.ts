@@ -369,7 +369,7 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
   }
   switch (name) {
     case 'figures':
-      return reports.figuresReport(loadFigures(files), subtitleOf(saved));
+      return reports.figuresReport(loadFigures(files), subtitleOf(saved), { isBrief: true });
     case 'fleet':
       return fleetReport(saved as Saved<FleetData>, { isBrief: true });
     case 'sizing':
@@ -380,7 +380,7 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
     case 'paging':
       return pagingReport(saved as Saved<PagingData>);
     case 'regions':
-      return regionsReport(saved as Saved<RegionsData>);
+      return regionsReport(withoutBaseline(saved as Saved<RegionsData>));
     case 'global':
       return globalReport(saved as Saved<GlobalData>);
     case 'sessions':
@@ -400,6 +400,12 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
     default:
       throw new Error(`no benchmark is named "${name}". Add it to infra/generate/benchmarks.ts.`);
   }
+}
+
+/** No target of many regions is relative to the previous release, so its rows stay in the JSON file. */
+function withoutBaseline(data: RegionsData): RegionsData {
+  const isOwn = ({ system }: { readonly system: string }): boolean => system === 'skerry';
+  return { ...data, setups: data.setups.map((setup) => ({ ...setup, turns: setup.turns.filter(isOwn) })) };
 }
 
 /** The saved flame graphs of a run, in the order of the benchmark: the nodes, then the client. */

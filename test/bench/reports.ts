@@ -29,7 +29,8 @@ export function earlierRampOf({ figures }: Pick<FiguresData, 'figures'>): Figure
   return figures.find(({ id, run }) => id.startsWith('ramp-') && run !== undefined);
 }
 
-export function figuresReport(data: FiguresData, subtitle: string): Results {
+/** The published page is brief: it leaves out the CPU time of each process, which the JSON file still has. */
+export function figuresReport(data: FiguresData, subtitle: string, { isBrief = false } = {}): Results {
   const { series, ramps } = data;
   const hasRates = Object.keys(series).length > 0;
   const figures = hasRates ? data.figures.map(withoutRates) : data.figures;
@@ -41,7 +42,7 @@ export function figuresReport(data: FiguresData, subtitle: string): Results {
     'Higher is better for throughput and goodput, and lower for all other figures. Quartiles are in parentheses.',
     figureSections(withBaselineVersion(figures, data.systems)),
     ...(earlierRuns.size === 0 ? [] : ['The figures that name a release come from:', [...earlierRuns].join('\n')]),
-    ...(hasRates ? ['## Rates and CPU time', bottleneckLegend, seriesTable(series)] : []),
+    ...(hasRates ? ['## Rates', ...(isBrief ? [] : [bottleneckLegend]), seriesTable(series, isBrief)] : []),
     ...(ramps.length === 0 ? [] : [rampTitle, rampTable(ramps)]),
   ].join('\n\n');
   const rampSubtitle = rampRun === undefined ? subtitle : subtitleOf(rampRun);
@@ -78,7 +79,7 @@ export function methodOf({ method, systems }: Pick<FiguresData, 'method' | 'syst
   ].join('\n');
 }
 
-function seriesTable(byLoad: FiguresData['series']): string {
+function seriesTable(byLoad: FiguresData['series'], isBrief: boolean): string {
   const header = ['load', 'system', 'calls/s', 'p50 ms', 'p99 ms', 'CPU µs per call (client + servers)', 'CPU use'];
   const rows = Object.entries(byLoad).flatMap(([load, series]) =>
     series.map(({ system, perSecond, p50Ms, p99Ms, rounds, bottleneck }) => [
@@ -91,7 +92,8 @@ function seriesTable(byLoad: FiguresData['series']): string {
       shortBottleneck(bottleneck),
     ]),
   );
-  return textTable(header, rows);
+  const columnsOf = (row: string[]): string[] => (isBrief ? row.slice(0, -2) : row);
+  return textTable(columnsOf(header), rows.map(columnsOf));
 }
 
 export interface LoadsData {

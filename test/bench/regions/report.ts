@@ -85,7 +85,7 @@ export function regionsReport({ load, rounds, setups }: RegionsData): Results {
   const failures = failuresOf(data);
   const page = [
     [
-      `Each region has one node with default timers, and all of them share this machine. At most ${load.votersMax} regions vote; in 0.4, all do.`,
+      `Each region has one node with default timers, and all of them share this machine. At most ${load.votersMax} regions vote.`,
       `The idle figures are per node, over ${load.idleSeconds} s after a rest of ${load.restSeconds} s. The quantiles are the time from a write to the last region,`,
       `for ${load.writes} writes at ${load.perSecond} a second. The checks are a majority write, a global lock and a rollout. Lower is better (median of rounds: ${rounds}).`,
     ].join('\n'),

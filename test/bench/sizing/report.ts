@@ -91,7 +91,7 @@ function loadSection(data: SizingData): string[] {
   return [
     '### Writes and sessions',
     `Each consistent write replaces a random key. Each session is a new key that expires after ${method.warmUpSeconds} s. Its removal from the disk an hour later is not included.\n` +
-      'The loads follow the loading of the data without a rest, so memory includes what that has left.',
+      'The nodes do not rest after loading the data, so they still hold memory from that.',
     textTable(['Each second', 'Stored keys', 'CPU', 'Memory', 'Latency, p99'], rows),
     `A write added ${twoDigits(perWrite)} bytes to the history, and a session ${twoDigits(perSession)}. At 100 a second, that extrapolates to ${hourly(perWrite)} and ${hourly(perSession)} MiB an hour.`,
   ];
