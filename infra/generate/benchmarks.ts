@@ -305,7 +305,7 @@ function summaryOf({ name, saved, figures }: Run): string[] {
     targets.filter((figure) => verdicts.includes(publishedVerdictOf(figure)));
   const list = (title: string, verdict: PublishedVerdict): string[] =>
     having(verdict).length === 0 ? [] : [title, having(verdict).map(lineOf).join('\n')];
-  const releases = new Set(targets.filter(({ value }) => value !== null).map(({ release }) => release));
+  const releases = new Set(targets.flatMap(({ value, release }) => (value === null ? [] : (release ?? []))));
   return [
     `## ${titles[name]}`,
     `Skerry meets ${having('aim', 'reach').length} of ${targets.length} targets in [these results](../benchmarks/${name}.md) of ${[...releases].toSorted().join(' and ')}.`,

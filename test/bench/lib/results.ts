@@ -55,7 +55,7 @@ export function runLineOf(run: Circumstances): string {
   const { command, commit, changed, startedAt, cores, processor, node, loadBefore } = run;
   const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
   const load = `load average ${loadBefore}${isBusy(run) ? ' (**busy, so the figures are hints**)' : ''}`;
-  return `- \`${command}\`: ${startedAt.slice(0, 10)}, ${code}; ${cores} cores of \`${processor}\`, Node ${node}; ${load}`;
+  return `- \`${command}\`: measured on ${startedAt.slice(0, 10)} with ${code}; ${cores} cores of \`${processor}\`, Node ${node}; ${load}`;
 }
 
 /** The provenance line under the title of a plot. */
