@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { regionId } from '@skerry/base';
-import type { Operation } from '@skerry/api';
+import { partitionOf, type Operation } from '@skerry/api';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { k0, k1, k2, partitionCount, put, read, txn, valuesOf } from '../../testing/spanning.ts';
@@ -144,6 +144,24 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     const exchanges = world.world('r2').core('n1').status.metrics()['region_exchanges_total'];
     expect(exchanges).toBeGreaterThan(0);
     expect(valueOf(world.ask('r2', get(k0)))).toBe('x');
+  });
+
+  it('completes through anti-entropy although it deleted a missing key, which another region had just set', () => {
+    const world = regions({ nodes: [1, 1], limits: { regionLogBytesMax: 4_000 } });
+    world.passes = (_, __, { kind }, partition) => partition !== 1 || (kind !== 'entries' && kind !== 'trimmed');
+    world.ask('r2', set(k1, 'unseen'));
+    world.run(100);
+    world.ask('r1', txn([put(k0, 'x'), { kind: 'delete', key: k1 }]));
+    // The log of partition 1 outgrows its limit, so r1 drops the entry of the transaction.
+    const filler = Array.from({ length: 50 }, (_, i) => `other${i}`).find(
+      (key) => partitionOf(key, partitionCount) === 1,
+    )!;
+    for (let count = 0; count < 10; count++) world.ask('r1', set(filler, 'x'.repeat(1_000)));
+    world.run(2_000);
+    expect(shownIn(world, 'r2', [k0, k1])).toEqual(all(null, 'unseen'));
+    world.passes = () => true;
+    world.until(() => isSettled(world) && world.isConverged(), 30_000);
+    for (const region of world.regions) expect(shownIn(world, region, [k0, k1])).toEqual(all('x', 'unseen'));
   });
 
   it('is relayed by a third region', () => {

@@ -26,6 +26,7 @@ import {
   type CrossPartitionTxn,
   writeSetOf,
 } from '../transactions/cross-partition-txn.ts';
+import { markerOf } from '../transactions/markers.ts';
 import type { CrossPartitionOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
 import { writeSetLayout, type TxnWriteSet } from '../regions/write-set.ts';
@@ -312,7 +313,7 @@ function releasePart(machine: Machine, { txn, votes }: Preparation): void {
   const { crossPartition, values } = machine;
   const prepared = crossPartition.prepared.get(attemptKey(txn));
   crossPartition.release(attemptKey(txn));
-  const marker = votes.find((one) => one.partition === machine.partition)?.draft?.marker ?? null;
+  const marker = markerOf(votes.find((one) => one.partition === machine.partition));
   if (marker !== null) values.settle(marker);
   for (const key of prepared === undefined ? [] : reservedKeysOf(prepared)) {
     const value = storedValueAt(machine, key);

@@ -5,8 +5,8 @@ import { bool, dot, list, marked, record, stamp, text, type Field, type Fields }
 export interface TxnWrite {
   readonly key: string;
   /**
-   * Present if the write merges, so that no later timestamp can stand in for it. A partition has the write once this dot is in
-   * its causal context. It needs cluster version 0.7.
+   * Present if the write merges or, from cluster version 0.8, deletes, so that timestamps cannot reveal it. A partition has
+   * the write once this dot is in its causal context. It needs cluster version 0.7.
    */
   readonly marker?: Dot | undefined;
   readonly deleted: boolean;

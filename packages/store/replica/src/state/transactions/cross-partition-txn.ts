@@ -55,6 +55,8 @@ export type TxnAttemptName = Pick<CrossPartitionTxn, 'id' | 'home' | 'plan'>;
  */
 export interface Vote {
   readonly partition: PartitionId;
+  /** The marker of the participant's deletes. It equals the marker of `draft`, if that has one. It needs cluster version 0.8. */
+  readonly deleteMarker?: Dot | undefined;
   /** Present if the participant has tried its steps as a `Draft`. It needs cluster version 0.7. */
   readonly draft?: DraftVote | undefined;
   /** Present if the participant read values that have a deadline. */
@@ -121,6 +123,7 @@ const branchVote: Field<BranchVote> = record<BranchVote>({
 const effects = list(oneOf('effect', stepEffects));
 const voteLayout: Field<Vote> = record<Vote>({
   partition,
+  deleteMarker: marked(4, dot),
   draft: marked(
     3,
     record<DraftVote>({ timeMs: uint48, short: list(text), marker: optional(dot), then: effects, otherwise: effects }),
@@ -245,14 +248,15 @@ export function writeSetOf(
     const participant = participants.get(txn.places[first + i] as PartitionId);
     if (participant === undefined) continue;
     const { key, kind } = step;
-    const { partition: at, draft, stamp: reserved } = participant.vote;
+    const { partition: at, draft, deleteMarker, stamp: reserved } = participant.vote;
     const index = participant.stepCount++;
     const effect = draft?.[branch][index] ?? (kind === 'set' || kind === 'delete' ? 'replaces' : 'none');
     if (effect === 'none') continue;
     written.add(at);
+    const marker = effect === 'merges' ? draft?.marker : kind === 'delete' ? deleteMarker : undefined;
     writes.set(key, {
       key,
-      marker: effect === 'merges' ? (draft?.marker ?? undefined) : writes.get(key)?.marker,
+      marker: marker ?? writes.get(key)?.marker,
       deleted: kind === 'delete',
       stamp: draft === undefined ? reserved : stampOfStep(reserved, index),
     });

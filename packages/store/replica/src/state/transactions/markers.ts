@@ -2,6 +2,7 @@ import { regionId } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import { originOf } from '../regions/region-log.ts';
+import type { Vote } from './cross-partition-txn.ts';
 
 /**
  * A *marker* is a dot that stands for one partition's part of a transaction. The partition reserves it when it votes, and
@@ -15,8 +16,13 @@ export function nextMarker({ header, partition, crossPartition }: Machine): Dot 
   const replica = originOf(regionId('markers'), partition, header.origin);
   let last = header.context.lastOf(replica);
   for (const { preparation } of crossPartition.prepared.values()) {
-    const marker = preparation.votes.at(-1)?.draft?.marker;
+    const marker = markerOf(preparation.votes.at(-1));
     if (marker?.replica === replica) last = Math.max(last, marker.sequence);
   }
   return { replica, sequence: last + 1 };
+}
+
+/** The marker that the participant reserved with its vote, or null. */
+export function markerOf(vote: Vote | undefined): Dot | null {
+  return vote?.draft?.marker ?? vote?.deleteMarker ?? null;
 }

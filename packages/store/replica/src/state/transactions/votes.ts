@@ -42,6 +42,7 @@ export function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   };
   return {
     partition: machine.partition,
+    deleteMarker: needsDeleteMarker(machine, [...steps.then, ...steps.otherwise]) ? nextMarker(machine) : undefined,
     draft: tried.draft,
     validity: validityOf(machine, txn),
     holds: compares.every((one) => compareHolds(machine, one)) && then.every((one) => hasArrived(machine, one)),
@@ -63,6 +64,14 @@ function deletesMergingValue(machine: Machine, steps: readonly TxnOperation[]): 
       ({ kind, key }) => kind === 'delete' && (valueType(storedValueAt(machine, key)) ?? 'register') !== 'register',
     )
   );
+}
+
+/**
+ * A delete writes nothing if its key is missing at the commit. An older write of another region then survives it, so the
+ * key's timestamp would never show that this part has arrived by anti-entropy.
+ */
+function needsDeleteMarker({ header }: Machine, steps: readonly TxnOperation[]): boolean {
+  return isAtLeast(header.clusterVersion, 8) && header.regions.size > 0 && steps.some(({ kind }) => kind === 'delete');
 }
 
 function tryOnRegisters(machine: Machine, steps: Branches<TxnOperation[]>, stamp: Stamp): TriedBranches {
