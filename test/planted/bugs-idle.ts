@@ -13,8 +13,8 @@ export const idleBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/store/replica/src/replica.ts',
-        find: 'if (!this.hasWork) return;',
-        replace: 'if (!this.hasWork || !this.isLeader) return;',
+        find: 'if (!this.#isActive) return;',
+        replace: 'if (!this.#isActive || !this.isLeader) return;',
       },
     ],
     caughtBy: plan('idle-57488403'),

@@ -361,10 +361,15 @@ export class Replica implements OfflineContext {
   }
 
   get hasWork(): boolean {
+    return this.#canApply || this.#isActive;
+  }
+
+  /** True if there is work other than applying committed entries, which needs no leader, and which renewals cause too. */
+  get #isActive(): boolean {
     const waiting = this.pending.count + this.#reads.waitingCount + this.#snapshotSender.activeCount;
     if (
       waiting + this.promotions.replicationWaits.count > 0 ||
-      this.isBehind ||
+      this.#isBehindWithRequests ||
       this.writes.hasWork ||
       this.proposals.hasWork ||
       this.deadlineSweep.hasBacklog ||
@@ -446,7 +451,7 @@ export class Replica implements OfflineContext {
     // 9. Send more snapshot chunks, if the turn has time left.
     this.#snapshotSender.flush();
     // 10. Work that outlasts this turn depends on the leader, so it ends the quiet.
-    if (!this.hasWork) return;
+    if (!this.#isActive) return;
     const wasQuiet = this.quiet.isQuiet;
     this.quiet.wake();
     if (wasQuiet) this.#drain();
@@ -471,9 +476,11 @@ export class Replica implements OfflineContext {
   /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
     if (this.split.isDue) return this.split.canProceed;
-    return (
-      this.#canApply || this.#reads.isBehind || this.#snapshotSender.isBehind || this.pendingWriteBarriers.isBehind
-    );
+    return this.#canApply || this.#isBehindWithRequests;
+  }
+
+  get #isBehindWithRequests(): boolean {
+    return this.#reads.isBehind || this.#snapshotSender.isBehind || this.pendingWriteBarriers.isBehind;
   }
 
   /**

@@ -180,6 +180,17 @@ test('watches and the renewals of a lease of 10 s leave the partition quiet', ()
   }
 });
 
+test('renewals leave their partitions quiet, even if a turn has no time to apply all of them', () => {
+  const { world, follower } = quietWorld({ partitionCount: 4 });
+  const leases = Array.from({ length: 12 }, (_, i) => ({ lease: `l${i}`, key: `k${i}` }));
+  for (const lease of leases) world.settle(world.call(follower, { kind: 'leaseGrant', ttlMs: 10_000, ...lease }));
+  world.run(2_000);
+  world.piecesPerTurn = 1;
+  const calls = leases.map((lease) => world.call(follower, { kind: 'leaseKeepAlive', ...lease }));
+  expect(quietMsOf(world, follower, 2_000)).toBe(2_000);
+  for (const call of calls) expect(call.answer).toMatchObject({ kind: 'lease', timeout: false });
+});
+
 test.each([null, 5_000])('a stalled renewal with a timeout of %s ms wakes the partition after 400 ms', (timeoutMs) => {
   const { world, leader, follower } = quietWorld();
   world.settle(world.call(leader, grant(10_000)));
