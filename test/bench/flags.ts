@@ -62,6 +62,9 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --experiment sessions compare sessions in two regions with Redis and its replica, and NATS KV and its mirror: CPU time
                         and delay at --rate (1000), the highest sustained rate, and catching up on --writes (100000), in
                         --rounds (3) of --seconds (4); takes about eight minutes
+  --experiment many-keys
+                        measure the memory of Skerry and etcd with --keys (1000000), after --seconds (30) of writes and
+                        after five minutes of rest
   --experiment sizing   measure a node's memory, disk and CPU time with --keys (100000,1000000), at 100 and 1,000 writes
                         and sessions a second for --seconds (12) after --warm-up (6), and idle among --regions (2,3) over
                         each --link (direct,nats); takes about seven minutes, and needs Linux's ss; to try it, pass
@@ -122,6 +125,7 @@ const experiments = [
   'expiry-steady',
   'expiry-burst',
   'sessions',
+  'many-keys',
   'sizing',
   'session-costs',
   'scaling',
@@ -143,6 +147,7 @@ const defaultTimes = {
   'expiry-steady': { ...usual, seconds: 300 },
   'expiry-burst': { ...usual, seconds: 120 },
   sessions: { ...usual, seconds: 4, primeSeconds: 10 },
+  'many-keys': { ...usual, seconds: 30 },
   sizing: { ...usual, seconds: 12, warmUpSeconds: 6 },
   'session-costs': { ...usual, rounds: 5, seconds: 3, primeSeconds: 8 },
 };
@@ -154,6 +159,7 @@ const defaultWorkloads: Readonly<Record<string, string>> = {
 const defaultKeys: Readonly<Record<string, string>> = {
   paging: '20000',
   'expiry-burst': '100000',
+  'many-keys': '1000000',
   sizing: '100000,1000000',
 };
 const defaultWrites: Readonly<Record<string, string>> = { regions: '100', sessions: '100000' };
@@ -358,7 +364,7 @@ function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['
   if (experiment === 'regions' || experiment === 'expiry-writes' || experiment === 'session-costs')
     return ['skerry', 'baseline'];
   if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
-  if (experiment === 'ramp') return ['skerry', 'etcd'];
+  if (experiment === 'ramp' || experiment === 'many-keys') return ['skerry', 'etcd'];
   if (experiment === 'sessions') return ['skerry', 'redis-always', 'nats-always'];
   return experiment === null ? null : ['skerry'];
 }

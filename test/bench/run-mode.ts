@@ -1,3 +1,4 @@
+import { measureManyKeys } from './experiments/many-keys.ts';
 import { measureExpiryBurst } from './expiry/burst.ts';
 import { expiryReport, isExpiryExperiment } from './expiry/report.ts';
 import { measureSteadyExpiry } from './expiry/steady.ts';
@@ -54,6 +55,7 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   else if (flags.experiment === 'regions') yield await regions(flags, context);
   else if (flags.experiment === 'global') yield await globalCalls(flags, context);
   else if (flags.experiment === 'sessions') yield sessionsReport(await measureSessions(flags, context));
+  else if (flags.experiment === 'many-keys') yield await measureManyKeys(flags, context);
   else if (flags.experiment === 'sizing') yield await sizing(flags, context);
   else if (flags.experiment === 'allocation') yield await allocation(flags, context);
   else if (flags.experiment === 'ramp') yield await ramp(flags, context);
