@@ -1,8 +1,9 @@
 import { regionId, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Answer, KeyAnswer, Operation } from '@skerry/api';
-import { del, evict, healed } from '../../testing/evictions.ts';
+import { connectOnly, del, evict, healed, syncPair } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { set } from '../../testing/world.ts';
 
 const key = 'tickets';
 const change = (action: 'add' | 'take' | 'gather', amount: number, consistent = true): Operation => ({
@@ -113,6 +114,24 @@ it("no other region takes an evicted region's share of a bounded counter, and th
   healed(shop.world);
   for (const region of shop.world.regions) expect(shop.left(region).total).toBe(lost);
   expect(shop.world.regions.reduce((sum, region) => sum + shop.sell(region, 10), 0)).toBe(lost);
+});
+
+it("a region that receives its first bounded counter through anti-entropy keeps an evicted region's share", () => {
+  const shop = new Shop({ nodes: [1, 1, 1] });
+  const { world } = shop;
+  for (const region of world.regions) world.ask(region, set(region, 'known'));
+  world.until(() => world.isConverged());
+  connectOnly(world, 'r2r3');
+  evict(world, 'r1', 'r2', 'r3');
+  evict(world, 'r2', 'r1');
+  shop.ask('r3', change('add', 30));
+  world.until(() => shop.left('r2').here === 15, 5_000, 'a share of r2');
+  // r2 trims its log meanwhile, because it has evicted r1.
+  world.run(5_000);
+  syncPair(world, 'r1', 'r2');
+  expect(shop.left('r1').total).toBe(30);
+  healed(world);
+  expect(world.regions.map((region) => shop.left(region).total)).toEqual([30, 30, 30]);
 });
 
 it('a region that requested a share while it was evicted gets it when it asks again after its return', () => {

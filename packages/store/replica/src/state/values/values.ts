@@ -158,7 +158,10 @@ export class Values {
     this.#writerRegion = {
       region: parts.region,
       isGone: (log) => isGone(log, parts),
-      mayReturn: (log) => parts.header.features.has(safeEvictionFeature) && !isReplaced(log, parts),
+      // Anti-entropy can bring a partition its first bounded counter before it has switched to the feature.
+      mayReturn: (log) =>
+        (isAtLeast(parts.header.clusterVersion, 8) || parts.header.features.has(safeEvictionFeature)) &&
+        !isReplaced(log, parts),
       repeatsDemand: () => isAtLeast(parts.header.clusterVersion, 7),
     };
     this.log = new RegionLog(parts.keys, parts.store);
