@@ -89,6 +89,7 @@ export class NodeCore {
   #wasWriting = false;
   /** How often the disk has filled up or got space again. */
   #fullnessChanges = 0;
+  #hasServiceChanged = false;
   /** True if the state of partition 0 includes the region's first entry. */
   #isFounded: boolean;
   /** The generation of partition 0's history setting for which the other partitions were last scheduled. */
@@ -289,6 +290,7 @@ export class NodeCore {
 
   #onServiceChanged(): void {
     const { outOfService, options, connected } = this.#nodeContext;
+    this.#hasServiceChanged = true;
     const replicas = this.status.outOfService().map(({ partition, kind }) => ({ partition, kind }));
     outOfService.record(options.node, replicas);
     this.#places.reviewBypasses();
@@ -649,7 +651,7 @@ export class NodeCore {
       if (schedule.isTickDue(id as PartitionId)) (this.#replicas[id] as Replica).tick();
     this.#nodeContext.clocks.tick({ mayPause: this.isQuiet && this.#nodeContext.roundTrips.areNegligible });
     const { time } = this.#host.regionState;
-    time.tick();
+    if (time.tick()) this.#repeatNotices();
     if (time.isSaveDue) this.#saveState();
     this.#nodeContext.runDeadlines();
     this.#admin.tick();
@@ -669,6 +671,14 @@ export class NodeCore {
     this.#readCache.tick();
     this.#historyReads.tick();
     this.#router.subRequests.tick();
+  }
+
+  /** A congested link drops messages, and peers would otherwise keep their outdated view of this node until they reconnect. */
+  #repeatNotices(): void {
+    const { connected, epoch, storageFull } = this.#nodeContext;
+    for (const peer of connected) this.#nodeContext.send(peer, { kind: 'peerState', storageFull });
+    if (this.#hasServiceChanged) this.#onServiceChanged();
+    epoch.announce(this.#admin.members);
   }
 
   #checkStorage(): void {

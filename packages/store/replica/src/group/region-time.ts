@@ -106,13 +106,15 @@ export class RegionTime {
     this.#isChanged = true;
   }
 
-  tick(): void {
+  /** Returns true if it has sent the periodic report. */
+  tick(): boolean {
     const { now, connected } = this.#nodeContext;
-    if (now.monoMs - this.#sentMs < (this.#isChanged ? reportPauseMs : reportEveryMs)) return;
+    if (now.monoMs - this.#sentMs < (this.#isChanged ? reportPauseMs : reportEveryMs)) return false;
     this.#sentMs = now.monoMs;
     this.#isChanged = false;
     this.#measureLead();
     this.sendTo(connected);
+    return true;
   }
 
   sendTo(peers: Iterable<NodeId>): void {

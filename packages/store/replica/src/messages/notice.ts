@@ -25,7 +25,7 @@ export type Notice =
   | { readonly kind: 'progressAsk'; readonly ask: number }
   /** Sent to the leader by a halted replica; see `SnapshotRepair`. */
   | { readonly kind: 'snapshotAsk'; readonly partition: PartitionId }
-  /** The sender's replicas that are out of service. Sent when they change, and to a peer that connects while there are any. */
+  /** The sender's replicas that are out of service. Sent when they change, periodically from then on, and to a peer that connects while there are any. */
   | { readonly kind: 'outOfService'; readonly replicas: OutOfServiceReport }
   /** Sent to the leader of partition 0: an unknown region remembers an earlier incarnation of the sender's region. */
   | { readonly kind: 'rememberedBy'; readonly region: RegionId }
