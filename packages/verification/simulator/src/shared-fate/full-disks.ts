@@ -181,10 +181,17 @@ export class FullDisks implements Workload {
     const incident = this.#incident;
     const { system } = incident;
     const stillFull = (): Machine[] => this.#small.filter(({ disk }) => disk.isFull);
-    await until(system, () => this.#relieveStalls() || stillFull().length === 0 || !incident.isAllSteady, resumeMsMax);
-    if (!incident.isAllSteady) return;
     // The other workloads write too, and may have taken the rest of the space.
-    for (const machine of stillFull().filter((one) => this.#runawayCopiesOn(one) > marginValues / 2)) {
+    const fullOfDeleted = (): Machine[] => stillFull().filter((one) => this.#runawayCopiesOn(one) > marginValues / 2);
+    let hasStalled = false;
+    const isSettled = (): boolean => {
+      if (this.#relieveStalls()) hasStalled = true;
+      // Enlarging a stalled disk frees no other disk, so a node that still stores deleted values gets the whole time.
+      return (hasStalled ? fullOfDeleted() : stillFull()).length === 0 || !incident.isAllSteady;
+    };
+    await until(system, isSettled, resumeMsMax);
+    if (!incident.isAllSteady) return;
+    for (const machine of fullOfDeleted()) {
       const what = `${this.#runawayCopiesOn(machine)} deleted values, ${Math.round(system.queue.nowMs - fullSinceMs)} ms`;
       incident.fail(
         `${machine.label} still stores ${what} after its disk filled: ${JSON.stringify(machine.core?.status.spaceStatus())}`,
