@@ -160,6 +160,28 @@ it('I12: an older write loses in all regions to a delete whose tombstone one reg
   expect(losers(world)).toContainEqual({ type: 'register', value: utf8Encode('older') });
 });
 
+it('I16: a watch does not repeat a collected delete whose tombstone returns and replaces an older one (seed 128200102)', () => {
+  const world = started(3, { ...noLogs, timing: { tombstoneKeepMs: 5_000 } });
+  world.ask('r1', set('k', 'x'));
+  world.until(() => world.isConverged());
+  const watch = world.call('r1', { kind: 'watch', key: 'k', prefix: false, cursor: null });
+  connectOnly(world, 'r1r2');
+  world.ask('r3', del('k'));
+  world.run(100);
+  world.ask('r1', del('k'));
+  world.run(1_000);
+  connectOnly(world);
+  evict(world, 'r1', 'r2', 'r3');
+  world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 collects the tombstone');
+  // These writes cause state exchanges, in which r1 receives the older tombstone from r3 and then its own from r2.
+  for (const region of ['r2', 'r3']) world.ask(region, set(`by-${region}`, '2'));
+  syncPair(world, 'r1', 'r3');
+  syncPair(world, 'r1', 'r2');
+  healed(world);
+  const events = watch.answers.flatMap((answer) => (answer.kind === 'watch' ? answer.events : []));
+  expect(events).toMatchObject([{ key: 'k', value: null }]);
+});
+
 it('I11: a log entry that arrives during a state exchange does not restore a key that the sender deleted and collected', () => {
   const world = started(3);
   connectOnly(world, 'r1r2');

@@ -3,13 +3,16 @@ import {
   compareStamps,
   decodeStamp,
   encodeStamp,
+  isTombstone,
   visiblePart,
   deadlineOf,
   valueVersion,
   type Stamp,
   type Value,
 } from '@skerry/crdt';
+import { isAtLeast } from '../cluster-version.ts';
 import { readList } from '../fields.ts';
+import type { StateHeader } from '../header.ts';
 import { deadline } from '../record.ts';
 import { publishedValue, type KeyRecord } from './key-record.ts';
 
@@ -54,9 +57,15 @@ export function changeTo(key: string, record: KeyRecord, previous: KeyRecord | n
  * value, and another region can resend a tombstone that this one has collected. `collected` is the latest timestamp of
  * a collected tombstone.
  */
-export function isVisible({ stamp, typed, value, before }: AppliedChange, collected: Stamp): boolean {
+export function isVisible(
+  { stamp, typed, value, before }: AppliedChange,
+  { collected, clusterVersion }: Pick<StateHeader, 'collected' | 'clusterVersion'>,
+): boolean {
   if (typed) return true;
-  if (before === null) return value !== null || compareStamps(stamp, collected) > 0;
+  const mayBeResent = value === null && compareStamps(stamp, collected) <= 0;
+  if (before === null) return !mayBeResent;
+  // A resent tombstone can replace an older one, which an evicted region delivered after the collection.
+  if (mayBeResent && isTombstone(before) && isAtLeast(clusterVersion, 8)) return false;
   if (compareStamps(valueVersion(before), stamp) !== 0) return true;
   const visible = visiblePart(before);
   if (visible === null) return value !== null;

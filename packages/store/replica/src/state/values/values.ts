@@ -199,8 +199,8 @@ export class Values {
   end(): { changes: readonly AppliedChange[]; conflicts: readonly ConflictCount[]; stampsAhead: number } {
     this.own.end();
     this.history.end();
-    const { collected } = this.#parts.header;
-    const isReported = (change: AppliedChange): boolean => isVisible(change, collected);
+    const { header } = this.#parts;
+    const isReported = (change: AppliedChange): boolean => isVisible(change, header);
     const changes = this.#changes.every(isReported) ? this.#changes : this.#changes.filter(isReported);
     return { changes, conflicts: this.conflicts.counts, stampsAhead: this.#stampsAhead };
   }
