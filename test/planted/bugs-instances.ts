@@ -104,7 +104,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: 'if (missing.length >= 0) return false;',
       },
     ],
-    caughtBy: plan('instances-210019'),
+    caughtBy: plan('instances-15336914'),
   },
   {
     name: 'instance-waits-for-all-partitions',

@@ -106,7 +106,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: ' || other.seen.isEmpty',
       },
     ],
-    caughtBy: plan('returns+keys-47495027'),
+    caughtBy: plan('returns+keys-72707852'),
   },
   {
     name: 'join-skips-what-they-lack',

@@ -142,7 +142,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
     ],
-    caughtBy: plan('keys-2003'),
+    caughtBy: plan('keys-2068427509'),
   },
   {
     name: 'quorumless-answer-before-sync',

@@ -126,7 +126,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "if (session.done.has(id.sequence) && !('added' in command)) {",
       },
     ],
-    caughtBy: plan('sales-70774386'),
+    caughtBy: plan('sales-79832429'),
   },
   {
     name: 'reserved-share-moves',
@@ -138,7 +138,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'return this.#reservedKeys.has(key) && this.prepared.size === 0;',
       },
     ],
-    caughtBy: plan('sales-79832429'),
+    caughtBy: plan('sales-70490817'),
   },
   {
     name: 'order-without-increment',
@@ -150,7 +150,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (written.marker !== undefined && header.context.has(written.marker)) return true;',
       },
     ],
-    caughtBy: plan('sales-70774386'),
+    caughtBy: plan('sales-36378195'),
   },
   {
     name: 'demand-not-repeated',
@@ -162,7 +162,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'repeatsDemand: () => false,',
       },
     ],
-    caughtBy: plan('sales-3'),
+    caughtBy: plan('sales-39625395'),
   },
   {
     name: 'share-moves-between-steps',
