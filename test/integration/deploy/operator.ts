@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellWord } from '@skerry/base';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { writeSkerryScript } from '../../support/harness/cli.ts';
 import { Program } from '../../support/harness/program.ts';
@@ -62,9 +63,9 @@ export class Operator {
   /** Gives a machine a nats-server that runs `command`. */
   installNats(host: string, command: string): void {
     mkdirSync(this.pathOn(host, '/usr/local/bin'), { recursive: true });
-    writeFileSync(this.pathOn(host, '/usr/local/bin/nats-server'), `#!/bin/sh\nexec ${command} "$@"\n`, {
-      mode: 0o755,
-    });
+    // On the machine's own PATH, the command nats-server would be this script again.
+    const script = `#!/bin/sh\nPATH=${shellWord(process.env['PATH'] ?? '')}\nexec ${command} "$@"\n`;
+    writeFileSync(this.pathOn(host, '/usr/local/bin/nats-server'), script, { mode: 0o755 });
   }
 
   /** The calls of one stand-in on a machine, without its name. */
