@@ -37,8 +37,11 @@ test.skipIf(!hasFaketime)(
     expect(await yearsAhead(north)).toBe(1);
     clocks.set(north.name, 0);
     for (const node of [north, south]) {
-      await expect.poll(() => warnings(node), patience).toContain('Timestamps are in the future');
-      expect(await node.metric('skerry_timestamps_ahead_seconds')).toBeGreaterThan(yearSeconds - 600);
+      // The status also has the warnings of the other region, so only the metric shows that this node has noticed.
+      await expect
+        .poll(() => node.metric('skerry_timestamps_ahead_seconds'), patience)
+        .toBeGreaterThan(yearSeconds - 600);
+      expect(await warnings(node)).toContain('Timestamps are in the future');
     }
 
     // The steps of the runbook SkerryTimestampsAhead.
