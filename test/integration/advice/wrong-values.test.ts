@@ -14,11 +14,21 @@ const writes = {
   map: (db: Client) => db.map(key).update({ limit: '5000' }),
   'multi-value register': (db: Client) => db.multi(key).set('5000'),
   counter: (db: Client) => db.counter(key).add(5_000),
+  document: (db: Client) => db.document(key).change((draft) => void (draft['limit'] = '5000')),
 };
 type Type = keyof typeof writes;
 
 const textOf = (writer: ByteWriter): string => Buffer.from(writer.finish()).toString('latin1');
 const varintOf = (number: number): string => textOf(new ByteWriter().varint(number));
+
+/** The chunks of a document differ with each write, so documents are compared by their content. */
+async function valueOf(db: Client, type: Type): Promise<unknown> {
+  if (type !== 'document') return contentsOf(db);
+  return db
+    .document(key)
+    .get()
+    .then(({ value }) => value, String);
+}
 
 function warningCount({ cluster }: ThreeRegions): number {
   return ['eu-1', 'us-1', 'ap-1'].flatMap((node) => coreOf(cluster, node).status.mismatches()).length;
@@ -46,15 +56,15 @@ describe('a value that is wrong in us', () => {
     const parts = await start({ latencyMs: 0 });
     const { cluster, eu, us, ap, [region]: db } = parts;
     const removeBug = await writeWithBug(parts, type, 4_000);
-    const right = await contentsOf(eu);
+    const right = await valueOf(eu, type);
     await cluster.advance(6_000);
-    expect(await contentsOf(us)).not.toEqual(right);
+    expect(await valueOf(us, type)).not.toEqual(right);
     if (type !== 'counter') expect(warningCount(parts)).toBeGreaterThan(0);
     removeBug();
     if (deletesFirst) await db.delete(key);
     await writes[type](db);
     await cluster.advance(10_000);
-    const values = await Promise.all([eu, us, ap].map(contentsOf));
+    const values = await Promise.all([eu, us, ap].map((one) => valueOf(one, type)));
     return values.every((one) => isDeepStrictEqual(one, right)) && warningCount(parts) === 0;
   }
 

@@ -3,8 +3,9 @@
  * A process that uses a storage: `node child.mjs <mode> <folder>`. It runs on the build, and prints
  * one line for each thing that its parent wants to know, at once.
  */
-import { existsSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
-import { openStorage } from '../../../packages/store/storage-lmdb/dist/index.js';
+import fs, { existsSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { compactFolder, openStorage } from '../../../packages/store/storage-lmdb/dist/index.js';
 
 const [mode, folder = ''] = process.argv.slice(2);
 /** @param {string} line */
@@ -96,5 +97,28 @@ async function full() {
   print('closed');
 }
 
-const modes = { failing, hanging, full };
+/** Is killed after its last batch, so that the newest writes are only in the journal. */
+async function crashing() {
+  const storage = await openStorage(options);
+  for (let n = 0; n < 300; n++) await storage.submit(batchOf(n));
+  process.kill(process.pid, 'SIGKILL');
+}
+
+/** Compacts the directory, and is killed before the file operation with the number `KILL_AT`. */
+async function compacting() {
+  let left = Number(process.env['KILL_AT']);
+  for (const /** @type {any} */ api of [fs, fs.promises])
+    for (const name of Object.keys(api).filter((key) => /^(?:open|mkdir|chmod|rename|rm|unlink|fsync)/.test(key))) {
+      const original = api[name];
+      api[name] = (/** @type {unknown[]} */ ...args) => {
+        if (--left === 0) process.kill(process.pid, 'SIGKILL');
+        return original(...args);
+      };
+    }
+  syncBuiltinESMExports();
+  await compactFolder(folder);
+  print('compacted');
+}
+
+const modes = { failing, hanging, full, crashing, compacting };
 await modes[/** @type {keyof typeof modes} */ (mode)]();
