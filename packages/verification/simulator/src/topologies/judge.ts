@@ -43,6 +43,20 @@ export function leftoverIn(worlds: readonly World[]): string | null {
   return null;
 }
 
+/** Describes a value whose expiry or final deletion is due within `ms`, or returns null. A region logs that without any client. */
+export function expiringIn(worlds: readonly World[], ms: number): string | null {
+  for (const { name, replica } of replicasIn(worlds)) {
+    const { state, nodeContext, proposals } = replica;
+    const hiddenUntilMs = Math.ceil(proposals.clusterMs() + ms - nodeContext.options.timing.tombstoneKeepMs);
+    const [due] = [
+      ...state.values.expiry.waitingKeys(Math.ceil(nodeContext.clocks.wallMs() + ms), 1),
+      ...state.values.expiry.hiddenKeys(hiddenUntilMs, 1),
+    ];
+    if (due !== undefined) return `${name} has yet to remove ${due.key}`;
+  }
+  return null;
+}
+
 /** Describes an ended log that a replica has not retired, or returns null. */
 export function unretiredLogIn({ live, dead }: Situation): string | null {
   const current = [...live.flatMap(partitionsOf), ...(dead?.replicas ?? [])];

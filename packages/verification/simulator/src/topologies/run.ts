@@ -9,7 +9,15 @@ import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';
 import type { World } from '../world.ts';
 import { watchFirstWrites } from './first-writes.ts';
-import { falseStatusIn, leftoverIn, partitionsOf, unrestIn, unretiredLogIn, type Situation } from './judge.ts';
+import {
+  expiringIn,
+  falseStatusIn,
+  leftoverIn,
+  partitionsOf,
+  unrestIn,
+  unretiredLogIn,
+  type Situation,
+} from './judge.ts';
 import { LocalWrites } from './local-writes.ts';
 import { Operator, Stalled } from './operator.ts';
 import { StablePositionChecker } from './stable-positions.ts';
@@ -162,7 +170,11 @@ export class TopologiesRun implements Workload {
     // The stop notice of an instance has the longest lease that another workload can leave behind.
     await this.#expect(() => unrestIn(this.#system, live), noticeLeaseMs + settleMsMax);
     const problemOf = (): string | null =>
-      unrestIn(this.#system, live) ?? falseStatus() ?? leftoverIn(live) ?? unretiredLogIn(situation);
+      unrestIn(this.#system, live) ??
+      expiringIn(live, 2 * steadyMs) ??
+      falseStatus() ??
+      leftoverIn(live) ??
+      unretiredLogIn(situation);
     await this.#expect(problemOf, settleMsMax);
     for (const endMs = queue.nowMs + steadyMs; queue.nowMs < endMs;) {
       await sleep(this.#system, lookEveryMs);
