@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { main } from '../dist/index.js';
 
@@ -27,7 +27,7 @@ process.exitCode = await main(process.argv.slice(2), {
       return null;
     }
   },
-  readFile: (path) => readFileSync(join(root, path), 'utf8'),
+  readFile: (path) => readFileSync(resolve(root, path), 'utf8'),
   writeFile: (path, text) => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
