@@ -17,7 +17,10 @@ function copyOf(folder: string): string {
 
 async function contentsOf(folder: string): Promise<string[]> {
   const storage = await openStorage({ folder, events, journalFileBytes });
-  const records = Array.from(storage.scan({ from: '', to: 'z' }), ({ key, value }) => `${key}=${Buffer.from(value)}`);
+  const records = Array.from(
+    storage.scan({ from: '', to: 'z' }),
+    ({ key, value }) => `${key}=${Buffer.from(value).toString()}`,
+  );
   await storage.close();
   return records;
 }
