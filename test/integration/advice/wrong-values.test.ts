@@ -23,11 +23,7 @@ const varintOf = (number: number): string => textOf(new ByteWriter().varint(numb
 
 /** The chunks of a document differ with each write, so documents are compared by their content. */
 async function valueOf(db: Client, type: Type): Promise<unknown> {
-  if (type !== 'document') return contentsOf(db);
-  return db
-    .document(key)
-    .get()
-    .then(({ value }) => value, String);
+  return type === 'document' ? (await db.document(key).get()).value : contentsOf(db);
 }
 
 function warningCount({ cluster }: ThreeRegions): number {
