@@ -14,6 +14,7 @@ import { Probes } from '../faults/probes.ts';
 import { atLeast } from '../framework/needs.ts';
 import type { Drawing, Option, Run } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
+import { partitionCountIn } from '../splits.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
@@ -110,13 +111,19 @@ async function play({ system, faults, random }: Run): Promise<RunViolation[]> {
   return message === null ? [] : [{ invariant: 'I15', message }];
 }
 
-/** A rebuilt node is admitted before it votes again. Until then, a fault among the others could take away the majority. */
+/**
+ * A rebuilt node is admitted before it votes again, and each partition promotes it separately. Until then, a fault among
+ * the others could take away the majority.
+ */
 function hasAllVoters(world: World): boolean {
-  const holders = holdersIn(world, 0);
-  return holders.every((name) => {
-    const config = world.machine(name).core?.replicasForTests[0]?.config;
-    return config?.voters.length === holders.length && config.votersOutgoing.length === 0;
-  });
+  for (let partition = 0; partition < partitionCountIn(world); partition++) {
+    const holders = holdersIn(world, partition);
+    for (const name of holders) {
+      const config = world.machine(name).core?.replicasForTests[partition]?.config;
+      if (config?.voters.length !== holders.length || config.votersOutgoing.length > 0) return false;
+    }
+  }
+  return true;
 }
 
 /** I15: while a fault lasts, every running member completes calls, without any retry. Returns the problem, or null. */
