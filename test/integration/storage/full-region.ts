@@ -71,11 +71,11 @@ export async function fillAndFree({ skip }: TestContext, { link, restarts }: Var
   if (!restarts) await db.setHistory(false);
   await run(big, 'kv del junk/ --prefix --yes');
   if (restarts) {
-    await until(
-      'the history to grow',
-      async () => (await small.metric('skerry_history_bytes')) > 10 * mebibyte,
-      timeoutMs,
-    );
+    // Once half of the reserve is used, the history stops growing, and drops its oldest changes so that deletes continue.
+    const hasDeleted = async (): Promise<boolean> =>
+      (await small.metric('skerry_history_bytes')) > 10 * mebibyte ||
+      (await db.list('junk/', { consistent: false, limit: 1 })).entries.length === 0;
+    await until('the deletes to fill the history or to finish', hasDeleted, timeoutMs);
     await db.setHistory(false);
   }
   await cluster.level(timeoutMs);
