@@ -31,7 +31,8 @@ export async function fillAndFree({ skip }: TestContext, { link, restarts }: Var
     await Cluster.start({ sizes: [1, 1], link, ofRegion: (name) => (name === 'region-2' ? { env } : {}) }),
   );
   const [big, small] = cluster.nodes as [RegionNode, RegionNode];
-  const [writer, db] = [await cluster.region(0).client(), await cluster.region(1).client([small], { failover: false })];
+  const writer = await cluster.region(0).client([big], { timeoutMs });
+  const db = await cluster.region(1).client([small], { failover: false, timeoutMs });
   onTestFinished(async () => void (await Promise.all([writer.close(), db.close()])));
   const run = async (node: RegionNode, line: string): Promise<string> => {
     const command = startCli([...line.split(' '), '--endpoint', node.clientUrl]);
@@ -53,7 +54,8 @@ export async function fillAndFree({ skip }: TestContext, { link, restarts }: Var
   if (restarts) {
     await small.kill();
     small.start();
-    await until('the node to serve again', () => small.isReady('local'), timeoutMs);
+    // A node that is full at its start refuses writes even before its election.
+    await cluster.region(1).leader();
   }
   await until('the region to refuse writes', async () => (await small.readiness()).status === 507, timeoutMs);
   expect(await small.isReady('local')).toBe(true);
