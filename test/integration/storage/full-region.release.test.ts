@@ -18,18 +18,25 @@ test(
   },
 );
 
-test.for([{ history: false }, { history: true }])(
-  'deletes continue and writes resume, although large values follow scattered deletes: %j',
+test.for([
+  { history: false, consistent: true },
+  { history: true, consistent: true },
+  { history: true, consistent: false },
+])(
+  'deletes continue and writes resume, although a burst of large values follows scattered deletes: %j',
   { timeout: 180_000 },
-  async (settings, { skip }) => {
+  async ({ consistent, ...settings }, { skip }) => {
     const disk = mountTmpfs(88 * 1_024 * 1_024) ?? skip('this user may not mount a file system');
     onTestFinished(() => disk.unmount());
     const env = (): Record<string, string> => ({ SKERRY_DATA_FOLDER: join(disk.folder, 'node') });
     const cluster = cleanedUp(await Cluster.start({ sizes: [1], ofRegion: () => ({ env, settings }) }));
     const db = await cluster.region(0).client();
     onTestFinished(() => db.close());
-    const isStored = (key: string, bytes: number): Promise<boolean> =>
-      db.set(key, randomBytes(bytes)).then(
+    // Each writer has its own client, so that no client's window limits a burst.
+    const writers = await Promise.all(Array.from({ length: 48 }, () => cluster.region(0).client()));
+    onTestFinished(async () => void (await Promise.all(writers.map((writer) => writer.close()))));
+    const isStored = (key: string, bytes: number, writer = db): Promise<boolean> =>
+      writer.set(key, randomBytes(bytes), { consistent: consistent || key === 'probe' }).then(
         () => true,
         (error: unknown) => {
           expect(error).toMatchObject({ code: 'STORAGE_FULL' });
@@ -39,13 +46,13 @@ test.for([{ history: false }, { history: true }])(
     const fill = async (prefix: string, bytes: number): Promise<string[]> => {
       const keys: string[] = [];
       let [count, storedMs] = [0, performance.now()];
-      const write = async (): Promise<boolean> => {
-        for (let key; await isStored((key = `${prefix}/${count++}`), bytes); storedMs = performance.now())
+      const write = async (writer: typeof db): Promise<boolean> => {
+        for (let key; await isStored((key = `${prefix}/${count++}`), bytes, writer); storedMs = performance.now())
           keys.push(key);
         // A full node first gives up its logs, and then has space again.
         return performance.now() - storedMs > 5_000;
       };
-      await Promise.all(Array.from({ length: 8 }, () => until('the disk to stay full', write, 90_000)));
+      await Promise.all(writers.map((writer) => until('the disk to stay full', () => write(writer), 90_000)));
       return keys;
     };
     const remove = async (keys: readonly string[]): Promise<void> => {

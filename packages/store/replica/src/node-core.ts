@@ -108,7 +108,7 @@ export class NodeCore {
     };
     this.#clock = new HybridClock(options.replica);
     this.#issuedDots = new IssuedDots(nodeContext, this.#replicas, () => this.#admin.members);
-    this.#quorumless = new QuorumlessWrites(nodeContext, this.#clock, this.#issuedDots);
+    this.#quorumless = new QuorumlessWrites(nodeContext, this.#clock, this.#issuedDots, this.#replicas);
     this.#saveSchedule = new SaveSchedule(options, now.monoMs);
     this.#historyGuard = new HistoryGuard(nodeContext, this.#replicas);
     this.#restoreWait = new RestoreWait(nodeContext, this.#replicas);

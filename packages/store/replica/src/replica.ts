@@ -443,9 +443,13 @@ export class Replica implements OfflineContext {
     this.proposals.propose();
     // 6. Start one ReadIndex round for all waiting consistent reads.
     this.#reads.ask(this.leader !== null);
-    // 7. Persist and send Raft's output, and apply committed entries. The sweep's next round follows its last one immediately.
+    // 7. Persist and send Raft's output, and apply committed entries. The next round of a backlog follows immediately.
     this.#drain();
     if (this.deadlineSweep.continueBacklog()) this.#takeOutput();
+    if (this.writes.continueBacklog()) {
+      this.proposals.propose();
+      this.#takeOutput();
+    }
     // 8. Send newly applied writes to other regions.
     this.links.sendApplied();
     // 9. Send more snapshot chunks, if the turn has time left.

@@ -62,8 +62,8 @@ export class Space {
   isReserveLow = false;
   /** True while the reserve is near. */
   isTight = false;
-  /** The bytes beyond the reserve at the last measurement. */
-  spareBytes = 0;
+  /** The bytes beyond the reserve at the last measurement. Infinite if the file system does not report its space. */
+  spareBytes: number = Number.POSITIVE_INFINITY;
   /** True if the journal's writes take most of the room for large records. A checkpoint shows how much they really need. */
   needsCheckpoint = false;
   journalUse: () => JournalUse = () => ({ surplusBytes: 0, pendingBytes: 0 });

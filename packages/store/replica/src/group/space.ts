@@ -1,4 +1,5 @@
 import type { NodeId } from '@skerry/base';
+import { roomPerByte, uncountedBytesMax } from '../store/room.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
 type Group = Pick<ReplicaContext, 'nodeContext' | 'config'>;
@@ -26,16 +27,30 @@ export function isPartitionFull(group: Group): boolean {
   return fullCount > 0 && 2 * (reachable.length - fullCount) <= config.voters.length;
 }
 
-/** A write is stored several times: in the Raft log, as a value, and in the feed, the history and a region log. */
-const reservePerByteInFlight = 16;
-
 /**
  * The bytes that one partition may have proposed without knowing whether they fit. They are stored even if the disk turns
  * out to be full, and must then leave most of its reserve for deletes.
  */
 export function uncheckedBytesMax({ store, slices }: Group['nodeContext']): number {
   const { reserveBytes = Number.POSITIVE_INFINITY } = store.durableSource;
-  return Math.max(1, reserveBytes / reservePerByteInFlight / slices.count);
+  return Math.max(1, reserveBytes / roomPerByte / slices.count);
+}
+
+/**
+ * A node sends the leader no further writes of its clients while this many bytes are in flight. Every voter may do the same
+ * for every partition. The limit grows with the free space, so it slows only a node whose disk is nearly full.
+ */
+export function sentBytesMax({ nodeContext: { store, slices }, config }: Group): number {
+  return Math.max(1, uncountedBytesMax(store.durableSource) / slices.count / Math.max(1, config.voters.length));
+}
+
+/** A pending write is promoted even on a full disk, and then takes its space again as a value and in two logs. */
+const roomPerPendingByte = 3;
+
+/** The bytes of pending writes that this node has the space to promote, in all partitions together. */
+export function promotableBytes({ store }: Group['nodeContext']): number {
+  const { reserveBytes = Number.POSITIVE_INFINITY, spareBytes = 0 } = store.durableSource;
+  return Math.max(1, reserveBytes / roomPerByte + spareBytes / roomPerPendingByte);
 }
 
 export const fullRegionDetail =

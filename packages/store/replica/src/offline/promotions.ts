@@ -2,6 +2,7 @@ import { Fifo, type NodeId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
 import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
+import { sentBytesMax } from '../group/space.ts';
 import type { OfflineContext } from './offline-context.ts';
 import { ReplicationWaits, type ReplicationWait } from './replication-waits.ts';
 import type { HeldWrite } from './pending.ts';
@@ -270,7 +271,7 @@ export class Promotions {
   /** Adds the write to `commands`, or returns false if the in-flight limits are reached. */
   #take(held: HeldWrite, commands: Uint8Array[]): boolean {
     if (held.promotionSentMs === null) {
-      if (this.#inFlightCount >= inFlightMax) return false;
+      if (this.#inFlightCount >= inFlightMax || this.#inFlightBytes >= sentBytesMax(this.#replica)) return false;
       if (this.#inFlightCount > 0 && this.#inFlightBytes + held.bytes > inFlightBytesMax) return false;
       this.#inFlightCount++;
       this.#inFlightBytes += held.bytes;

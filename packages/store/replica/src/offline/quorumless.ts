@@ -19,7 +19,7 @@ import { errorAnswer, keyReusedError, reusedIdError, writeAnswer, withDeadline }
 import { nodeRecordKey } from '../store/keys.ts';
 import { limitRefusal } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
-import { spaceRefusalOf } from '../group/space.ts';
+import { promotableBytes, spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../validation/needs-space.ts';
 import type { OfflineContext } from './offline-context.ts';
 import type { IssuedDots } from './issued-dots.ts';
@@ -61,15 +61,18 @@ export class QuorumlessWrites {
   readonly #nodeContext: NodeContext;
   readonly #clock: HybridClock;
   readonly #issued: IssuedDots;
+  /** All replicas on this node. Their pending writes share its disk. */
+  readonly #replicas: readonly OfflineContext[];
   /** The last sequence number for each hash range. Each range counts separately, so that its dots have no gaps. */
   readonly #lastSequences: number[];
   readonly #limits: ValueLimits;
   /** The last timestamp assigned in this turn, or null if there was none. */
   #lastStamp: Stamp | null = null;
 
-  constructor(nodeContext: NodeContext, clock: HybridClock, issued: IssuedDots) {
+  constructor(nodeContext: NodeContext, clock: HybridClock, issued: IssuedDots, replicas: readonly OfflineContext[]) {
     this.#nodeContext = nodeContext;
     this.#issued = issued;
+    this.#replicas = replicas;
     this.#clock = clock;
     this.#lastSequences = [];
     this.#limits = { ...defaultLimits, valueBytesMax: nodeContext.options.limits.valueBytesMax };
@@ -119,12 +122,24 @@ export class QuorumlessWrites {
       const detail = `${held}; restore the quorum, or raise limits.pendingCountMax (${limits.pendingCountMax}) and limits.pendingBytesMax (${limits.pendingBytesMax})`;
       return answer(errorAnswer('PENDING_FULL', detail));
     }
+    if (needsSpace(operation) && !this.#canPromoteMore(replica)) {
+      const detail =
+        'the disk of this node has no space to commit further pending writes; use another node, or free space';
+      return answer(errorAnswer('STORAGE_FULL', detail));
+    }
     const refusal = refusalOf(replica, operation);
     if (refusal !== null) return answer(writeAnswer(operation.kind, '', refusal));
     const held = this.#hold(replica, operation, id);
     if (held === null) return answer({ kind: 'key', valid: true, timeout: false, value: null, version: null });
     if ('kind' in held) return answer(held);
     this.#answerWhenDurable(replica, held, { copies, timeoutMs, responder });
+  }
+
+  /** A partition can always use its equal share of the space, and more only while the others leave theirs unused. */
+  #canPromoteMore({ pending }: QuorumlessReplica): boolean {
+    const bytesMax = promotableBytes(this.#nodeContext);
+    if (pending.bytes < bytesMax / this.#nodeContext.slices.count) return true;
+    return this.#replicas.reduce((sum, replica) => sum + replica.pending.bytes, 0) < bytesMax;
   }
 
   /** Acknowledges the write once it is durable here and on the requested number of replicas. */

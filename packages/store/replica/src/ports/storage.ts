@@ -47,6 +47,8 @@ export interface StorageSource extends StorageReader {
   view(): StorageView;
   /** The space that is left when the storage reports that it is full. Undefined if its size has no limit. */
   readonly reserveBytes?: number | undefined;
+  /** The space beyond the reserve, when it was last measured. Default: 0. */
+  readonly spareBytes?: number | undefined;
   /** True from the moment when half of the reserve is used up, until the storage is no longer full. */
   readonly isReserveLow?: boolean;
   /** A random 32-bit integer for hash tables, so that clients cannot choose keys that collide. */

@@ -8,6 +8,7 @@ import type { StorageRange, StorageRecord, StorageSource, StorageView, StorageWr
  */
 export class MemoryStorage implements StorageSource {
   reserveBytes: number | undefined = undefined;
+  spareBytes: number | undefined = undefined;
   isReserveLow = false;
   #durable: Map<string, Uint8Array> = new Map();
   /** The keys of `#durable` in order, or null if they have not been sorted yet. */

@@ -22,22 +22,20 @@ it('a save of the applied state becomes due at a limit on unsaved records, on un
 });
 
 it.each([
-  [false, 4],
-  [true, 1],
-])(
-  'with isReserveLow %s, history that is stored early makes a save due at %i MiB of a reserve of 16',
-  (isReserveLow, due) => {
-    const store = new StagedStore(Object.assign(new MemoryStorage(), { reserveBytes: 16 * 2 ** 20, isReserveLow }));
-    const schedule = new SaveSchedule(options, 0);
-    let count = 0;
-    while (count < 100 && !schedule.shouldSave(0, store, [])) {
-      store.deferEarly(`s/H/${count++}`, new Uint8Array(2 ** 20));
-      store.put('l/1', new Uint8Array(1));
-      store.takeBatch();
-    }
-    expect(count).toBe(due);
-  },
-);
+  [48, 4],
+  [0, 1],
+])('with %i MiB beyond a reserve of 16, history that is stored early makes a save due at %i MiB', (spare, due) => {
+  const room = { reserveBytes: 16 * 2 ** 20, spareBytes: spare * 2 ** 20 };
+  const store = new StagedStore(Object.assign(new MemoryStorage(), room));
+  const schedule = new SaveSchedule(options, 0);
+  let count = 0;
+  while (count < 100 && !schedule.shouldSave(0, store, [])) {
+    store.deferEarly(`s/H/${count++}`, new Uint8Array(2 ** 20));
+    store.put('l/1', new Uint8Array(1));
+    store.takeBatch();
+  }
+  expect(count).toBe(due);
+});
 
 it('a quiet partition is saved although another one is busy', () => {
   const schedule = new SaveSchedule(options, 0);

@@ -1,3 +1,5 @@
+import { uncountedBytesMax, type Room } from './room.ts';
+
 interface LogLimits {
   readonly logKeepEntries: number;
   readonly logKeepBytes: number;
@@ -22,16 +24,12 @@ export interface UnsavedState {
   readonly changedBytes: number;
   /** The history that was stored ahead of the save. The deleted values and trimmed chunks that make room for it go only with the save. */
   readonly earlyBytes?: number;
-  readonly durableSource?: { readonly reserveBytes?: number | undefined; readonly isReserveLow?: boolean };
+  readonly durableSource?: Room;
 }
 
 /** These two bound the pause that a save causes. Log appends wait for it, and for a new journal file if it fills most of one. */
 const recordsMax = 16_384;
 const bytesMax = 4 * 1_024 * 1_024;
-/** The storage does not count unsaved state, so that must fit into this share of its reserve. */
-const reserveShare = 1 / 4;
-/** The share once half of the reserve is used up. The database file can grow by this much, and it never shrinks. */
-const lowReserveShare = 1 / 16;
 /** These two bound the replay at a restart. */
 const changedBytesMax = 16 * 1_024 * 1_024;
 const ageMsMax = 2_000;
@@ -66,9 +64,7 @@ export class SaveSchedule {
     const { deferredCount, deferredBytes, changedBytes, earlyBytes = 0 } = unsaved;
     if (deferredCount === 0) return false;
     const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
-    const storage = unsaved.durableSource;
-    const roomBytes =
-      (storage?.isReserveLow === true ? lowReserveShare : reserveShare) * (storage?.reserveBytes ?? Infinity);
+    const roomBytes = uncountedBytesMax(unsaved.durableSource ?? {});
     if (fill >= this.#scale || deferredBytes + earlyBytes >= this.#scale * roomBytes) return true;
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;

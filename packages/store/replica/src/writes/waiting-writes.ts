@@ -92,9 +92,9 @@ export class WaitingWrites {
     return this.#queue.length;
   }
 
-  /** True if any write was sent to the leader and has no outcome yet. */
-  get isAnyInFlight(): boolean {
-    return this.#bytesInFlight > 0;
+  /** The size of the writes that were sent to the leader and have no outcome yet. */
+  get bytesInFlight(): number {
+    return this.#bytesInFlight;
   }
 
   find(id: Pick<CommandId, 'client' | 'sequence'>): WaitingWrite | null {

@@ -1,5 +1,5 @@
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isPartitionFull, uncheckedBytesMax } from '../group/space.ts';
+import { isPartitionFull, sentBytesMax, uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
 import { sparedHidden } from '../state/commands/hidden-values.ts';
 import type { CommandResult } from '../state/result.ts';
@@ -61,6 +61,8 @@ export class Writes {
   #pause: { readonly lengthMs: number; readonly untilMs: number } | null = null;
   /** The size of the retries that were sent since the partition filled up. */
   #bytesSentWhileFull = 0;
+  /** True if the limits on the bytes in flight have held back a write. */
+  #hasBacklog = false;
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
   readonly #renewalWait: RenewalWait;
 
@@ -270,11 +272,15 @@ export class Writes {
     this.#renewalWait.recordSend();
     const isFull = isPartitionFull(this.#replica);
     if (!isFull) this.#bytesSentWhileFull = 0;
+    // On a full disk, only deletes and a limited amount of retries get this far.
+    const roomBytes = isFull ? Number.POSITIVE_INFINITY : sentBytesMax(this.#replica);
     for (const write of this.#waiting.takeQueue()) {
       if (write.isFencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
       if (isFull && write.needsSpace && write.sends === 0 && !this.#admitWhileFull(write)) continue;
-      if (!this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
+      const lacksRoom = this.#waiting.bytesInFlight >= roomBytes && !write.inFlight && !write.isRenewal;
+      if (lacksRoom || !this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
         this.#waiting.enqueue(write);
+        this.#hasBacklog = true;
         continue;
       }
       write.lastSentMs = nodeContext.now.monoMs;
@@ -295,6 +301,14 @@ export class Writes {
       else proposals.add(fence, null);
     }
     this.#forward(number, commands);
+  }
+
+  /** Sends the writes that were held back, once all earlier ones are applied. They would otherwise wait for the next tick. */
+  continueBacklog(): boolean {
+    if (!this.#hasBacklog || this.#waiting.bytesInFlight > 0) return false;
+    this.#hasBacklog = false;
+    this.send();
+    return true;
   }
 
   tick(): void {
@@ -334,7 +348,7 @@ export class Writes {
     const { isLeader, nodeContext } = this.#replica;
     if (isLeader) return false;
     if (this.#renewalWait.isWaiting || this.#isPaused) return true;
-    if (!this.#waiting.isAnyInFlight) return false;
+    if (this.#waiting.bytesInFlight === 0) return false;
     return this.#batcher.shouldWait(nodeContext.now.monoMs, {
       count: this.#waiting.queuedCount,
       openCount: this.#waiting.size,

@@ -158,6 +158,10 @@ export class JournalStorage implements FolderStorage {
     return this.#space?.reserveBytes;
   }
 
+  get spareBytes(): number | undefined {
+    return this.#space?.spareBytes;
+  }
+
   get isReserveLow(): boolean {
     return this.#space?.isReserveLow === true;
   }

@@ -217,6 +217,65 @@ describe('a region on its reserve', () => {
   });
 });
 
+describe('more writes than the disks can take', () => {
+  /** Returns how many writes were stored. Each has its own client, so that no client's window limits the burst. */
+  async function burst(cluster: VirtualCluster, options: { consistent: boolean }): Promise<number> {
+    const clients: Client[] = [];
+    while (clients.length < 100) clients.push(await cluster.connect('eu', { failover: false }));
+    const writes = clients.map((db, at) => db.set(`junk/${at}`, junk, options));
+    const results = await cluster.finish(Promise.allSettled(writes), 10_000);
+    for (const result of results) if (result.status === 'rejected') expect(result.reason).toMatchObject(refused);
+    return results.filter(({ status }) => status === 'fulfilled').length;
+  }
+
+  async function expectWayOut(cluster: VirtualCluster, storedCount: number): Promise<void> {
+    await cluster.advance(3_000);
+    expect(machinesOf(cluster, 'eu').filter(({ disk }) => disk.isStalled)).toEqual([]);
+    const db = await cluster.connect('eu');
+    expect(storedCount).toBeGreaterThan(10);
+    expect(await keysOf(db)).toHaveLength(storedCount);
+    await db.deletePrefix('junk/');
+    await cluster.converged();
+    await cluster.advance(3_000);
+    expect((await db.set('mine', 'v')).valid).toBe(true);
+  }
+
+  it.each([
+    { nodes: 1, partitions: 1, consistent: true },
+    { nodes: 3, partitions: 2, consistent: true },
+    { nodes: 1, partitions: 1, consistent: false },
+    { nodes: 1, partitions: 4, consistent: false },
+  ])('leave the reserve for deletes if they arrive at once: %j', async ({ nodes, partitions, consistent }) => {
+    const cluster = await start({ regions: { eu: nodes, us: 1 }, partitions }, ['eu']);
+    await expectWayOut(cluster, await burst(cluster, { consistent }));
+  });
+
+  it('leave room for their promotion if they collect on a node without a quorum', async () => {
+    const cluster = await start({ regions: { eu: 3, us: 1 } }, ['eu']);
+    cluster.cut('us');
+    const others = ['eu-2', 'eu-3'];
+    for (const node of others) cluster.stop(node);
+    const db = await cluster.connect('eu', { failover: false });
+    let storedCount = 0;
+    const runAwayLocally = async (): Promise<void> => {
+      for (; ; storedCount++) await db.set(`junk/${storedCount}`, junk, { consistent: false });
+    };
+    await expect(runAwayLocally()).rejects.toMatchObject(refused);
+    for (const node of others) await cluster.restart(node);
+    await cluster.advance(5_000);
+    cluster.heal();
+    await expectWayOut(cluster, storedCount);
+  });
+
+  it('are stored in their order while they wait for the earlier ones', async () => {
+    const cluster = await start({ regions: { eu: 1 } }, ['eu']);
+    const db = await cluster.connect('eu');
+    const values = [junk.repeat(4), junk.repeat(4), 'last'];
+    await Promise.all(values.map((value) => db.set('key', value)));
+    expect((await db.get('key')).value).toBe('last');
+  });
+});
+
 describe('a region of three nodes', () => {
   it.each(['leader', 'follower'])('keeps accepting writes if only the disk of its %s is small', async (role) => {
     const cluster = await start({ regions: { eu: 3 } }, []);

@@ -155,7 +155,9 @@ export class Disk {
   }
 
   #measure(): void {
-    this.#options.machine.storage.reserveBytes = this.#capacity?.reserveBytes;
+    const { storage } = this.#options.machine;
+    storage.reserveBytes = this.#capacity?.reserveBytes;
+    storage.spareBytes = Math.max(0, this.freeBytes - (storage.reserveBytes ?? 0));
     const neededBytes = (this.#capacity?.reserveBytes ?? 0) * (this.#isOnReserve ? resumeFactor : 1);
     this.#isOnReserve = this.freeBytes < neededBytes;
   }

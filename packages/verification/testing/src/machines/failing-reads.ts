@@ -25,6 +25,10 @@ export class FailingReads implements StorageSource {
     return this.#source.reserveBytes;
   }
 
+  get spareBytes(): number | undefined {
+    return this.#source.spareBytes;
+  }
+
   /** Makes a read fail after this many further successful reads by the node. Null cancels the failure. */
   failAfter(reads: number | null): void {
     this.#left = reads;
