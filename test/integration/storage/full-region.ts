@@ -14,7 +14,8 @@ const valueBytes = 256 * 1_024;
 /** Together, the values are larger than the small disk. */
 const valueCount = 300;
 const timeoutMs = 30_000;
-const fullForMs = 2_500;
+/** The checkpoint that frees a full node's logs can wait for four polls of a second. */
+const fullForMs = 6_000;
 
 interface Variant {
   readonly link: LinkKind;
@@ -50,12 +51,15 @@ export async function fillAndFree({ skip }: TestContext, { link, restarts }: Var
     if ((await small.status())?.storageFull !== true) hadSpaceMs = performance.now();
     return performance.now() - hadSpaceMs > fullForMs;
   };
-  await until('the small region to stay full', staysFull, timeoutMs);
+  await until('the small region to stay full', staysFull, 2 * timeoutMs);
   if (restarts) {
     await small.kill();
     small.start();
     // A node that is full at its start refuses writes even before its election.
     await cluster.region(1).leader();
+    // A restart forgets the margin that a full disk needs to have space again, so the node may pull some more.
+    hadSpaceMs = performance.now();
+    await until('the restarted region to stay full', staysFull, 2 * timeoutMs);
   }
   await until('the region to refuse writes', async () => (await small.readiness()).status === 507, timeoutMs);
   expect(await small.isReady('local')).toBe(true);
