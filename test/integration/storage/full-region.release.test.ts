@@ -19,27 +19,32 @@ test(
 );
 
 test.for([
-  { history: false, consistent: true },
-  { history: true, consistent: true },
-  { history: true, consistent: false },
-])(
+  { history: false, options: {} },
+  { history: true, options: {} },
+  { history: true, options: { consistent: false } },
+  { history: false, options: { regions: 'global' } },
+] as const)(
   'deletes continue and writes resume, although a burst of large values follows scattered deletes: %j',
   { timeout: 180_000 },
-  async ({ consistent, ...settings }, { skip }) => {
+  async ({ options, ...settings }, { skip }) => {
     const disk = mountTmpfs(88 * 1_024 * 1_024) ?? skip('this user may not mount a file system');
     onTestFinished(() => disk.unmount());
     const env = (): Record<string, string> => ({ SKERRY_DATA_FOLDER: join(disk.folder, 'node') });
     const cluster = cleanedUp(await Cluster.start({ sizes: [1], ofRegion: () => ({ env, settings }) }));
     const db = await cluster.region(0).client();
     onTestFinished(() => db.close());
+    // A full region cannot decide the global writes that it has already logged, so those time out.
+    const isGlobal = 'regions' in options;
+    const connect = () => cluster.region(0).client(undefined, isGlobal ? { timeoutMs: 3_000 } : {});
     // Each writer has its own client, so that no client's window limits a burst.
-    const writers = await Promise.all(Array.from({ length: 48 }, () => cluster.region(0).client()));
+    const writers = await Promise.all(Array.from({ length: 48 }, connect));
     onTestFinished(async () => void (await Promise.all(writers.map((writer) => writer.close()))));
     const isStored = (key: string, bytes: number, writer = db): Promise<boolean> =>
-      writer.set(key, randomBytes(bytes), { consistent: consistent || key === 'probe' }).then(
+      writer.set(key, randomBytes(bytes), key === 'probe' ? {} : options).then(
         () => true,
         (error: unknown) => {
-          expect(error).toMatchObject({ code: 'STORAGE_FULL' });
+          const codes = isGlobal ? /^(STORAGE_FULL|TIMEOUT)$/ : /^STORAGE_FULL$/;
+          expect(error).toMatchObject({ code: expect.stringMatching(codes) });
           return false;
         },
       );

@@ -172,6 +172,7 @@ export class NodeCore {
     return new Transactions(this.#replicas, {
       isRemote: (partition) => this.#places.isRemote(partition),
       leaderOf: (partition) => this.#places.leaderOf(partition),
+      replicasOf: (partition) => this.#places.replicasOf(partition),
       readKey: (key, responder) => this.#router.readRemoteKey(key, responder),
     });
   }
@@ -414,9 +415,8 @@ export class NodeCore {
       case 'synchronized':
         return this.#regions.synchronization.onPeerReport();
       case 'peerState':
-        if (message.storageFull) this.#nodeContext.peersFull.add(from);
-        else this.#nodeContext.peersFull.delete(from);
-        return;
+      case 'room':
+        return this.#nodeContext.rooms.receive(from, message);
       case 'groups':
         if (this.#places.receiveReports(from, message.groups)) this.#admin.topologyChanged();
         return;
@@ -477,6 +477,7 @@ export class NodeCore {
     this.#restoreWait.peerUp(node);
     this.#upgrade.sendLineage(node);
     this.#nodeContext.send(node, { kind: 'peerState', storageFull: this.#nodeContext.storageFull });
+    this.#nodeContext.rooms.peerUp(node);
     this.#nodeContext.schedule.keepAllBusy();
     for (const replica of this.#replicas) replica.peerUp(node);
     if (!this.#nodeContext.outOfService.isEmpty) this.#onServiceChanged();
@@ -675,14 +676,16 @@ export class NodeCore {
 
   /** A congested link drops messages, and peers would otherwise keep their outdated view of this node until they reconnect. */
   #repeatNotices(): void {
-    const { connected, epoch, storageFull } = this.#nodeContext;
+    const { connected, epoch, rooms, storageFull } = this.#nodeContext;
     for (const peer of connected) this.#nodeContext.send(peer, { kind: 'peerState', storageFull });
+    rooms.reportTo(connected);
     if (this.#hasServiceChanged) this.#onServiceChanged();
     epoch.announce(this.#admin.members);
   }
 
   #checkStorage(): void {
-    const { disks, storageStalled } = this.#nodeContext;
+    const { disks, rooms, storageStalled } = this.#nodeContext;
+    rooms.reportIfChanged();
     disks.tick();
     // Writes to a full disk wait for space, which says nothing about the disk's speed.
     const stalledMs = storageStalled ? 0 : disks.stalledMs;
@@ -696,6 +699,7 @@ export class NodeCore {
     this.#nodeContext.now = now;
     const wasStalled = this.#nodeContext.disks.stalledMs > this.#nodeContext.options.timing.storageStallMs;
     this.#nodeContext.onDurable(id);
+    this.#nodeContext.rooms.reportIfChanged();
     // The leader may respond to this write's acknowledgement with a transfer, before the next tick.
     if (wasStalled) this.#checkStorage();
   }

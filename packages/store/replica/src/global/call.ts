@@ -1,7 +1,7 @@
 import { assertPresent, type RegionId } from '@skerry/base';
 import { globalTicketText, type Answer, type ClientRequest, type GlobalTicket, type GlobalWrite } from '@skerry/api';
 import { valueAsOf, type Value } from '@skerry/crdt';
-import { isPartitionFull } from '../group/space.ts';
+import { fullRegionDetail, isPartitionFull, sentBytesMax } from '../group/space.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Replica } from '../replica.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
@@ -26,6 +26,7 @@ import {
 import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
 import { withNote } from '../writes/to-command.ts';
 import { expiryTimeMs, hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
+import { bytesOf } from './request-queue.ts';
 import { horizonStepMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 
@@ -60,6 +61,16 @@ const resolvedKey: Answer = errorAnswer(
   'the write with this Idempotency-Key was resolved as not applied; repeat it with a new key',
 );
 
+const fullRegion: Answer = errorAnswer('STORAGE_FULL', fullRegionDetail);
+
+/**
+ * The size of the writes that a node has logged in one partition, and whose calls are still open. Each is stored again in
+ * a proposal and a commit, so it is in flight until then.
+ */
+export interface UndecidedWrites {
+  bytes: number;
+}
+
 /** One global read, write or `resolve`, on a node that hosts the key's partition (docs/internals/global-calls.md). */
 export class GlobalCall {
   readonly key: string;
@@ -75,12 +86,15 @@ export class GlobalCall {
   #task: Task | null = null;
   #isPromoted = false;
   #isLogged = false;
+  readonly #undecided: UndecidedWrites;
+  /** This call's part of `#undecided`. */
+  #undecidedBytes = 0;
   #lookedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     replica: Replica,
     voters: VotingRegions,
-    { request, responder }: { request: SubRequest; responder: Responder },
+    { request, responder, undecided }: { request: SubRequest; responder: Responder; undecided: UndecidedWrites },
   ) {
     const { operation, timeoutMs } = request;
     const { nodeContext, pending, pendingWriteBarriers } = replica;
@@ -88,6 +102,7 @@ export class GlobalCall {
     this.#voters = voters;
     this.#request = request;
     this.#responder = responder;
+    this.#undecided = undecided;
     this.#ticket = ticketOfRequest(request);
     this.#arrivedMs = nodeContext.now.monoMs - (request.waitedMs ?? 0);
     this.key = this.#ticket?.key ?? (operation as GlobalWrite).key;
@@ -105,6 +120,12 @@ export class GlobalCall {
 
   /** Continues the call, or starts it again under a new era. Returns false once it has ended. */
   advance(): boolean {
+    if (this.#continue()) return true;
+    this.#countAsUndecided(0);
+    return false;
+  }
+
+  #continue(): boolean {
     const { isOpen } = this.#responder;
     const { view } = this.#voters;
     const { era } = view.set;
@@ -148,14 +169,15 @@ export class GlobalCall {
     // Only a majority's clocks can date a write.
     yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
     const id = this.#idOf(ticket);
-    if (id.timeMs > majorityTimeMaxMs(this.#replica, this.#voters.view) + aheadMsMax && find() === null) {
-      // An earlier attempt may still be decided, so the ticket makes the error indefinite.
-      const isFirst = this.#request.id?.retry === false && id.idempotency === null;
-      return this.#responder.answer(
-        isFirst ? tooFarAhead : Object.assign({ ticket: globalTicketText(ticket) }, tooFarAhead),
-      );
-    }
+    if (id.timeMs > majorityTimeMaxMs(this.#replica, this.#voters.view) + aheadMsMax && find() === null)
+      return this.#refuse(ticket, tooFarAhead);
     const isOver = (): boolean => find() !== null || this.#replica.state.values.global.outcomes.mayBeForgotten(id);
+    if (operation.kind !== 'resolve' && this.#undecidedBytes === 0 && !isOver()) {
+      const isRefused = (): boolean => this.#request.id?.retry === false && isPartitionFull(this.#replica);
+      yield () => isRefused() || this.#undecided.bytes < sentBytesMax(this.#replica);
+      if (isRefused()) return this.#refuse(ticket, fullRegion);
+      this.#countAsUndecided(bytesOf(this.#requestOf(id)));
+    }
     yield* this.#requestUntil(task, () => this.#requestOf(id), isOver);
     const outcome = find();
     if (outcome === null) return this.#responder.answer(operation.kind === 'resolve' ? tooOldTicket : tooOldWrite);
@@ -163,6 +185,17 @@ export class GlobalCall {
     const { replica: writer, sequence } = outcome.dot;
     const regions = yield* writer === era ? this.#share(task, era, sequence) : task.exchange('everything');
     this.#responder.answer(this.#answerOf(outcome, regions));
+  }
+
+  /** An earlier attempt may still be decided, so the ticket makes the error indefinite. */
+  #refuse(ticket: GlobalTicket, refusal: Answer): void {
+    const isFirst = this.#request.id?.retry === false && ticket.idempotencyName === undefined;
+    this.#responder.answer(isFirst ? refusal : Object.assign({ ticket: globalTicketText(ticket) }, refusal));
+  }
+
+  #countAsUndecided(bytes: number): void {
+    this.#undecided.bytes += bytes - this.#undecidedBytes;
+    this.#undecidedBytes = bytes;
   }
 
   /** Waits until a majority has the commits up to `sequence`, so that every later read finds them. */

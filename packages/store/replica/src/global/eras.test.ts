@@ -92,6 +92,18 @@ describe('history 18: no dot is used twice', () => {
     expect(openProposalOf(globalStateOf(world, 'r1').markOf(era))).toMatchObject({ first: 2 });
   });
 
+  it('after a forced change, which restarts a write that takes all the room of a nearly full disk', () => {
+    const world = started(3);
+    world.world('r3').storage('n1').reserveBytes = 1_024;
+    isolate(world, 'r3');
+    // Bob gets the room when Ana times out, but can no longer log his request.
+    beginWrite(world, 'r3', { ...set('a', 'ana'), with: { timeoutMs: 15_000 } });
+    const bob = beginWrite(world, 'r3', set('b', 'bob'));
+    world.run(16_000);
+    for (const region of ['r1', 'r2']) force(world, 'r3', region, false);
+    expect(bob.settle()).toBe('applied');
+  });
+
   it('after all regions are restored from backups of different ages', () => {
     const world = started(3);
     const { era } = markOf(world, 'r1');

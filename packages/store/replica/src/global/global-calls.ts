@@ -6,7 +6,7 @@ import type { AppliedBatch } from '../state/state-machine.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
-import { GlobalCall } from './call.ts';
+import { GlobalCall, type UndecidedWrites } from './call.ts';
 import { Proposer } from './proposer.ts';
 
 /** Commits and exchanges continue a call at once. Its timers and its other conditions are checked at this interval. */
@@ -20,6 +20,7 @@ export class GlobalCalls {
   readonly #voters: VotingRegions;
   /** The open calls, by their `subject`. */
   readonly #calls: Map<string, Set<GlobalCall>> = new Map();
+  readonly #undecided: Map<PartitionId, UndecidedWrites> = new Map();
   readonly #proposers: Map<PartitionId, Proposer> = new Map();
   /** What applied entries have concerned. It continues in the next turn, because nothing may start inside a partition's flush. */
   readonly #woken: { readonly subjects: Set<string>; readonly proposers: Set<Proposer> } = {
@@ -49,7 +50,9 @@ export class GlobalCalls {
 
   /** The request must be a valid global call of a key in this replica. */
   serve(replica: Replica, request: ClientRequest, responder: Responder): void {
-    const call = new GlobalCall(replica, this.#voters, { request, responder });
+    const undecided = this.#undecided.get(replica.id) ?? { bytes: 0 };
+    this.#undecided.set(replica.id, undecided);
+    const call = new GlobalCall(replica, this.#voters, { request, responder, undecided });
     if (!call.advance()) return;
     const calls = this.#calls.get(call.subject) ?? new Set();
     this.#calls.set(call.subject, calls.add(call));

@@ -73,7 +73,7 @@ function nameOf(request: GlobalRequest): string {
   return `${request.kind} ${request.kind === 'expire' ? request.key : outcomeName(request.key, request.id.name)}`;
 }
 
-function bytesOf(request: GlobalRequest): number {
+export function bytesOf(request: GlobalRequest): number {
   const valueBytes =
     request.kind === 'write' ? (request.value?.length ?? 0) + (request.expected?.value?.length ?? 0) : 0;
   return requestBytes + request.key.length + valueBytes;

@@ -1,8 +1,10 @@
 import type { NodeId } from '@skerry/base';
-import { roomPerByte, uncountedBytesMax } from '../store/room.ts';
+import { roomPerByte, inTransitBytesMax } from '../store/room.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
-type Group = Pick<ReplicaContext, 'nodeContext' | 'config'>;
+interface Group extends Pick<ReplicaContext, 'nodeContext'> {
+  readonly config: { readonly voters: readonly NodeId[] };
+}
 
 /** The reachable voters whose disk is full. */
 export function fullVoters({ nodeContext, config }: Group): NodeId[] {
@@ -31,26 +33,28 @@ export function isPartitionFull(group: Group): boolean {
  * The bytes that one partition may have proposed without knowing whether they fit. They are stored even if the disk turns
  * out to be full, and must then leave most of its reserve for deletes.
  */
-export function uncheckedBytesMax({ store, slices }: Group['nodeContext']): number {
-  const { reserveBytes = Number.POSITIVE_INFINITY } = store.durableSource;
-  return Math.max(1, reserveBytes / roomPerByte / slices.count);
+export function uncheckedBytesMax({ nodeContext: { rooms, slices }, config }: Group): number {
+  return Math.max(1, rooms.ofMajority(config.voters).reserveBytes / roomPerByte / slices.count);
 }
 
 /**
  * A node sends the leader no further writes of its clients while this many bytes are in flight. Every voter may do the same
- * for every partition. The limit grows with the free space, so it slows only a node whose disk is nearly full.
+ * for every partition. The limit grows with the free space, so it slows only a region whose disks are nearly full.
  */
-export function sentBytesMax({ nodeContext: { store, slices }, config }: Group): number {
-  return Math.max(1, uncountedBytesMax(store.durableSource) / slices.count / Math.max(1, config.voters.length));
+export function sentBytesMax({ nodeContext: { rooms, slices }, config: { voters } }: Group): number {
+  return Math.max(1, inTransitBytesMax(rooms.ofMajority(voters)) / slices.count / Math.max(1, voters.length));
 }
 
 /** A pending write is promoted even on a full disk, and then takes its space again as a value and in two logs. */
 const roomPerPendingByte = 3;
 
-/** The bytes of pending writes that this node has the space to promote, in all partitions together. */
-export function promotableBytes({ store }: Group['nodeContext']): number {
-  const { reserveBytes = Number.POSITIVE_INFINITY, spareBytes = 0 } = store.durableSource;
-  return Math.max(1, reserveBytes / roomPerByte + spareBytes / roomPerPendingByte);
+/**
+ * The bytes of pending writes that one node may hold in all partitions together, so that the region has the space to promote
+ * them. Voters that are cut off from each other may each collect as much.
+ */
+export function promotableBytes({ nodeContext, config: { voters } }: Group): number {
+  const { reserveBytes, spareBytes } = nodeContext.rooms.ofMajority(voters);
+  return Math.max(1, (reserveBytes / roomPerByte + spareBytes / roomPerPendingByte) / Math.max(1, voters.length));
 }
 
 export const fullRegionDetail =

@@ -34,5 +34,7 @@ export type Notice =
   | { readonly kind: 'lastDots'; readonly sequences: ReadonlyMap<number, number> }
   /** Sent while the node's disk is slow, with the duration of a write. See `DiskHealth`. */
   | { readonly kind: 'slowDisk'; readonly syncMs: number }
+  /** The space that the sender's disk has left. Sent to a peer that connects, when it changes, and periodically. See `PeerRooms`. */
+  | { readonly kind: 'room'; readonly reserveBytes: number; readonly spareBytes: number }
   /** Sent while data of this other region arrives ahead of its overdue beats. See `RegionLiveness`. */
   | { readonly kind: 'receivingFrom'; readonly region: RegionId };

@@ -82,6 +82,7 @@ const frames = [
   [{ kind: 'lastDotsAsk', writer: 7 }, '0133011006000000000007'],
   [{ kind: 'lastDots', sequences: new Map([[1, 300]]) }, '01330111040101ac02'],
   [{ kind: 'slowDisk', syncMs: 700 }, '0133011202bc05'],
+  [{ kind: 'room', reserveBytes: 700, spareBytes: 2 ** 47 }, '0133011309bc0580808080808020'],
   [{ kind: 'receivingFrom', region: 'r2' }, '0133011503027232'],
   [{ kind: 'outOfService', replicas: [{ partition: 2, kind: 'diverged' }] }, '0133011e0401000201'],
   [{ kind: 'snapshotAsk', partition: 2 }, '0133011f020002'],

@@ -128,6 +128,7 @@ const notices: Alternatives<Notice | TrailingHashes> = {
   lastDotsAsk: [16, { writer: replica }],
   lastDots: [17, { sequences: map(count, count) }],
   slowDisk: [18, { syncMs: count }],
+  room: [19, { reserveBytes: count, spareBytes: count }],
   receivingFrom: [21, { region }],
   outOfService: [30, { replicas: outOfServiceReport }],
   snapshotAsk: [31, { partition }],

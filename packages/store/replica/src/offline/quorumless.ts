@@ -123,8 +123,7 @@ export class QuorumlessWrites {
       return answer(errorAnswer('PENDING_FULL', detail));
     }
     if (needsSpace(operation) && !this.#canPromoteMore(replica)) {
-      const detail =
-        'the disk of this node has no space to commit further pending writes; use another node, or free space';
+      const detail = 'the disks have no space to commit further pending writes; restore the quorum, or free space';
       return answer(errorAnswer('STORAGE_FULL', detail));
     }
     const refusal = refusalOf(replica, operation);
@@ -136,10 +135,10 @@ export class QuorumlessWrites {
   }
 
   /** A partition can always use its equal share of the space, and more only while the others leave theirs unused. */
-  #canPromoteMore({ pending }: QuorumlessReplica): boolean {
-    const bytesMax = promotableBytes(this.#nodeContext);
-    if (pending.bytes < bytesMax / this.#nodeContext.slices.count) return true;
-    return this.#replicas.reduce((sum, replica) => sum + replica.pending.bytes, 0) < bytesMax;
+  #canPromoteMore(replica: QuorumlessReplica): boolean {
+    const bytesMax = promotableBytes(replica);
+    if (replica.pending.bytes < bytesMax / this.#nodeContext.slices.count) return true;
+    return this.#replicas.reduce((sum, { pending }) => sum + pending.bytes, 0) < bytesMax;
   }
 
   /** Acknowledges the write once it is durable here and on the requested number of replicas. */

@@ -376,7 +376,7 @@ export class Exchange {
     this.#pagePositions = positionMap(page.positions);
     const positions = laterPositions(this.#pagePositions, page.fields?.ahead ?? new Map());
     const { records } = this.#replica.state.values;
-    const bytesMax = Math.min(commandBytesMax, uncheckedBytesMax(this.#replica.nodeContext));
+    const bytesMax = Math.min(commandBytesMax, uncheckedBytesMax(this.#replica));
     let part: PageValues[number][] = [];
     let bytes = 0;
     for (const one of given) {
@@ -394,8 +394,8 @@ export class Exchange {
 
   /** A merge moves the value that it replaces into the history. That matters only on a disk that can fill up. */
   #historyBytesOf(key: string): number {
-    const { state, nodeContext } = this.#replica;
-    const matters = state.header.history.isEnabled && Number.isFinite(uncheckedBytesMax(nodeContext));
+    const { state } = this.#replica;
+    const matters = state.header.history.isEnabled && Number.isFinite(uncheckedBytesMax(this.#replica));
     return matters ? state.values.records.storedBytes(key) : 0;
   }
 

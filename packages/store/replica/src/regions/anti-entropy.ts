@@ -270,7 +270,7 @@ export class AntiEntropy {
 
   #propose(exchange: Exchange, { bytes, values, historyBytes = 0 }: QueuedCommand): boolean {
     const unappliedBytes = this.#unapplied.reduce((sum, merge) => sum + merge.bytes, 0);
-    if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#replica.nodeContext)) return false;
+    if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#replica)) return false;
     if (!this.#replica.proposals.add(bytes, null, { decodeBytes: bytes.length })) return false;
     if (values === null) return true;
     this.#unapplied.push({ exchange, bytes: bytes.length + historyBytes });

@@ -442,7 +442,7 @@ export class LogReceiver {
     if (!isAwaited && this.#batcher.shouldWait(monoMs, { count, waitMs: isRelaying ? relayWaitMs : Infinity })) return;
     if (!isAwaited && count > 0) this.#batcher.recordSend(monoMs);
     const busyCount = sources.filter(({ waiting, inFlight }) => waiting.length + inFlight.length > 0).length;
-    const bytesMax = Math.min(proposedBytesMax, uncheckedBytesMax(this.#replica.nodeContext) / Math.max(1, busyCount));
+    const bytesMax = Math.min(proposedBytesMax, uncheckedBytesMax(this.#replica) / Math.max(1, busyCount));
     for (const source of sources) {
       this.#propose(source, bytesMax);
       if (source.needsAck && (monoMs - source.pulledMs < acknowledgeEveryMs || isFull(source))) continue;

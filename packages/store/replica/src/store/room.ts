@@ -9,6 +9,6 @@ export const roomPerByte = 16;
  * The storage counts only what it has received, so it reports a full disk late. This limits the data that is still on its
  * way there. It is stored in any case, and must then leave most of the reserve for deletes.
  */
-export function uncountedBytesMax({ reserveBytes = Number.POSITIVE_INFINITY, spareBytes = 0 }: Room): number {
+export function inTransitBytesMax({ reserveBytes = Number.POSITIVE_INFINITY, spareBytes = 0 }: Room): number {
   return (reserveBytes + spareBytes) / roomPerByte;
 }

@@ -1,4 +1,4 @@
-import { uncountedBytesMax, type Room } from './room.ts';
+import { inTransitBytesMax, type Room } from './room.ts';
 
 interface LogLimits {
   readonly logKeepEntries: number;
@@ -64,7 +64,7 @@ export class SaveSchedule {
     const { deferredCount, deferredBytes, changedBytes, earlyBytes = 0 } = unsaved;
     if (deferredCount === 0) return false;
     const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
-    const roomBytes = uncountedBytesMax(unsaved.durableSource ?? {});
+    const roomBytes = inTransitBytesMax(unsaved.durableSource ?? {});
     if (fill >= this.#scale || deferredBytes + earlyBytes >= this.#scale * roomBytes) return true;
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;

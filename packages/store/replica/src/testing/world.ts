@@ -188,6 +188,10 @@ export class World {
     return core;
   }
 
+  storage(name: string): MemoryStorage {
+    return this.#machine(name).storage;
+  }
+
   isUp(name: string): boolean {
     return this.#machine(name).core !== null;
   }

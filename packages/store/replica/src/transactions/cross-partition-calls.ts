@@ -1,6 +1,7 @@
 import { isReadStep } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
-import type { CommandId } from '../state/command.ts';
+import { isPartitionFull, sentBytesMax } from '../group/space.ts';
+import { commandBytes, type Command, type CommandId } from '../state/command.ts';
 import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
 import type { RegionHeartbeats } from '../regions/region-heartbeats.ts';
 import type { OfflineContext } from '../offline/offline-context.ts';
@@ -24,6 +25,7 @@ export interface Participant extends OfflineContext {
 }
 
 interface Submission {
+  readonly needsSpace: boolean;
   readonly retry: boolean;
   readonly timeoutMs: number | null;
   readonly waiter: WriteWaiter;
@@ -36,6 +38,9 @@ interface Call {
   /** The home partition's applied index when `txn` was last found to be the current attempt. */
   checkedIndex: number;
   restartCount: number;
+  readonly needsSpace: boolean;
+  /** The space that the transaction takes in the logs of all participants. It is 0 while it does not count as in flight. */
+  sentBytes: number;
   readonly waiter: WriteWaiter;
   /** Receives the result from the home partition's log. */
   readonly homeWaiter: WriteWaiter;
@@ -95,7 +100,7 @@ export class CrossPartitionCalls {
     this.#places = places;
   }
 
-  submit(txn: CrossPartitionTxn, { retry, timeoutMs, waiter, skipsVisibilityWait }: Submission): void {
+  submit(txn: CrossPartitionTxn, { retry, timeoutMs, waiter, needsSpace, skipsVisibilityWait }: Submission): void {
     const home = this.#replicas[txn.home] as Participant;
     const { nodeContext } = home;
     const deadlineMs = timeoutMs === null ? null : nodeContext.now.monoMs + timeoutMs;
@@ -103,6 +108,8 @@ export class CrossPartitionCalls {
       txn,
       checkedIndex: -1,
       restartCount: 0,
+      needsSpace,
+      sentBytes: 0,
       waiter,
       homeWaiter: {
         open: true,
@@ -143,20 +150,45 @@ export class CrossPartitionCalls {
       if (!waiter.open) homeWaiter.open = false;
       return homeWaiter.open;
     });
+    const bytesInFlight = new Map<Participant, number>();
+    const countInFlight = ({ home, sentBytes }: Call): void =>
+      void bytesInFlight.set(home, (bytesInFlight.get(home) ?? 0) + sentBytes);
+    this.#calls.forEach(countInFlight);
     for (const call of this.#calls) {
       const { now, options } = call.home.nodeContext;
       followRestarts(call);
       if (now.monoMs - call.sentMs < options.timing.forwardRetryMs || this.#awaitsPromotion(call)) continue;
-      if (!participantsOf(call.txn).every((id) => this.#relay.canReach(id)) || !this.#ensureReplicationFeature(call))
-        continue;
+      const participants = participantsOf(call.txn);
+      const canReachAll = participants.every((id) => this.#relay.canReach(id));
+      // A transaction that waits for a lost partition must not hold back those of the others.
+      if (!canReachAll) call.sentBytes = 0;
+      if (!canReachAll || !this.#ensureReplicationFeature(call)) continue;
+      if (call.sentBytes === 0 && !this.#admitIfRoom(call, bytesInFlight.get(call.home) ?? 0)) continue;
       if (!call.isStarted) this.#begin(call);
       // The result was already known, and `#begin` has delivered it.
       if (!call.homeWaiter.open) continue;
       call.sentMs = now.monoMs;
-      const [first] = participantsOf(call.txn);
-      if (first !== undefined)
-        this.#relay.send(first, { kind: 'txnPrepare', id: idAt(call.txn, first), txn: call.txn, votes: [] });
+      const [first] = participants;
+      if (first === undefined) continue;
+      const prepare: Command = { kind: 'txnPrepare', id: idAt(call.txn, first), txn: call.txn, votes: [] };
+      this.#relay.send(first, prepare);
+      if (call.sentBytes > 0) continue;
+      call.sentBytes = commandBytes(prepare).length * participants.length;
+      countInFlight(call);
     }
+  }
+
+  /**
+   * True if the disks of all participants have the room for another transaction. If some are full, a first attempt fails,
+   * and a retry waits for space or for its deadline. Deletes may use the reserve.
+   */
+  #admitIfRoom({ txn, home: { nodeContext }, needsSpace, isStarted, waiter }: Call, bytesInFlight: number): boolean {
+    if (!needsSpace) return true;
+    const groups = participantsOf(txn).map((id) => ({ nodeContext, config: { voters: this.#places.replicasOf(id) } }));
+    if (!groups.some(isPartitionFull))
+      return bytesInFlight === 0 || groups.every((group) => bytesInFlight < sentBytesMax(group));
+    if (!isStarted) tell(waiter, { kind: 'storageFull' });
+    return false;
   }
 
   /**

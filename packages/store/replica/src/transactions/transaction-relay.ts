@@ -11,6 +11,7 @@ export interface PartitionLocator {
   isRemote(partition: PartitionId): boolean;
   /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null;
+  replicasOf(partition: PartitionId): readonly NodeId[];
   /** Reads a key of such a partition consistently. Later reads through this node see at least that state. */
   readKey(key: string, responder: Responder): void;
 }

@@ -5,6 +5,7 @@ import { commandIdOf } from '../state/command-id.ts';
 import type { CommandId } from '../state/command.ts';
 import { planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
+import { needsSpace } from '../validation/needs-space.ts';
 import type { WriteWaiter } from '../writes/waiting-writes.ts';
 import { RemoteTransactions } from './remote-transactions.ts';
 import { TransactionRelay, type PartitionLocator } from './transaction-relay.ts';
@@ -49,12 +50,13 @@ export class Transactions {
   ): boolean {
     const txn = this.#toCrossPartition(operation, id);
     if (txn === null) return false;
+    const submission = { retry: id.retry, timeoutMs, needsSpace: needsSpace(operation) };
     if (id.retry && this.#replicas[0]?.nodeContext.slices.isSplit === true) {
       // The first attempt may have been decided before a split, with different participants. The current ones would
       // never learn of it.
       const visibleWaiter = this.#resolver.afterVisible(waiter, txn.home, timeoutMs);
-      this.#calls.submit(txn, { retry: true, timeoutMs, waiter: visibleWaiter, skipsVisibilityWait: true });
-    } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, waiter, skipsVisibilityWait: false });
+      this.#calls.submit(txn, { ...submission, waiter: visibleWaiter, skipsVisibilityWait: true });
+    } else this.#calls.submit(txn, { ...submission, waiter, skipsVisibilityWait: false });
     return true;
   }
 

@@ -14,6 +14,7 @@ import { OtherWriters } from '../timing/other-writers.ts';
 import { Outdated } from '../node-records/outdated.ts';
 import { RecoveryRecord } from '../node-records/restored.ts';
 import { RoundTrips } from '../timing/round-trips.ts';
+import { PeerRooms } from './peer-rooms.ts';
 import { RunningTime } from '../timing/running-time.ts';
 import { Counters } from './counters.ts';
 import { OutOfServiceTable } from './out-of-service.ts';
@@ -92,6 +93,7 @@ export class NodeContext {
   dead: ReadonlySet<NodeId> | null = null;
   /** The peers that have reported a full disk. */
   readonly peersFull: Set<NodeId> = new Set();
+  readonly rooms: PeerRooms = new PeerRooms(this);
   /** True while only the disk's reserve is left, or less. The node then accepts no write that needs space. */
   storageFull = false;
   /** True while the reserve is used up too, so that no batch becomes durable. It implies `storageFull`. */

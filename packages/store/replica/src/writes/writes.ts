@@ -336,7 +336,7 @@ export class Writes {
    */
   #admitWhileFull(write: WaitingWrite): boolean {
     if (!write.retry) this.#answer(this.#waiting.end(write), { kind: 'storageFull' });
-    else if (this.#bytesSentWhileFull >= uncheckedBytesMax(this.#replica.nodeContext)) this.#waiting.enqueue(write);
+    else if (this.#bytesSentWhileFull >= uncheckedBytesMax(this.#replica)) this.#waiting.enqueue(write);
     else {
       this.#bytesSentWhileFull += write.command.length;
       return true;

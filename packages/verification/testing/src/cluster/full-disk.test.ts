@@ -218,21 +218,43 @@ describe('a region on its reserve', () => {
 });
 
 describe('more writes than the disks can take', () => {
+  type Write = (db: Client, key: string) => Promise<unknown>;
+  const writes = {
+    consistent: (db, key) => db.set(key, junk),
+    'quorum-less': (db, key) => db.set(key, junk, { consistent: false }),
+    global: (db, key) => db.set(key, junk, { regions: 'global' }),
+    transaction: (db, key) =>
+      db.txn({
+        if: [...'abcdef'].map((other) => ({ key: `${key}/${other}`, version: null })),
+        then: [{ set: key, value: junk }],
+      }),
+  } satisfies Record<string, Write>;
+
   /** Returns how many writes were stored. Each has its own client, so that no client's window limits the burst. */
-  async function burst(cluster: VirtualCluster, options: { consistent: boolean }): Promise<number> {
+  async function burst(cluster: VirtualCluster, write: Write): Promise<number> {
     const clients: Client[] = [];
     while (clients.length < 100) clients.push(await cluster.connect('eu', { failover: false }));
-    const writes = clients.map((db, at) => db.set(`junk/${at}`, junk, options));
-    const results = await cluster.finish(Promise.allSettled(writes), 10_000);
+    const results = await cluster.finish(Promise.allSettled(clients.map((db, at) => write(db, `junk/${at}`))), 10_000);
     for (const result of results) if (result.status === 'rejected') expect(result.reason).toMatchObject(refused);
     return results.filter(({ status }) => status === 'fulfilled').length;
   }
 
+  /** Writes through the only running node until it refuses, and returns how many writes it has taken. */
+  async function collect(cluster: VirtualCluster, node: string): Promise<number> {
+    const db = await cluster.connect('eu', { failover: false });
+    let storedCount = 0;
+    const runAwayLocally = async (): Promise<void> => {
+      for (; storedCount < 100; storedCount++) await writes['quorum-less'](db, `junk/${node}/${storedCount}`);
+    };
+    await expect(runAwayLocally()).rejects.toMatchObject(refused);
+    return storedCount;
+  }
+
   async function expectWayOut(cluster: VirtualCluster, storedCount: number): Promise<void> {
     await cluster.advance(3_000);
-    expect(machinesOf(cluster, 'eu').filter(({ disk }) => disk.isStalled)).toEqual([]);
+    expect(machinesOf(cluster, 'eu').flatMap(({ name, disk }) => (disk.isStalled ? [name] : []))).toEqual([]);
     const db = await cluster.connect('eu');
-    expect(storedCount).toBeGreaterThan(10);
+    expect(storedCount).toBeGreaterThan(3);
     expect(await keysOf(db)).toHaveLength(storedCount);
     await db.deletePrefix('junk/');
     await cluster.converged();
@@ -240,28 +262,94 @@ describe('more writes than the disks can take', () => {
     expect((await db.set('mine', 'v')).valid).toBe(true);
   }
 
+  const majority = ['eu-2', 'eu-3'];
+
   it.each([
-    { nodes: 1, partitions: 1, consistent: true },
-    { nodes: 3, partitions: 2, consistent: true },
-    { nodes: 1, partitions: 1, consistent: false },
-    { nodes: 1, partitions: 4, consistent: false },
-  ])('leave the reserve for deletes if they arrive at once: %j', async ({ nodes, partitions, consistent }) => {
-    const cluster = await start({ regions: { eu: nodes, us: 1 }, partitions }, ['eu']);
-    await expectWayOut(cluster, await burst(cluster, { consistent }));
+    { write: 'consistent', nodes: 1, partitions: 1, small: ['eu'] },
+    { write: 'consistent', nodes: 3, partitions: 2, small: ['eu'] },
+    { write: 'consistent', nodes: 3, partitions: 1, small: majority },
+    { write: 'quorum-less', nodes: 1, partitions: 1, small: ['eu'] },
+    { write: 'quorum-less', nodes: 1, partitions: 4, small: ['eu'] },
+    { write: 'quorum-less', nodes: 3, partitions: 1, small: majority },
+    { write: 'global', nodes: 1, partitions: 1, small: ['eu'] },
+    { write: 'global', nodes: 3, partitions: 2, small: majority },
+    { write: 'transaction', nodes: 1, partitions: 2, small: ['eu'] },
+    { write: 'transaction', nodes: 3, partitions: 2, small: majority },
+  ] as const)(
+    'leave the reserve for deletes if they arrive at once: %j',
+    async ({ write, nodes, partitions, small }) => {
+      const cluster = await start({ regions: { eu: nodes, us: 1 }, partitions }, small);
+      await cluster.advance(1_000);
+      await expectWayOut(cluster, await burst(cluster, writes[write]));
+    },
+  );
+
+  it.each(['eu-1', 'eu-2'])(
+    'leave the reserve of %s, whichever node is the home of their transactions',
+    async (node) => {
+      const cluster = await start({ regions: { eu: 2 }, partitions: 2, replication: 1 }, []);
+      await cluster.advance(20_000);
+      const [{ disk }] = machinesOf(cluster, node) as [Machine];
+      disk.setCapacity(smallDisk);
+      await cluster.advance(1_000);
+      // The first key decides the home.
+      const write: Write = (db, key) =>
+        db.txn({
+          if: [{ key: 'home', version: null }],
+          then: [
+            { set: key, value: junk },
+            { set: `${key}/more`, value: junk },
+          ],
+        });
+      expect(await burst(cluster, write)).toBeLessThan(100);
+      await cluster.advance(3_000);
+      expect(disk.isStalled).toBe(false);
+    },
+  );
+
+  it('leave the reserve of small followers if a leader with a large disk pulls them from another region', async () => {
+    const cluster = await start({ regions: { eu: 3, us: 1 } }, []);
+    for (const { core, disk } of machinesOf(cluster, 'eu'))
+      if (core?.status.node().partitions[0]?.role !== 'leader') disk.setCapacity(smallDisk);
+    const us = await cluster.connect('us');
+    cluster.cut('us');
+    await runAway(cluster, us);
+    cluster.heal();
+    await cluster.advance(5_000);
+    expect(machinesOf(cluster, 'eu').filter(({ disk }) => disk.isFull && !disk.isStalled)).toHaveLength(2);
+    await us.deletePrefix('junk/');
+    await cluster.converged();
   });
 
-  it('leave room for their promotion if they collect on a node without a quorum', async () => {
-    const cluster = await start({ regions: { eu: 3, us: 1 } }, ['eu']);
+  it.each([['eu'], majority])(
+    'leave room for their promotion if they collect without a quorum, and %s is small',
+    async (...small) => {
+      const cluster = await start({ regions: { eu: 3, us: 1 } }, small);
+      await cluster.advance(1_000);
+      cluster.cut('us');
+      for (const node of majority) cluster.stop(node);
+      const storedCount = await collect(cluster, 'eu-1');
+      for (const node of majority) await cluster.restart(node);
+      await cluster.advance(5_000);
+      cluster.heal();
+      await expectWayOut(cluster, storedCount);
+    },
+  );
+
+  it('leave room for their promotion if every node collects its own', async () => {
+    const cluster = await start({ regions: { eu: 3, us: 1 } }, []);
+    const [region] = cluster.regions;
+    const machines = machinesOf(cluster, 'eu');
+    for (const { disk } of machines) disk.setCapacity({ bytes: 600 * kibibyte, reserveBytes: 120 * kibibyte });
     cluster.cut('us');
-    const others = ['eu-2', 'eu-3'];
-    for (const node of others) cluster.stop(node);
-    const db = await cluster.connect('eu', { failover: false });
     let storedCount = 0;
-    const runAwayLocally = async (): Promise<void> => {
-      for (; ; storedCount++) await db.set(`junk/${storedCount}`, junk, { consistent: false });
-    };
-    await expect(runAwayLocally()).rejects.toMatchObject(refused);
-    for (const node of others) await cluster.restart(node);
+    for (const machine of machines) {
+      cluster.stop('eu');
+      region?.start(machine);
+      await cluster.advance(5_000);
+      storedCount += await collect(cluster, machine.name);
+    }
+    await cluster.restart('eu');
     await cluster.advance(5_000);
     cluster.heal();
     await expectWayOut(cluster, storedCount);

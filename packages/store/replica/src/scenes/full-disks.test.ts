@@ -1,4 +1,6 @@
+import { partitionOf } from '@skerry/api';
 import { expect, it } from 'vitest';
+import { k0, k1, k2, partitionCount, put, region, txn } from '../testing/spanning.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 it('a consistent read that reached a node with a full disk completes after that node has become the leader', () => {
@@ -30,3 +32,22 @@ it('a leader accepts writes again although it missed the message that the disks 
   world.run(10_000);
   expect(write()).toMatchObject({ outcome: 'applied' });
 });
+
+it('a transaction that waits for a lost partition leaves the room of a nearly full disk to the others', () => {
+  const world = region();
+  world.storage('n1').reserveBytes = 1_024;
+  world.settle(world.call('n1', txn([put(k0, 'first'), put(k1, 'first')])));
+  world.passes = (_, __, message) => !('partition' in message && message.partition === 1);
+  const waiting = world.call('n1', txn([put(k0, 'waits'), put(k1, 'waits')]));
+  world.run(5_000);
+  const other = txn([{ kind: 'get', key: keyBeside(k0) }, put(k2, 'v')]);
+  expect(world.settle(world.call('n1', other))).toMatchObject({ kind: 'txn', succeeded: true });
+  world.passes = () => true;
+  expect(world.settle(waiting)).toMatchObject({ kind: 'txn', succeeded: true });
+});
+
+/** Another key in the same partition, which no lock covers. */
+function keyBeside(key: string): string {
+  for (let other = `${key}'`; ; other += "'")
+    if (partitionOf(other, partitionCount) === partitionOf(key, partitionCount)) return other;
+}
