@@ -8,7 +8,7 @@ import { writeSkerryScript } from '../../support/harness/cli.ts';
 import { Program } from '../../support/harness/program.ts';
 
 /** The name of the archive in the manual. */
-export const archive = 'skerry-0.8.0-linux-x64.tar.gz';
+export const archive = 'skerry-0.9.0-linux-x64.tar.gz';
 
 const recordCall = 'echo "${0##*/} $*" >> "$DESTDIR/calls"';
 

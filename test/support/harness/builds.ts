@@ -18,6 +18,7 @@ const commits = {
   '0.5': '35f64d05f88a34671c13fd62c6fff4d7ecd5911d',
   '0.6': 'ba651f456a76d31678db0f2b732b628e99c22152',
   '0.7': '7fe1fce50bf62bc2e89a8e89a6a576031a1711a9',
+  '0.8': '99827127173b8fe54e33116de772204a48b5b5f4',
 } as const;
 
 export type Release = keyof typeof commits;
@@ -25,10 +26,10 @@ export type Release = keyof typeof commits;
 export const releases: readonly Release[] = Object.keys(commits) as Release[];
 
 /** The only release whose nodes and regions must work together with this version. */
-export const previousRelease = '0.7' satisfies Release;
+export const previousRelease = '0.8' satisfies Release;
 
 /** The version of this checkout. */
-export const thisVersion = '0.8';
+export const thisVersion = '0.9';
 
 export const thisCheckout: string = join(dirname(skerryBin), '..', '..');
 const run = promisify(execFile);

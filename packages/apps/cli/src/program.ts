@@ -190,7 +190,7 @@ export async function buildProgram(context: CliContext, only?: string, args: rea
   const program = new Command('skerry')
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .description('Skerry: a multi-region key-value and configuration store')
-    .version('0.8.0', '-V, --version')
+    .version('0.9.0', '-V, --version')
     .addHelpText(
       'after',
       `

@@ -174,7 +174,7 @@ async function startNode(
   const openFiles = new OpenFiles(config.node, log);
   const server = new NodeServer({
     config,
-    version: parts.version ?? '0.8.0',
+    version: parts.version ?? '0.9.0',
     storage,
     makeLink,
     openFiles,

@@ -3,9 +3,9 @@ import { bool, count, record, type Field } from './record.ts';
 /** A release by its minor number: 4 is 0.4. */
 export type Release = number;
 
-export const currentRelease: Release = 8;
+export const currentRelease: Release = 9;
 /** The oldest release whose nodes and regions can connect. Use it for that purpose only, never to select a format. */
-export const previousRelease: Release = 7;
+export const previousRelease: Release = 8;
 /** The cluster version of data that records none, because 0.4 introduced the record. It is the same in every release. */
 export const unversionedRelease: Release = 3;
 
