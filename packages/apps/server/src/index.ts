@@ -12,6 +12,7 @@ export {
   type RegionAddress,
   type ServerConfig,
 } from './config/config.ts';
+export { currentClusterVersion } from './config/cluster-version.ts';
 export { MergeError } from '@skerry/replica';
 export { BackupMerge, type MergedBackup } from './admin/backup-merge.ts';
 export { exitCodes, defaultClientLimits, type Fatal, type ClientLimits } from '@skerry/node';

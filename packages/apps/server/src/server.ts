@@ -13,6 +13,7 @@ import { openStorage, retireFolder, wasLeftOpen } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
 import { fatalOf, readClocks, systemRuntime, type Fatal, type NotReadyReason, type NodeCoreLike } from '@skerry/node';
 import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
+import { configuredRelease } from './config/cluster-version.ts';
 import type { ServerConfig } from './config/config.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
 import { defaultNameWarning } from './lifecycle/cluster-name.ts';
@@ -206,12 +207,13 @@ async function startNode(
       const restored = recovery === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
       const options = coreOptions({ ...config, bootstrap: founders }, storage, urls);
       const hasFrontEnd = config.etcdPort !== null || config.consulPort !== null;
+      const initialRelease = configuredRelease(config.clusterVersion);
       const core = makeCore(
         {
           ...options,
           history: config.history,
           voting: config.voting,
-          initialRelease: Number(config.clusterVersion.slice('0.'.length)),
+          ...(initialRelease !== null && { initialRelease }),
           intervalKeysMax: intervalKeysMax(),
           hasFrontEnd,
           isSoleVoter,

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -59,6 +59,23 @@ describe('skerry dev', () => {
     expect(pidsAfter.some(isAlive)).toBe(false);
     expect(readDevState(folder.path)).toBeNull();
     expect(terminal.errors()).toBe('');
+  });
+
+  test('sets the cluster version only if all regions are new', async () => {
+    using folder = temporaryFolder();
+    const flagsOfSecondRegion = async (dataDir: string): Promise<string> => {
+      const terminal = testTerminal();
+      const program = `console.log(process.argv.slice(1).join(' ')); ${fakePrograms.obedient}`;
+      const run = runDev(options(dataDir), terminal, parts(program));
+      const log = (): string => readFileSync(join(dataDir, 'region-2-1.log'), 'utf8');
+      await until(() => terminal.printed() !== '' && log().includes('\n'));
+      terminal.interrupt();
+      await run;
+      return log().split('\n')[0]!;
+    };
+    expect(await flagsOfSecondRegion(join(folder.path, 'new'))).toBe('--new-region --cluster-version 0.9');
+    mkdirSync(join(folder.path, 'old', 'region-1-1'), { recursive: true });
+    expect(await flagsOfSecondRegion(join(folder.path, 'old'))).toBe('--new-region');
   });
 
   test('refuses a data directory that was created with another --base-port, and names that port', async () => {

@@ -14,6 +14,7 @@ import {
   type DevState,
 } from '../cluster/dev-state.ts';
 import { readSecret } from '../cluster/secret-variables.ts';
+import { newClusterVersion } from '../init/cluster-version.ts';
 import { formatJson, formatTable } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { fetchLoadFromMetrics, autoscale, chaosOf } from './autoscaling.ts';
@@ -93,6 +94,8 @@ export async function runDev(
   ]);
   // The supervisor knows that no node of these regions has ever run, so the nodes can skip checking with each other.
   const made = new Set(regions.filter(isNew).flatMap((region) => region.nodes.map(({ name }) => name)));
+  // A region that is added to existing data must learn the cluster version from the other regions.
+  const firstFlags = ['--new-region', ...(regions.every(isNew) ? ['--cluster-version', newClusterVersion] : [])];
   let control: DevState['control'] | null = null;
   const saveState = (): void => {
     if (control === null) return;
@@ -126,7 +129,7 @@ export async function runDev(
   control = started.control;
   try {
     nats?.start();
-    supervisor.startAll((name) => (made.has(name) ? ['--new-region'] : []));
+    supervisor.startAll((name) => (made.has(name) ? firstFlags : []));
     if (!options.json) terminal.err(`Starting ${nodes.length} nodes…\n`);
     const isRunning = (node: DevNode): boolean => supervisor.state(node.name).pid !== null;
     const spinner = new Spinner(terminal);

@@ -2,6 +2,7 @@
 import type { ServerConfig } from '@skerry/server';
 import { filesOf } from '../certs/files.ts';
 import { portsOf, urlsOf } from './address.ts';
+import { newClusterVersion } from './cluster-version.ts';
 import { nodesOf, serversOf, type ClusterPlan, type PlannedServer } from './plan.ts';
 
 /** `install.sh` knows this name too. */
@@ -26,6 +27,7 @@ export function nodeSettings(plan: ClusterPlan, node: PlannedServer, token: stri
       advertiseAdminUrl: adminUrl,
     }),
     partitions: plan.partitions,
+    clusterVersion: newClusterVersion,
     bootstrap: members.map(({ name }) => name),
     peers: members
       .filter(({ name }) => name !== node.name)

@@ -1,5 +1,5 @@
 import { isName } from '@skerry/base';
-import { loadConfig, type ServerConfig } from '@skerry/server';
+import { currentClusterVersion, loadConfig, type ServerConfig } from '@skerry/server';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { nodeSettings, serviceUnit, operatorProfile } from './contents.ts';
@@ -50,6 +50,7 @@ describe('the settings', () => {
       host: '10.0.1.2',
       dataFolder: '/var/lib/skerry',
       partitions: 4,
+      clusterVersion: currentClusterVersion,
       bootstrap: ['north-1', 'north-2', 'north-3'],
       peers: [
         { node: 'north-1', peerUrl: 'wss://10.0.1.1:7111' },

@@ -1,30 +1,19 @@
-import type { UpgradeStatus } from '@skerry/replica';
+import type { Release, UpgradeStatus } from '@skerry/replica';
 import type { Warning } from '@skerry/node';
 
 export function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
   return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };
 }
 
-/** Before cluster version 0.5, every region votes. */
-export function votingWarnings(status: UpgradeStatus | null, voting: boolean): Warning[] {
-  if (voting || status === null || status.clusterVersion >= '0.5') return [];
-  return [
-    {
-      what: `The setting voting has no effect at cluster version ${status.clusterVersion}, so this region votes.`,
-      todo: `Run skerry upgrade finalize once all nodes run ${status.release}.`,
-    },
-  ];
-}
-
 /** The warnings that `skerry status` and the console show about an incomplete upgrade. */
-export function upgradeWarnings(status: UpgradeStatus | null, configuredVersion: string): Warning[] {
+export function upgradeWarnings(status: UpgradeStatus | null, configured: Release | null): Warning[] {
   if (status === null) return [];
   const rejected = status.regions.flatMap(({ region, rejection }) =>
     rejection === null
       ? []
       : { what: `Replication with ${region} is stopped: ${rejection}.`, todo: 'See docs/upgrading.md.' },
   );
-  if (configuredVersion < status.clusterVersion)
+  if (configured !== null && configured < Number(status.clusterVersion.slice('0.'.length)))
     rejected.push({
       what: `The setting clusterVersion has no effect, because the region is finalized at ${status.clusterVersion}.`,
       todo: 'Remove the setting.',

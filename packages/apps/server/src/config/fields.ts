@@ -4,6 +4,7 @@ import { defaultLimits, defaultTiming, type NodeLimits, type NodeTiming } from '
 import { isProxyUrl } from '@skerry/sockets';
 import { z } from 'zod';
 import { defaultClientLimits, type ClientLimits } from '@skerry/node';
+import { clusterVersionSchema } from './cluster-version.ts';
 import { dashed, environmentName, type ConfigFieldKind } from './text.ts';
 import { defaultPeerLimits, type PeerLimits } from './limits.ts';
 import { readOrigin } from '../network/origins.ts';
@@ -51,7 +52,7 @@ export interface ServerConfig {
   readonly join: boolean;
   readonly autoJoin: boolean;
   readonly history: boolean;
-  readonly clusterVersion: '0.3' | '0.4' | '0.5' | '0.6' | '0.7' | '0.8';
+  readonly clusterVersion: string | null;
   readonly regions: readonly RegionAddress[];
   readonly voting: boolean;
   readonly link: LinkKind;
@@ -271,9 +272,9 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
   clusterVersion: optional(
     'text',
-    z.enum(['0.3', '0.4', '0.5', '0.6', '0.7', '0.8']),
-    '0.8',
-    'A new region stays at this cluster version until skerry upgrade finalize, so it can join a cluster that has that version.',
+    clusterVersionSchema.nullable(),
+    null,
+    'Cluster version at which a new region starts and stays until skerry upgrade finalize. If unset, it starts at the previous release, and finalizes by itself once all regions are known to be new.',
   ),
   regions: optional(
     'regions',
@@ -285,7 +286,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'boolean',
     z.boolean(),
     true,
-    'Whether this region counts for majorities and global locks. Use the same value on all its nodes. It needs cluster version 0.5, and skerry region set-voting overrides it.',
+    'Whether this region counts for majorities and global locks. Use the same value on all its nodes. The command skerry region set-voting overrides it.',
   ),
   link: optional(
     'text',

@@ -7,7 +7,8 @@ import { mismatchWarnings } from '../admin/mismatch-warning.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
 import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
-import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
+import { peerWarning, upgradeWarnings } from '../admin/upgrade.ts';
+import { configuredRelease } from '../config/cluster-version.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { plaintextWarnings } from '../config/plaintext-warnings.ts';
 import { lowMemoryWarnings } from '../runtime/low-memory.ts';
@@ -44,8 +45,7 @@ export function nodeWarnings(
     ...regionClockWarnings(config.region, regions),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
-    ...upgradeWarnings(upgrade, config.clusterVersion),
-    ...votingWarnings(upgrade, config.voting),
+    ...upgradeWarnings(upgrade, configuredRelease(config.clusterVersion)),
     ...unconfiguredRegionWarnings(config, regions),
     ...plaintextWarnings(config),
     ...openFiles.warnings(),
