@@ -1,10 +1,12 @@
 // The archive that needs no Node.js: the files of the container image, the running Node.js, a launcher, and files for operators.
 import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { supportProblem } from './nodejs-support.mjs';
 import { CommandError, root, run } from './process.mjs';
 
 /**
  * @typedef {object} NodeBuild
+ * @property {string} version
  * @property {Readonly<Record<string, unknown>>} variables The options that this Node.js was compiled with.
  * @property {boolean} isMusl
  * @property {string | null} license The path of its license file.
@@ -23,32 +25,37 @@ const operatorFiles = [
 ];
 
 /**
- * Returns why a copy of this Node.js cannot go into the archive, or null if it can.
+ * Returns why a copy of this Node.js cannot go into the archive and what to do, or null if it can.
  * @param {NodeBuild} build
+ * @param {{ now: Date, allowsUnsupported: boolean }} options
  */
-export function runtimeProblem({ variables, isMusl, license }) {
+export function runtimeProblem({ version, variables, isMusl, license }, { now, allowsUnsupported }) {
+  const remedy = 'Run npm run pack with a current LTS release of Node.js from nodejs.org';
   const isShared = Object.entries(variables).some(
     ([name, value]) => name.startsWith('node_shared') && String(value) === 'true',
   );
   if (isShared || String(variables['icu_gyp_path']).includes('icu-system'))
-    return 'needs shared libraries that other systems lack';
-  if (isMusl) return 'is not built for glibc';
-  return license === null ? 'was installed without its license file' : null;
+    return `needs shared libraries that other systems lack. ${remedy}`;
+  if (isMusl) return `is not built for glibc. ${remedy}`;
+  if (license === null) return `was installed without its license file. ${remedy}`;
+  const unsupported = allowsUnsupported ? null : supportProblem(version, now);
+  return unsupported && `${unsupported}. ${remedy}, or accept the risk with npm run pack -- --allow-unsupported-node`;
 }
 
 /**
  * Writes the archive for this platform to `dist/archive`, and resolves to the exit code.
- * @param {{ isRequired: boolean }} options Unless the archive is required, an unsuitable Node.js causes only a warning.
+ * @param {{ isRequired: boolean, allowsUnsupported: boolean }} options With an unsuitable Node.js, there is never an archive. That is
+ *   a failure only if the archive is required, because most callers want only the tarballs.
  */
-export async function packArchive({ isRequired }) {
+export async function packArchive({ isRequired, allowsUnsupported }) {
   const output = join(root, 'dist', 'archive');
   rmSync(output, { recursive: true, force: true });
   const build = runningBuild();
-  const problem = runtimeProblem(build);
+  const problem = runtimeProblem(build, { now: new Date(), allowsUnsupported });
   if (problem !== null || build.license === null) {
-    const message = `cannot make the archive, because ${process.execPath} ${problem}. Run npm run pack with a Node.js from nodejs.org`;
+    const message = `refusing to make the archive, because Node.js ${build.version} (${process.execPath}) ${problem}`;
     if (isRequired) throw new CommandError(message);
-    console.error(`skerry: warning: ${message}`);
+    console.error(`skerry: ${message}`);
     return 0;
   }
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -67,6 +74,7 @@ function runningBuild() {
     .map((path) => join(dirname(process.execPath), '..', path))
     .find((path) => existsSync(path) && readFileSync(path, 'utf8').startsWith('Node.js is licensed'));
   return {
+    version: process.versions.node,
     variables: { ...process.config.variables },
     isMusl: process.platform === 'linux' && header.glibcVersionRuntime === undefined,
     license: license ?? null,

@@ -99,12 +99,17 @@ async function sim(args) {
   ]);
 }
 
+const packUsage = 'usage: npm run pack -- [--only packages|archive] [--allow-unsupported-node]';
+
 /** @type {Command} */
 async function pack(args) {
-  const [, only] = /^--only[ =](packages|archive)$/.exec(args.join(' ')) ?? [];
-  if (args.length > 0 && only === undefined) throw new CommandError('usage: npm run pack -- [--only packages|archive]');
+  const { only, 'allow-unsupported-node': allowsUnsupported } = parseFlags(args, packUsage, {
+    only: { type: 'string' },
+    'allow-unsupported-node': { type: 'boolean', default: false },
+  });
+  if (only !== undefined && only !== 'packages' && only !== 'archive') throw new CommandError(packUsage);
   const code = (await build()) || (only === 'archive' ? 0 : await packTarballs());
-  return code || only === 'packages' ? code : packArchive({ isRequired: only === 'archive' });
+  return code || only === 'packages' ? code : packArchive({ isRequired: only === 'archive', allowsUnsupported });
 }
 
 const fuzzUsage = 'usage: npm run fuzz -- [--time 60s] [--seed N] [--only NAME]';
@@ -115,7 +120,11 @@ async function fuzz(args) {
     console.log(fuzzUsage);
     return 0;
   }
-  const { time, seed, only } = fuzzFlags(args);
+  const { time, seed, only } = parseFlags(args, fuzzUsage, {
+    time: { type: 'string', default: '60s' },
+    seed: { type: 'string', default: String(randomInt(2 ** 31)) },
+    only: { type: 'string' },
+  });
   const [, amount, unit] = /^(\d+)([smh])$/.exec(time) ?? [];
   if (amount === undefined) throw new CommandError(`--time ${time} is not a duration such as 30s, 10m or 2h`);
   if (!/^\d+$/.test(seed)) throw new CommandError(`--seed ${seed} is not an integer`);
@@ -126,19 +135,17 @@ async function fuzz(args) {
   return runTool('vitest/vitest.mjs', ['run', '--reporter=verbose', 'test/fuzz/fuzz.test.ts'], { env });
 }
 
-/** @param {readonly string[]} args */
-function fuzzFlags(args) {
+/**
+ * @template {NonNullable<import('node:util').ParseArgsConfig['options']>} Options
+ * @param {readonly string[]} args
+ * @param {string} usage
+ * @param {Options} options
+ */
+function parseFlags(args, usage, options) {
   try {
-    return parseArgs({
-      args: [...args],
-      options: {
-        time: { type: 'string', default: '60s' },
-        seed: { type: 'string', default: String(randomInt(2 ** 31)) },
-        only: { type: 'string' },
-      },
-    }).values;
+    return parseArgs({ args: [...args], options }).values;
   } catch {
-    throw new CommandError(fuzzUsage);
+    throw new CommandError(usage);
   }
 }
 

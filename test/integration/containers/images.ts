@@ -73,7 +73,7 @@ async function buildSkerry(): Promise<void> {
     cd /src
     ${podmanBuild} ${npmMounts} --build-context sops=/files/sops ${args}
     podman tag skerry docker.io/library/skerry:latest docker.io/library/skerry:${version}`);
-  await runHere('npm', 'run', 'pack', '--', '--only', 'archive');
+  await runHere('npm', 'run', 'pack', '--', '--only', 'archive', '--allow-unsupported-node');
   const unpack =
     'cd "$1" && rm -rf archive && mkdir archive && cp "$2"/*.tar.gz . && tar -xzf "$2"/*.tar.gz -C archive --strip-components=1';
   await runHere('sh', '-c', unpack, 'sh', cache, join(repository, 'dist', 'archive'));

@@ -11,7 +11,8 @@ const run = (...command: string[]): Promise<string> =>
 
 /** Makes the archive, and unpacks it as the manual does. */
 async function unpackInto(prefix: string): Promise<void> {
-  const output = await run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack', '--only', 'archive');
+  const flags = ['--only', 'archive', '--allow-unsupported-node'];
+  const output = await run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack', ...flags);
   const archive = join(repository, 'dist', 'archive', output.trim().split('\n').at(-1) ?? '');
   mkdirSync(prefix);
   await run('tar', '-xzf', archive, '-C', prefix, '--strip-components=1');
