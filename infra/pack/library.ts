@@ -9,8 +9,11 @@ import { BundledPackages } from './bundled-packages.ts';
 import { packageDirectory } from './package-directory.ts';
 import { Declarations } from './types.ts';
 
-/** WebAssembly, and the optional native accelerators of ws and msgpackr, which work without them. */
-const keptApart = ['@automerge/automerge', 'bufferutil', 'utf-8-validate', 'msgpackr-extract'];
+/** The native accelerators of ws and msgpackr. Both work without them, so no package depends on them. */
+const accelerators = ['bufferutil', 'utf-8-validate', 'msgpackr-extract'];
+
+/** These packages contain WebAssembly or native code. */
+const keptApart = ['@automerge/automerge', ...accelerators];
 
 /**
  * These CommonJS packages `require` modules of Node.js, which throws in an ES module that esbuild has bundled. Every library
@@ -115,7 +118,7 @@ async function bundleModules(
         if (!isBuiltin(id) && !ownFiles.has(id)) taken.add(packageOf(id));
     }
   }
-  return [...taken];
+  return [...taken].filter((name) => !accelerators.includes(name));
 }
 
 /** `@automerge/automerge/slim` is of `@automerge/automerge`. */
@@ -141,31 +144,31 @@ export interface Library {
   readonly forBrowsers: boolean;
   /** Packages of this repository that are installed beside it: its objects are theirs. */
   readonly peers: readonly string[];
-  /** Those of others that are installed only by who uses a part of it. */
-  readonly optional: readonly string[];
+  /** Packages that an application installs if it uses a feature, with the range of versions that work. */
+  readonly optional?: Readonly<Record<string, string>>;
   /** Files at the repository's root that the package contains and exports too. */
   readonly files?: readonly string[];
 }
 
 /** A package for programs, with a manifest that npm understands. */
 export async function bundleLibrary(repository: string, library: Library): Promise<void> {
-  const { name, forBrowsers, peers, optional, files = [] } = library;
+  const { name, forBrowsers, peers, optional = {}, files = [] } = library;
   const folder = join(repository, 'dist', name);
   mkdirSync(folder, { recursive: true });
   const bundled = new BundledPackages();
   const code = { names: [name], apart: peers, forBrowsers, bundled, hasDependencies: true };
   const taken = await bundleCode(repository, folder, code);
   const manifest = read(join(packageDirectory(repository, name), 'package.json'));
-  const { catalog: ranges } = parse(readFileSync(join(repository, 'pnpm-workspace.yaml'), 'utf8')) as {
+  const { catalog } = parse(readFileSync(join(repository, 'pnpm-workspace.yaml'), 'utf8')) as {
     catalog: Record<string, string>;
   };
-  const rangesOf = (names: readonly string[]): Record<string, string> =>
+  const versionsOf = (names: readonly string[]): Record<string, string> =>
     Object.fromEntries(
       names.toSorted().map((each) => {
-        const range = each.startsWith('@skerry/') ? manifest.version : ranges[each];
-        if (range === undefined)
+        const version = each.startsWith('@skerry/') ? manifest.version : catalog[each];
+        if (version === undefined)
           throw new Error(`@skerry/${name} needs ${each}, which the catalog in pnpm-workspace.yaml does not list`);
-        return [each, range];
+        return [each, version];
       }),
     );
   const types = `./types/${name}/index.d.ts`;
@@ -183,9 +186,9 @@ export async function bundleLibrary(repository: string, library: Library): Promi
       './package.json': './package.json',
     },
     types,
-    dependencies: rangesOf(taken.filter((each) => !peers.includes(each) && !optional.includes(each))),
-    peerDependencies: rangesOf([...peers, ...optional]),
-    peerDependenciesMeta: Object.fromEntries(optional.map((each) => [each, { optional: true }])),
+    dependencies: versionsOf(taken.filter((each) => !peers.includes(each) && !(each in optional))),
+    peerDependencies: { ...versionsOf(peers), ...optional },
+    peerDependenciesMeta: Object.fromEntries(Object.keys(optional).map((each) => [each, { optional: true }])),
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
   bundled.write(folder, folder);

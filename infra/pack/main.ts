@@ -24,18 +24,19 @@ rmSync(join(dist, 'skerry'), { recursive: true, force: true });
 renameSync(join(dist, 'skerry.new'), join(dist, 'skerry'));
 
 const client = '@skerry/client';
-await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional: ['@automerge/automerge'] });
-await bundleLibrary(repository, { name: 'recipes', forBrowsers: false, peers: [client], optional: [] });
-await bundleLibrary(repository, { name: 'express', forBrowsers: false, peers: [client], optional: [] });
-await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client], optional: [] });
+// An exact version would conflict with the Automerge that an application already has.
+const optional = { '@automerge/automerge': '^3.5.0' };
+await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional });
+await bundleLibrary(repository, { name: 'recipes', forBrowsers: false, peers: [client] });
+await bundleLibrary(repository, { name: 'express', forBrowsers: false, peers: [client] });
+await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client] });
 await bundleLibrary(repository, {
   name: 'delivery',
   forBrowsers: true,
   peers: [client],
-  optional: [],
   files: ['manifest.schema.json'],
 });
-await bundleLibrary(repository, { name: 'testing', forBrowsers: false, peers: [client], optional: [] });
+await bundleLibrary(repository, { name: 'testing', forBrowsers: false, peers: [client] });
 
 // The build compares its time with those of the sources.
 writeFileSync(join(dist, 'bundled'), '');

@@ -23,12 +23,10 @@ export interface Import {
 export function importsOf(text: string): Import[] {
   const pattern = /(?:\bfrom\s*|\bimport\s*\(?\s*)(['"])([^'"\n]+)\1/g;
   const code = codeOnly(text);
-  return (
-    [...text.matchAll(pattern)]
-      // The keyword must stand in code, not in a comment; the specifier itself is a string and blanked there.
-      .filter((match) => /^(from|import)/.test(code.slice(match.index)))
-      .map((match) => ({ specifier: match[2] ?? '', line: text.slice(0, match.index).split('\n').length }))
-  );
+  return [...text.matchAll(pattern)]
+    // The keyword must stand in code, not in a comment; the specifier itself is a string and blanked there.
+    .filter((match) => /^(from|import)/.test(code.slice(match.index)))
+    .map((match) => ({ specifier: match[2] ?? '', line: text.slice(0, match.index).split('\n').length }));
 }
 
 /** Arrows that the layers do not have, and imports past another package's index. For shipped sources. */
