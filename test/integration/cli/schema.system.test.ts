@@ -5,7 +5,7 @@ import type { TestTerminalOptions } from '../../../packages/apps/cli/src/testing
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
-import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 const json = '{\n  "properties": { "timeoutMs": { "type": "integer" } }\n}\n';
 const yaml = 'properties:\n  timeoutMs: { type: integer }\n';
@@ -120,14 +120,6 @@ test.each(['history', 'diff --since 1', 'rollback --to 1 --dry-run'])(
     for (const flags of ['--show-secrets', '-o json']) expect((await run(`${line} ${flags}`)).out).toContain('hunter2');
   },
 );
-
-test('a schema cannot be set before the cluster is finalized', async () => {
-  const region = await startRegion(['a'], { clusterVersion: '0.3' });
-  expect(await skerry(endpointOf(region, 'a'), ['schema', 'set', 'app', '--keys', 'app/**'])).toMatchObject({
-    code: 2,
-    err: expect.stringMatching(/UPGRADE_FIRST.*skerry upgrade finalize/),
-  });
-});
 
 test('HTTP names what a change of a rule or schema weakens, and a reader finds each change of its own keys', async () => {
   const put = async (path: string, body: object) => (await secure.http(`PUT /v1/${path}`, { body })).body;

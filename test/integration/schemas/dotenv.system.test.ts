@@ -7,8 +7,8 @@ import { skerry } from '../../support/harness/in-process.ts';
 
 const schema = JSON.stringify({ properties: { TIMEOUT_MS: { type: 'string', pattern: '^[0-9]+$' } } });
 
-test('schemas of the format dotenv need cluster version 0.6, and then refuse a malformed variable', async () => {
-  const secure = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.5' });
+test('schemas of the format dotenv refuse a malformed variable', async () => {
+  const secure = await SecureRegion.start(['a'], { partitions: 1 });
   onTestFinished(() => secure.region.stop());
   const run = (line: string, input = '') =>
     skerry(secure.server.clientUrl, line.split(' '), { input, env: { SKERRY_ACCESS_TOKEN: bootstrapToken } });
@@ -22,12 +22,6 @@ test('schemas of the format dotenv need cluster version 0.6, and then refuse a m
   );
   writeFileSync(file, 'TIMEOUT_MS=500\nCOLOR=red # or blue\n');
   const [apply, set] = [`apply --file ${manifest}`, 'schema set env - --keys shop/** --format dotenv'];
-  const finalize = /format dotenv need cluster version 0\.6.+skerry upgrade finalize/;
-  expect((await run(apply)).err).toMatch(finalize);
-  expect((await run(set, schema)).err).toMatch(finalize);
-  expect((await run('kv ls orders/ -o json')).out).not.toContain('app.env');
-
-  expect(await run('upgrade finalize')).toMatchObject({ code: 0 });
   const applied = await run(apply);
   expect(applied.code).toBe(0);
   expect(applied.out + applied.err).toContain('orders/app.env, line 2: other tools start a comment');

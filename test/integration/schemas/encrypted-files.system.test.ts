@@ -122,16 +122,3 @@ test('apply accepts a binary age file without a flag, whereas kv import asks for
     expect(readFileSync(join(parent, prefix, 'key.age'))).toEqual(ageSample());
   }
 });
-
-test('the encrypted formats require cluster version 0.5, including in a restore', async () => {
-  const region = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.4' });
-  onTestFinished(() => region.region.stop());
-  const err = expect.stringMatching(/UPGRADE_FIRST: the formats age and sops need cluster version 0\.5/);
-  const { out: input } = await run('backup save - --prefix strict/');
-  const restore = () => run('backup restore - --mode merge --other-cluster --prefix strict/', { region, input });
-  expect(await run('schema set keys --keys a --format age', { region })).toMatchObject({ code: 2, err });
-  expect(await restore()).toMatchObject({ code: 4, err });
-  await run('upgrade finalize', { region });
-  expect(await restore()).toMatchObject({ code: 0 });
-  expect((await run('kv set strict/a 1', { region })).err).toContain('is not encrypted with SOPS');
-});

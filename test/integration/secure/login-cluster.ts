@@ -7,16 +7,12 @@ import { testTerminal } from '../../../packages/apps/cli/src/testing/test-termin
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../support/harness/cli.ts';
 import { skerry } from '../../support/harness/in-process.ts';
-import { until } from '../../support/harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 /** One node in this process, with the role `admin`. */
-export async function startCluster(clusterVersion = '0.8'): Promise<SecureRegion> {
-  const secure = await SecureRegion.start(['a'], { partitions: 1, clusterVersion });
+export async function startCluster(): Promise<SecureRegion> {
+  const secure = await SecureRegion.start(['a'], { partitions: 1 });
   await asAdmin(secure, 'access role set admin --allow read,write,watch,operate:');
-  const settled = `The cluster version is ${clusterVersion}`;
-  const status = (): Promise<CommandResult> => asAdmin(secure, 'upgrade status');
-  await until('the cluster version', async () => (await status()).out.includes(settled));
   return secure;
 }
 

@@ -58,15 +58,6 @@ test('setting a client secret warns that it is public, and keeps it out of the l
   expect(secure.region.logLines.join()).not.toContain(clientSecret);
 });
 
-test('issuer settings that a node of 0.4 cannot read are refused until the cluster version is 0.5', async () => {
-  const older = await startCluster('0.4');
-  onTestFinished(() => older.region.stop());
-  const issuer = `access issuer set corp --url ${(await MockProvider.start('google')).url} --audience a --client-id a`;
-  for (const flag of ['--client-secret s', '--prompt-consent never'])
-    expect((await asAdmin(older, `${issuer} ${flag}`)).err).toContain('need cluster version 0.5');
-  expect((await asAdmin(older, issuer)).code).toBe(0);
-});
-
 test('a device login survives dropped connections and server errors at each step', async () => {
   const mock = await trust(secure, 'okta');
   Object.assign(mock.faults, { discovery: ['drop'], device: [503], token: ['drop', 'truncate', 502, 502, 429] });

@@ -1,6 +1,5 @@
 export { Audit, type AuditAction } from './access/audit.ts';
 export { needsOperate } from './access/decide.ts';
-export { needsFinalization } from './access/guard.ts';
 export { CallerView, cleanupCallerOf } from './callers/caller-view.ts';
 export { quote } from './callers/jwt/claims.ts';
 export { explain } from './callers/jwt/explain.ts';

@@ -95,10 +95,9 @@ export class SkerryNode {
     const records = { ...common, requests, timing, log };
     this.#reportSweep = new ReportSweep({ ...records, status: () => this.#core?.status ?? null });
     this.#departures = new DepartureTracker({ ...records, role: () => this.#departureRole() });
-    this.#ruleLog = new RuleLogWriter({ ...records, isEnabled: () => access.clusterVersion() >= 7 });
+    this.#ruleLog = new RuleLogWriter(records);
     this.#purges = new RecordPurges({
       ...records,
-      hasRecords: () => access.clusterVersion() >= 4,
       isLeader: () =>
         this.#core?.status.node().partitions.some(({ partition, role }) => partition === 0 && role === 'leader') ===
         true,
@@ -225,9 +224,8 @@ export class SkerryNode {
     this.#departures.stop();
   }
 
-  /** The records of vanished instances need cluster version 0.7. */
   #departureRole(): DepartureRole {
-    if (this.access.clusterVersion() < 7 || this.isRegionRemoved) return 'none';
+    if (this.isRegionRemoved) return 'none';
     const role = this.#core?.status.node().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
     return role === 'leader' ? 'writer' : role === 'elsewhere' || this.#exclusion() !== null ? 'none' : 'standby';
   }

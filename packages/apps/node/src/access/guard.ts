@@ -1,6 +1,6 @@
 import { parseRecordKey } from '@skerry/delivery-records';
 import { isRenewal } from '@skerry/protocol';
-import { withGrantRecord, type Answer, type ClientRequest, type LocalLeaseKeys, type Release } from '@skerry/replica';
+import { withGrantRecord, type Answer, type ClientRequest, type LocalLeaseKeys } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from '../delivery/checks/record-access/delivery-records.ts';
@@ -13,14 +13,8 @@ import {
 } from '../delivery/checks/record-access/emergency-writes.ts';
 import { decideLeases, leaseQueries, mayUseLeases, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
-import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
 import type { Rights } from '../callers/rights.ts';
 import { invalidToken, leaseOwner, type Caller } from '../callers/table.ts';
-import {
-  changesGlobalProtection,
-  ruleWriteOf,
-  storesFixedStages,
-} from '../delivery/checks/record-access/rule-changes.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {
@@ -29,10 +23,8 @@ export interface RequestAccess {
   readonly hasLoadedRules: boolean;
   /** True if access control is on. Default: false. */
   readonly isOn?: boolean;
-  /** The release whose formats the cluster writes. Default: this release. */
-  readonly clusterVersion?: () => Release;
-  /** True if a new cluster may still reach that version by itself. Default: false. */
-  readonly mayReachVersion?: (release: Release) => boolean;
+  /** True until the node has migrated its data. Default: false. */
+  readonly isMigrating?: () => boolean;
   /** The current time in milliseconds, from any origin. */
   readonly nowMs: () => number;
 }
@@ -58,15 +50,11 @@ export interface Sender {
   readonly localLeaseKeys?: ((request: ClientRequest) => LocalLeaseKeys | null) | undefined;
 }
 
-export function needsFinalization(what: string, release: Release = 4): string {
-  return `${what} need cluster version 0.${release} or later; upgrade every node, then run skerry upgrade finalize`;
-}
-
-/** A new cluster needs no upgrade, so the client retries. */
-const versionUnsettled: Answer = {
+const bypassAwaitsMigration: Answer = {
   kind: 'error',
   code: 'NO_LEADER',
-  detail: 'this new cluster has not settled its version yet, which needs a leader and contact with all of its regions',
+  detail:
+    'a role that allows "bypass" in place of "write" or "schema" can write once the region has migrated its data; retry when the region has a quorum',
 };
 
 const schemasUnread: Answer = {
@@ -99,29 +87,16 @@ export function checkAccess(
   const prepared = recordsGrantKey ? withGrantRecord(attributed) : attributed;
   const ordinary = decide(prepared, rights);
   const emergency = ordinary.kind === 'refuse' ? emergencyWriteOf(request.operation, rights) : null;
-  const isEmergency = emergency !== null && !isBefore(7, access);
+  const isEmergency = emergency !== null;
   const decision = isEmergency ? decideEmergency(prepared, emergency, rights) : ordinary;
   const audited = { request, caller, audit, isEmergency };
   const usesRecords = namesRecord(request.operation);
   // Only the native protocol may use delivery records, the system keys of `skerry apply` and rollouts.
   if (usesRecords && !isNative)
     return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, audited);
-  // No role can allow "schema" before version 0.5, so a refusal for that right would suggest the wrong remedy.
-  if (usesRecords && isBefore(5, access) && changesSchemas(request.operation))
-    return refuseVersion('the schemas of a manifest', 5, access);
-  // Below version 0.7, the administrator has yet to learn which roles gain rights.
-  if (emergency?.lacksReason === false && !isEmergency) return refuseEarlyEmergency(audited, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
-  if (changesGlobalProtection(request.operation) && isBefore(8, access))
-    return refuseVersion('global protections', 8, access);
-  // A node of 0.5 would enforce nothing.
-  if (ruleWriteOf(request.operation) !== null && isBefore(6, access))
-    return refuseVersion('protections and freezes', 6, access);
-  if (storesFixedStages(request.operation) && isBefore(7, access))
-    return refuseVersion('protections with stages or a minimum bake time', 7, access);
-  if (usesRecords && isBefore(4, access)) return refuseVersion('plan, apply and rollouts', 4, access);
-  if (usesRecords && isBefore(6, access) && storesDotenvSchema(request.operation))
-    return refuseVersion('schemas of the format dotenv', 6, access);
+  // In old data, `bypass` did not stand in for other actions. Roles gain those rights only with the migration, which logs them.
+  if (isEmergency && access.isMigrating?.() === true) return { answer: bypassAwaitsMigration };
   const local = isRenewal(request.operation) && !rights.may('write', '') ? localLeaseKeys?.(decision.request) : null;
   if (local != null && mayUseLeases(local.reports, { name: leaseOwner(caller), rights, isEmergency }))
     return auditDecision({ kind: 'pass', request: local.request, responseFilter: decision.responseFilter }, audited);
@@ -146,12 +121,6 @@ function decideEmergency(request: ClientRequest, { keys, lacksReason }: Emergenc
   return { kind: 'refuse', why, action: 'bypass' };
 }
 
-function refuseEarlyEmergency({ request, caller, audit }: AuditedRequest, access: RequestAccess): AccessResult {
-  const what = 'changes by a role that allows "bypass" in place of "write" or "schema"';
-  audit?.recordDecision(caller.name, request, needsFinalization(what, 7));
-  return refuseVersion(what, 7, access);
-}
-
 /** An undo uses no lease, so it needs no other query. */
 function checkSchemaUndo(decision: Decision, undo: SchemaUndo, audited: AuditedRequest): PendingAccessCheck {
   const conclude = ([stored]: readonly Answer[]): AccessResult => {
@@ -161,15 +130,6 @@ function checkSchemaUndo(decision: Decision, undo: SchemaUndo, audited: AuditedR
     return auditDecision({ kind: 'refuse', why, action: 'schema' }, audited);
   };
   return { queries: [replacedSchemasQuery(undo, audited.request.timeoutMs)], conclude };
-}
-
-function isBefore(release: Release, { clusterVersion }: RequestAccess): boolean {
-  return clusterVersion !== undefined && clusterVersion() < release;
-}
-
-function refuseVersion(what: string, release: Release, { mayReachVersion }: RequestAccess): AccessResult {
-  if (mayReachVersion?.(release) === true) return { answer: versionUnsettled };
-  return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization(what, release) } };
 }
 
 /** Decides and audits whether the caller may store a rollout whose candidate violates the schemas of `keys`. */

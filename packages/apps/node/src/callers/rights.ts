@@ -6,7 +6,7 @@ import { isEmptyInterval, isSystemKey, prefixEnd, systemPrefix, type KeyInterval
  * The actions that a rule can allow. `operate` is administration (members, regions, leadership, access rules), and its
  * prefix must be ''. `report` allows writing the delivery reports about a prefix, and nothing else. `schema` allows changing the
  * schema records about a prefix; `operate` includes it, and `write` does not. The same holds for `bypass`, which allows
- * a write to skip protections and freezes. From cluster version 0.7, such a write needs no `write`.
+ * a write to skip protections and freezes. Such a write needs no `write`.
  */
 export const accessActions = ['read', 'write', 'watch', 'report', 'schema', 'bypass', 'operate'] as const;
 export type AccessAction = (typeof accessActions)[number];

@@ -8,7 +8,6 @@ import {
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
-  fixedStagesFeature,
   mapsFeature,
   PacedReceiver,
   pacingFeature,
@@ -377,7 +376,6 @@ export class ClientConnection implements RequestOwner {
         this.#knowsIndirect = message.features.includes(indirectFeature);
         this.#knowsExpiry = message.features.includes(expiryFeature);
         if (message.features.includes(mapsFeature)) this.#mapReads = null;
-        this.#source.knowsFixedStages = message.features.includes(fixedStagesFeature);
         this.#knowsDetails = message.features.includes(detailsFeature);
         this.#outbox.isLegacyClient = false;
         if (message.features.includes(pacingFeature))

@@ -1,7 +1,7 @@
 import { isJwt } from '@skerry/base';
 import { isChangeRuleKey } from '@skerry/delivery-records';
 import type { LoginOptions } from '@skerry/protocol';
-import { unversionedRelease, type Release, type CoreStatus } from '@skerry/replica';
+import { previousRelease, type CoreStatus } from '@skerry/replica';
 import { RuleTable } from '../delivery/checks/change-rules/rule-table.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import { SchemaTable } from '../delivery/checks/schemas/schema-table.ts';
@@ -52,8 +52,7 @@ export class NodeAccess implements RequestAccess {
   readonly schemas: Schemas;
   readonly changeRules: RuleTable;
   readonly audit: Audit;
-  readonly clusterVersion: () => Release;
-  readonly mayReachVersion: (release: Release) => boolean;
+  readonly isMigrating: () => boolean;
   readonly nowMs: () => number;
   readonly #runtime: NodeRuntime;
   readonly #cluster: string;
@@ -68,10 +67,9 @@ export class NodeAccess implements RequestAccess {
   constructor(
     config: AccessSettings,
     { runtime, log, validator, fetchKeys }: AccessParts,
-    status: () => Pick<CoreStatus, 'clusterVersion' | 'mayReachVersion' | 'awaitsOtherRegions'> | null,
+    status: () => Pick<CoreStatus, 'clusterVersion' | 'awaitsOtherRegions'> | null,
   ) {
-    this.clusterVersion = () => status()?.clusterVersion ?? unversionedRelease;
-    this.mayReachVersion = (release) => status()?.mayReachVersion(release) ?? true;
+    this.isMigrating = () => (status()?.clusterVersion ?? 0) < previousRelease;
     this.#awaitsOtherRegions = () => status()?.awaitsOtherRegions ?? false;
     this.#cluster = config.cluster;
     this.#runtime = runtime;

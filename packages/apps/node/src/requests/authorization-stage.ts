@@ -118,7 +118,6 @@ export class AuthorizationStage {
     const caller = open.source.caller ?? anyone;
     const verdict = await rules?.check(open.request, {
       caller,
-      knowsFixedStages: open.source.knowsFixedStages,
       partition: firstPartitionOf(request, partitionCount),
       leftMs: () => minusWaitTime(request, nowMs() - sinceMs).timeoutMs,
       ask: (query) => askFor(open, query, this.#table),

@@ -64,8 +64,6 @@ export class RequestSource {
   awaitingValidation: HeldWrites | null = null;
   /** Likewise for requests that wait for their authorization queries; see {@link OpenRequest.authorizationQueries}. */
   awaitingAuthorization: HeldWrites | null = null;
-  /** False for a connection from a client of 0.6 or earlier, which does not know that a protection can fix stages. */
-  knowsFixedStages = true;
   #tagMax = -1;
 
   constructor(owner: RequestOwner, caller: Caller | null, sharedFlows?: Flow<OpenRequest>[]) {

@@ -219,13 +219,6 @@ test.each<[string, RequestListener]>([
   await expect(fetchKeys({ url: broken.url, audience: 'a' }, new AbortController().signal)).rejects.toThrow(message);
 });
 
-test('issuers need cluster version 0.4', async () => {
-  const old = await SecureRegion.start(['a'], { clusterVersion: '0.3' });
-  onTestFinished(() => old.region.stop());
-  const { body } = await old.http('PUT /v1/access/issuers/corp', { body: { url: provider.url, audience: 'skerry' } });
-  expect(body).toMatchObject({ code: 'UPGRADE_FIRST' });
-});
-
 test('with the provider stopped, a restarted node without a quorum accepts a JWT, and reports the outage', async () => {
   const [stopped, three] = await Promise.all([
     KeyServer.start(),

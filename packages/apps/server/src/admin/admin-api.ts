@@ -6,7 +6,6 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import {
-  bypassWarnings,
   type NodeAccess,
   type NotReadyReason,
   type TurnLoop,
@@ -342,7 +341,7 @@ function addHistoryRoutes(app: FastifyInstance, { requests, started, notReadyRea
   });
 }
 
-function addUpgradeRoutes(app: FastifyInstance, { requests, access, started, notReadyReason }: AdminApiOptions): void {
+function addUpgradeRoutes(app: FastifyInstance, { requests, started, notReadyReason }: AdminApiOptions): void {
   const status = (): UpgradeStatus => {
     const core = started()?.core;
     if (core === undefined) throw new HttpError('NO_LEADER', notReadyReason()?.detail ?? 'the node is starting');
@@ -352,11 +351,8 @@ function addUpgradeRoutes(app: FastifyInstance, { requests, access, started, not
   app.post('/admin/upgrade', async (request) => {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     readJson(request.headers['content-type'], request.body, upgradeSchema);
-    const warnings = access.clusterVersion() < 7 ? bypassWarnings(access.roles()) : [];
-    // They are logged first, because a finalization can take effect although its request has timed out.
-    access.warn(warnings);
     await administer(requests, request, { operation: { kind: 'finalizeUpgrade' }, timeoutMs: timeout });
-    return { ...status(), ...(warnings.length > 0 && { warnings }) };
+    return status();
   });
 }
 

@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify';
 import {
-  needsFinalization,
   newToken,
   roleKey,
   roleSchema,
@@ -59,13 +58,6 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     admin.authorize(request);
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
-    // A node that does not know an action would ignore the whole role.
-    if (record.rules.some(({ allow }) => allow.includes('bypass')) && access.clusterVersion() < 6)
-      throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "bypass"', 6));
-    if (record.rules.some(({ allow }) => allow.includes('schema')) && access.clusterVersion() < 5)
-      throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "schema"', 5));
-    if (record.rules.some(({ allow }) => allow.includes('report')) && access.clusterVersion() < 4)
-      throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "report"'));
     const prefixes = record.rules.map(({ prefix }) => prefix);
     const warnings = [
       ...prefixWarnings(`role ${name}: the prefix`, prefixes),

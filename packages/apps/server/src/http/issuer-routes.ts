@@ -2,7 +2,6 @@ import { loginPath } from '@skerry/protocol';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import {
-  needsFinalization,
   explain,
   bindingSchema,
   issuerSchema,
@@ -39,7 +38,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
   const { issuers } = access.table;
   app.put(`${issuersPath}*`, async (request, reply) => {
     const { name, record } = readRecord(admin, request, { path: issuersPath, schema: issuerSchema });
-    requireLoginSettings(access, record);
+    requireLoginSettings(record);
     requireDistinct(access, name, record);
     await admin.store(reply, issuerKey(name), record);
     const { jwks, ca, clientSecret, ...settings } = record;
@@ -98,19 +97,15 @@ function readRecord<Stored>(
 ): { readonly name: string; readonly record: Stored } {
   admin.authorize(request);
   const name = nameIn(request.url, path);
-  const record = readJson(request.headers['content-type'], request.body, schema);
-  // A node of 0.3 would refuse the tokens that the others accept.
-  if (admin.access.clusterVersion() < 4)
-    throw new HttpError('UPGRADE_FIRST', needsFinalization('issuers and bindings'));
-  return { name, record };
+  return { name, record: readJson(request.headers['content-type'], request.body, schema) };
 }
 
-function requireLoginSettings(access: NodeAccess, { clientId, clientSecret, promptConsent }: IssuerRecord): void {
-  if (clientSecret === undefined && promptConsent === undefined) return;
-  const what = "an issuer's client secret and prompt for consent";
-  if (clientId === undefined) throw new HttpError('BAD_REQUEST', `${what} need a client ID (--client-id)`);
-  // A node of 0.4 ignores an issuer with an unknown field, and would refuse all its tokens.
-  if (access.clusterVersion() < 5) throw new HttpError('UPGRADE_FIRST', needsFinalization(what, 5));
+function requireLoginSettings({ clientId, clientSecret, promptConsent }: IssuerRecord): void {
+  if (clientId === undefined && (clientSecret !== undefined || promptConsent !== undefined))
+    throw new HttpError(
+      'BAD_REQUEST',
+      "an issuer's client secret and prompt for consent need a client ID (--client-id)",
+    );
 }
 
 /**

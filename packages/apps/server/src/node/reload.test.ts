@@ -20,8 +20,7 @@ beforeEach(() => {
     log,
     certificates: null,
     access: new NodeAccess(config, accessPartsOf(config, log), () => ({
-      clusterVersion: 5,
-      mayReachVersion: () => true,
+      clusterVersion: 8,
       awaitsOtherRegions: false,
     })),
     origins: new Origins([]),

@@ -112,10 +112,7 @@ export class SecureRegion {
   /** Trusts the provider as `corp`, and grants its group `shop` the role `shop` with these rules, on every node. */
   async trust(provider: KeyServer, rules: readonly object[]): Promise<void> {
     await this.http('PUT /v1/access/roles/shop', { body: { rules } });
-    await until('the cluster is finalized', async () => {
-      const body = { url: provider.url, audience: 'skerry' };
-      return (await this.http('PUT /v1/access/issuers/corp', { body })).body['code'] !== 'UPGRADE_FIRST';
-    });
+    await this.http('PUT /v1/access/issuers/corp', { body: { url: provider.url, audience: 'skerry' } });
     const body = { issuer: 'corp', claims: [{ name: 'groups', value: 'shop' }], roles: ['shop'] };
     await this.http('PUT /v1/access/bindings/shop', { body });
     await this.#untilAccepted(await provider.sign());

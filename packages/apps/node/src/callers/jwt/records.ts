@@ -22,9 +22,9 @@ export interface IssuerRecord {
   readonly audience: string;
   /** The public client with which people sign in. Without it, the issuer is for jobs only. */
   readonly clientId?: string | undefined;
-  /** For a provider that requires one even from a public client. Anybody can read it. It needs cluster version 0.5. */
+  /** For a provider that requires one even from a public client. Anybody can read it. */
   readonly clientSecret?: string | undefined;
-  /** Whether a login sends `prompt=consent`. The default depends on the provider. It needs cluster version 0.5. */
+  /** Whether a login sends `prompt=consent`. The default depends on the provider. */
   readonly promptConsent?: boolean | undefined;
   readonly scopes?: readonly string[] | undefined;
   /** The claim that the history and the audit log show. The default is `sub`. */

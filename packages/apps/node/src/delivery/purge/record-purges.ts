@@ -5,11 +5,6 @@ import { countdown } from '../../runtime/countdown.ts';
 import { PendingPurges, type PendingPurgesOptions } from './pending-purges.ts';
 import { pause } from '../../runtime/runtime.ts';
 
-export interface RecordPurgesOptions extends PendingPurgesOptions {
-  /** False while the cluster version allows no delivery records. */
-  readonly hasRecords: () => boolean;
-}
-
 interface OpenPurge {
   readonly key: string;
   readonly request: ClientRequest;
@@ -26,12 +21,12 @@ const retryDelayMsMax = 10_000;
  * until the records are erased too. It uses the node's own privileges, because the caller needs a right only on the key.
  */
 export class RecordPurges {
-  readonly #options: RecordPurgesOptions;
+  readonly #options: PendingPurgesOptions;
   readonly #pending: PendingPurges;
   /** The purges whose callers are waiting. */
   readonly #open = new Map<RequestHandle, OpenPurge>();
 
-  constructor(options: RecordPurgesOptions) {
+  constructor(options: PendingPurgesOptions) {
     this.#options = options;
     this.#pending = new PendingPurges(options);
   }
@@ -48,7 +43,7 @@ export class RecordPurges {
   /** Call this for each request that goes to the core. */
   onRequest(handle: RequestHandle, request: ClientRequest): void {
     const { operation, timeoutMs } = request;
-    if (operation.kind !== 'purge' || isSystemKey(operation.key) || !this.#options.hasRecords()) return;
+    if (operation.kind !== 'purge' || isSystemKey(operation.key)) return;
     this.#open.set(handle, {
       key: operation.key,
       request,

@@ -19,8 +19,6 @@ import { branchesOf, changesSchemas } from '../checks/record-access/schema-chang
 import { RecordStore, type RecordStoreOptions } from '../purge/record-store.ts';
 
 export interface RuleLogOptions extends RecordStoreOptions {
-  /** False while the cluster version allows no rule log. */
-  readonly isEnabled: () => boolean;
   readonly log: Log;
 }
 
@@ -66,7 +64,6 @@ export class RuleLogWriter {
   onRequest(handle: RequestHandle, { operation, author }: ClientRequest): void {
     const isSingle = operation.kind === 'set' || operation.kind === 'delete';
     if (isSingle ? safeguardLabel(operation.key) === null : !changesSchemas(operation)) return;
-    if (!this.#options.isEnabled()) return;
     const changes = branchesOf(operation)
       .flat()
       .filter(({ kind, key }) => (kind === 'set' || kind === 'delete') && safeguardLabel(key) !== null)

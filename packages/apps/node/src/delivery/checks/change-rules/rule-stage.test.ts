@@ -23,7 +23,7 @@ const found: Answer = { kind: 'key', valid: true, timeout: false, value: null, v
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
 
 /** One connection to a node with peers. `region` scripts the replica, and the test plays the watch that fills `table`. */
-function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 | 8 } = {}) {
+function setUp({ isRestart = false } = {}) {
   const nowMs = () => Date.now();
   const schedule = (delayMs: number, run: () => void) => void setTimeout(run, delayMs);
   const region = {
@@ -63,7 +63,7 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 | 8 } = {}) 
   });
   // The node has a turn for each heartbeat of a quiet partition.
   setInterval(() => freshness.onTurn(), 500);
-  const access = { audit: null, hasLoadedRules: true, nowMs, clusterVersion: () => clusterVersion };
+  const access = { audit: null, hasLoadedRules: true, nowMs };
   const requests: OpenRequests = new OpenRequests(
     { request: (handle, request) => serve(handle, request, nowMs()), cancel: () => {}, watchReady: () => {} },
     {
@@ -94,7 +94,7 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 | 7 | 8 } = {}) 
   const start = () => freshness.start({ isRestart });
   if (!isRestart) start();
   const sequences = () => passed.map(({ id }) => id?.sequence);
-  return { table, region, passed, sequences, answers, send, start, source };
+  return { table, region, passed, sequences, answers, send, start };
 }
 
 it('a node that follows its leader needs no timer to keep its rules current', async () => {
@@ -130,49 +130,23 @@ it('a freeze begins and ends by itself, and its error names the rule, its messag
   ]);
 });
 
-it('a rule needs cluster version 0.6, and there are at most 1,000', async () => {
+it('a cluster has at most 1,000 rules', async () => {
   const write = { kind: 'set', key: protection.key, value: protection.value, consistent: true } as const;
-  const [old, full] = [setUp({ clusterVersion: 5 }), setUp()];
+  const full = setUp();
   full.table.apply(
     Array.from({ length: 1_000 }, (_, at) => recordOf({ kind: 'protection', name: `p${at}`, keys: ['a'] })),
   );
-  for (const { send } of [old, full]) send(write);
+  full.send(write);
   await pass();
-  expect([...old.answers, ...full.answers]).toMatchObject([{ code: 'UPGRADE_FIRST' }, { code: 'LIMIT_EXCEEDED' }]);
-});
-
-it('fixed stages need cluster version 0.7, and a client of 0.6 cannot replace them', async () => {
-  const fixed = recordOf({ kind: 'protection', name: 'prod', keys: ['prod/**'], stages: ['1'] });
-  const writeOf = ({ key, value }: typeof fixed) => ({ kind: 'set', key, value, consistent: true }) as const;
-  const [unfinalized, finalized] = [setUp(), setUp({ clusterVersion: 7 })];
-  unfinalized.send(writeOf(fixed));
-  finalized.table.apply([fixed]);
-  finalized.send(writeOf(protection));
-  await pass();
-  finalized.source.knowsFixedStages = false;
-  finalized.send(writeOf(protection));
-  finalized.send(writeOf(recordOf({ kind: 'protection', name: 'other', keys: ['a'] })));
-  await pass();
-  expect([unfinalized.answers, finalized.answers, finalized.sequences().toSorted()]).toMatchObject([
-    [{ code: 'UPGRADE_FIRST' }],
-    [{ code: 'BAD_REQUEST', detail: expect.stringContaining('would drop') }],
-    [1, 3],
-  ]);
+  expect(full.answers).toMatchObject([{ code: 'LIMIT_EXCEEDED' }]);
 });
 
 describe('a global protection', () => {
   const names = recordOf({ kind: 'global', name: 'names', keys: ['*/name/**'] });
   const global = { regions: 'global' } as const;
 
-  it('needs cluster version 0.8', async () => {
-    const [old, current] = [setUp({ clusterVersion: 7 }), setUp({ clusterVersion: 8 })];
-    for (const { send } of [old, current]) send({ kind: 'set', key: names.key, value: names.value, consistent: true });
-    await pass();
-    expect([old.answers, current.sequences()]).toMatchObject([[{ code: 'UPGRADE_FIRST' }], [1]]);
-  });
-
   it('passes global writes on immediately, and refuses a majority write with the remedy', async () => {
-    const { table, send, sequences, answers } = setUp({ clusterVersion: 8 });
+    const { table, send, sequences, answers } = setUp();
     table.apply([names]);
     send(set('a/name/1'), global);
     send({ kind: 'delete', key: 'a/name/2', consistent: true }, global);
@@ -185,7 +159,7 @@ describe('a global protection', () => {
   });
 
   it('is not satisfied by a write that only claims to be global', async () => {
-    const { table, send, sequences, answers } = setUp({ clusterVersion: 8 });
+    const { table, send, sequences, answers } = setUp();
     table.apply([names]);
     send(set('a/name/1', false), global);
     send({ kind: 'txn', compares: [], then: [set('a/name/2')], otherwise: [] }, global);
@@ -194,7 +168,7 @@ describe('a global protection', () => {
   });
 
   it('does not exempt a global write from a freeze or from a protection by rollouts', async () => {
-    const { table, send, answers } = setUp({ clusterVersion: 8 });
+    const { table, send, answers } = setUp();
     table.apply([names, protection, recordOf({ kind: 'freeze', name: 'sale', keys: ['sale/**'], untilMs: 1_000 })]);
     for (const key of ['prod/name/1', 'sale/name/1']) send(set(key), global);
     await pass();

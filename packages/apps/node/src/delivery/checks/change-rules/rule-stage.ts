@@ -19,8 +19,6 @@ type Operation = ClientRequest['operation'];
 
 export interface RuleContext extends Omit<RetryContext, 'region'> {
   readonly caller: Caller;
-  /** False for a client of 0.6 or earlier. */
-  readonly knowsFixedStages: boolean;
   /** The time that remains of the request's timeout, or null if it blocks. */
   readonly leftMs: () => number | null;
 }
@@ -35,14 +33,6 @@ const tooManyRules: ErrorAnswer = {
   kind: 'error',
   code: 'LIMIT_EXCEEDED',
   detail: `a cluster can have at most ${changeRuleLimits.rulesMax} protections and freezes; delete one first, such as a freeze that has ended`,
-};
-
-/** Such a client cannot see the stages, so it would drop them without knowing. */
-const wouldDropStages: ErrorAnswer = {
-  kind: 'error',
-  code: 'BAD_REQUEST',
-  detail:
-    'this protection fixes stages or a bake time, which a client of Skerry 0.6 would drop; replace it with Skerry 0.7 or later, or delete it first',
 };
 
 /** The part of the admit stage that enforces protections and freezes (I31). It runs after authorization, which has checked any bypass. */
@@ -66,7 +56,7 @@ export class RuleStage {
     const isCurrent = this.freshness.isCurrent(nowMs);
     if (this.#table.size === 0 && isCurrent) return false;
     const { operation } = request;
-    if (this.#exceedsLimit(operation) || this.#replacesFixedStages(operation)) return true;
+    if (this.#exceedsLimit(operation)) return true;
     if ('bypass' in operation) return false;
     const targets = targetsOf(operation, caller);
     if (!isCurrent && targets.length > 0 && !isQuorumless(operation)) return true;
@@ -78,7 +68,6 @@ export class RuleStage {
   async check(request: ClientRequest, context: RuleContext): Promise<Verdict> {
     const { operation } = request;
     if (this.#exceedsLimit(operation)) return tooManyRules;
-    if (!context.knowsFixedStages && this.#replacesFixedStages(operation)) return wouldDropStages;
     const targets = targetsOf(operation, context.caller);
     let verdict = await this.#judge(request, targets, context);
     if (verdict?.kind !== 'error' && !isQuorumless(operation) && !this.freshness.isCurrentNow) {
@@ -112,11 +101,6 @@ export class RuleStage {
     if (this.#table.size < changeRuleLimits.rulesMax) return false;
     const write = ruleWriteOf(operation);
     return write?.kind === 'set' && !this.#table.has(write.key);
-  }
-
-  #replacesFixedStages(operation: Operation): boolean {
-    const write = ruleWriteOf(operation);
-    return write?.kind === 'set' && this.#table.fixesStages(write.key);
   }
 
   async #judge(request: ClientRequest, targets: readonly Target[], context: RuleContext): Promise<Verdict> {

@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { changeRulesIn, isInForce, recordFixesStages, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import { changeRulesIn, isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
 import { globalCallProblem, type KeyInterval } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import type { RuleChange } from '../../../callers/records.ts';
@@ -31,12 +31,6 @@ export class RuleTable {
 
   has(key: string): boolean {
     return this.#records.has(key);
-  }
-
-  /** True if the rule with this key exists, and fixes stages or a bake time. */
-  fixesStages(key: string): boolean {
-    const record = this.#records.get(key);
-    return record !== undefined && recordFixesStages(key, record);
   }
 
   /** True if this change has reached the table. */

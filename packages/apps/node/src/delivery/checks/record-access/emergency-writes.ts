@@ -15,7 +15,7 @@ import { isOperatorAbort } from './aborts.ts';
 import { branchesOf, changesIn, placeOf } from './schema-changes.ts';
 
 /*
- * What the action `bypass` allows without `write` or `schema`, from cluster version 0.7: the writes of the emergency commands. Each one
+ * What the action `bypass` allows without `write` or `schema`: the writes of the emergency commands. Each one
  * needs a reason, which is audited, except for an abort and for the lease of a controller, which are audited without one.
  */
 

@@ -5,7 +5,6 @@ import {
   encodeChangeRule,
   isChangeRuleKey,
   parseChangeRuleKey,
-  recordFixesStages,
 } from '@skerry/delivery-records';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Rights } from '../../../callers/rights.ts';
@@ -18,16 +17,6 @@ export type RuleWrite = Extract<Operation, { kind: 'set' | 'delete' }>;
 /** The operation, if it sets or deletes a protection or a freeze. */
 export function ruleWriteOf(operation: Operation): RuleWrite | null {
   return (operation.kind === 'set' || operation.kind === 'delete') && isChangeRuleKey(operation.key) ? operation : null;
-}
-
-export function storesFixedStages(operation: Operation): boolean {
-  const write = ruleWriteOf(operation);
-  return write?.kind === 'set' && recordFixesStages(write.key, write.value);
-}
-
-export function changesGlobalProtection(operation: Operation): boolean {
-  const write = ruleWriteOf(operation);
-  return write !== null && parseChangeRuleKey(write.key)?.kind === 'global';
 }
 
 export function listsRules(operation: Operation): boolean {

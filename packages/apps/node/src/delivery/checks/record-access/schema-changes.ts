@@ -1,10 +1,4 @@
-import {
-  decodeSchemaRecord,
-  parseRecordKey,
-  recordsUnder,
-  schemaKeys,
-  type SchemaKeys,
-} from '@skerry/delivery-records';
+import { parseRecordKey, recordsUnder, schemaKeys, type SchemaKeys } from '@skerry/delivery-records';
 import type { TxnOperation } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 
@@ -34,13 +28,6 @@ export function isChange({ kind, key }: { readonly kind: string; readonly key: s
 export function changesSchemas(operation: Operation): boolean {
   if (operation.kind === 'txn') return operation.then.some(isChange) || operation.otherwise.some(isChange);
   return (operation.kind === 'set' || operation.kind === 'delete') && isChange(operation);
-}
-
-/** True if any branch stores a record with the format `dotenv`. A node of 0.5 would ignore all schemas of that record. */
-export function storesDotenvSchema(operation: Operation): boolean {
-  return changesIn(branchesOf(operation).flat()).some(
-    ({ value }) => value !== null && decodeSchemaRecord(value)?.schemas.some(({ format }) => format === 'dotenv'),
-  );
 }
 
 /** The alternative lists of steps. A set or a delete is the only step of its only branch. */

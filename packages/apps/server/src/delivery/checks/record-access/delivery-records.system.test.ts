@@ -9,7 +9,7 @@ import {
   type InstanceReport,
 } from '@skerry/delivery-records';
 import { detailsFeature, partitionOf, ticketText, type Answer } from '@skerry/protocol';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../../../testing/secure-region.ts';
 import { until } from '../../../testing/until.ts';
 
@@ -256,13 +256,4 @@ describe('the records of a rollout', () => {
     );
     expect(await outcomes(admin, [{ kind: 'txn', compares: [], then, otherwise: [] }])).toEqual(['txn']);
   });
-});
-
-it('a role with "report" needs cluster version 0.4', async () => {
-  const old = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.3' });
-  onTestFinished(() => old.region.stop());
-  const { body } = await old.http('PUT /v1/access/roles/web', {
-    body: { rules: [{ prefix: 'shop/', allow: ['report'] }] },
-  });
-  expect(body).toMatchObject({ code: 'UPGRADE_FIRST' });
 });

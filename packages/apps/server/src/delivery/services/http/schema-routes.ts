@@ -2,7 +2,6 @@ import { assertPresent, utf8Encode, withoutNested } from '@skerry/base';
 import { patternProblem, prefixesOf, schemaWarnings } from '@skerry/delivery-records';
 import {
   httpSchemaBodySchema,
-  isEncryptionFormat,
   jsonSchemaConflict,
   violationText,
   type HttpSchemaResponse,
@@ -14,7 +13,7 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { childOf, exactJson, ParseError, parseJson } from '@skerry/schemas';
-import { needsFinalization, schemaPrefix, pollUntil, type NodeAccess, type Rights } from '@skerry/node';
+import { schemaPrefix, pollUntil, type NodeAccess, type Rights } from '@skerry/node';
 import { inForceMsMax, SchemaTable, type Schema, type Schemas } from '@skerry/node/delivery';
 import { auditRoutes } from '../../../http/audit-routes.ts';
 import { callerOf, requireOperate, rightsOf, setCaller } from '../../../http/callers.ts';
@@ -64,7 +63,7 @@ export class SchemaRoutes {
     app.post(`${validatePath}*`, value, (_request, reply) => this.#validate(reply));
   }
 
-  /** A program written for 0.4 can copy each listed schema by its name, so the schemas of prefixes are listed only on request. */
+  /** The schemas of prefixes are listed only on request, because a program cannot copy them by name like the others. */
   #list(request: FastifyRequest): HttpSchemasResponse {
     const { prefixes = false } = readParameters(request.url, ['prefixes']);
     return { schemas: this.#visible(request, prefixes).map(summaryOf) };
@@ -93,15 +92,9 @@ export class SchemaRoutes {
     const { request } = reply;
     refuseSchemaOfPrefix(request);
     requireOperate(request.raw);
-    if (this.#options.access.clusterVersion() < 4) throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas'));
     const { allowExisting = false } = readParameters(request.url, ['allowExisting']);
     const schema = schemaIn(request);
     const { name, ...record } = schema;
-    // A node of an earlier release cannot read a record with a later format, and would silently enforce nothing.
-    if (isEncryptionFormat(schema.format) && this.#options.access.clusterVersion() < 5)
-      throw new HttpError('UPGRADE_FIRST', needsFinalization('the formats age and sops', 5));
-    if (schema.format === 'dotenv' && this.#options.access.clusterVersion() < 6)
-      throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas of the format dotenv', 6));
     if (this.#table.size >= schemasMax && this.#table.get(name) === undefined)
       throw new HttpError('LIMIT_EXCEEDED', `a cluster can have at most ${schemasMax} schemas; delete one first`);
     await this.#requireUsable(reply, schema);
