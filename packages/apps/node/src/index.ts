@@ -40,6 +40,7 @@ export type { ClientApi } from './lifecycle/readiness.ts';
 export { TurnLoop } from './loop/loop.ts';
 export type { NodeCoreLike } from './loop/core-like.ts';
 export { SkerryNode, type NodeSettings, type NodeParts, type NodeNetwork } from './node.ts';
+export { RulesCache } from './policies/rules-cache.ts';
 export { NodeAccess, type AccessParts } from './policies/node-access.ts';
 export type { RequestOwner } from './requests/open-request.ts';
 export { OpenRequests } from './requests/requests.ts';

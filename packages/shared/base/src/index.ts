@@ -8,7 +8,7 @@ export {
   withoutCredentials,
   withTls,
 } from './address.ts';
-export { hiddenSecret, shownName, withoutSecrets } from './secrets.ts';
+export { hiddenSecret, isUnexpanded, placeholderProblem, shownName, withoutSecrets } from './secrets.ts';
 export { anyAddress, tlsOnly, tlsPolicyOf, type TlsPolicy } from './tls-policy.ts';
 export { Backoff, backoffMs, outageRetryMs, type BackoffRange } from './backoff.ts';
 export { assert, assertPresent, InvariantError, unreachable, type AssertDetails } from './assert.ts';

@@ -15,3 +15,23 @@ export function withoutSecrets(message: string): string {
 export function shownName(name: string): string {
   return name.replace(/([=:]).+/s, `$1${hiddenSecret}`);
 }
+
+/** `${VAR}`, `$VAR`, `$(command)`, `{{ template }}`, `%VAR%`, `<name>`, and their relatives in other tools. */
+const unexpanded =
+  /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|<%.*%>|^\$(env:)?[A-Za-z_]\w*$|^%\w+%$|^<.*>$|^[#%]?\{[A-Za-z_][\w.]*\}#?$|^(__|@@?)[A-Z]\w*\1$/;
+/** Words that ask the reader of an example to fill in a value. */
+const instruction =
+  /(^|[^a-z])((change|replace)[-_ ]?(me|this|with)|placeholder|redacted)+([^a-z]|$)|^your[-_ ].*(token|secret|password)$|(token|secret|password)[-_ ](goes[-_ ])?here$|^(x{3,}|\*{3,}|todo)$/i;
+
+/** True if `text` contains a variable or a template that nothing has expanded. */
+export function isUnexpanded(text: string): boolean {
+  return unexpanded.test(text);
+}
+
+/** Why `secret` is plainly not a secret, or null. The result continues a sentence about the setting, and never quotes the value. */
+export function placeholderProblem(secret: string): string | null {
+  const text = secret.trim().replace(/^(["'])(.*)\1$/s, '$2');
+  if (isUnexpanded(text))
+    return 'is an unexpanded variable or template, which Skerry does not expand: give the secret itself';
+  return instruction.test(text) ? 'is a placeholder that anybody can guess: give the real secret' : null;
+}

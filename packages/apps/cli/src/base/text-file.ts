@@ -1,5 +1,5 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
-import { isWellFormed, readProblem, readText } from '@skerry/base';
+import { fixedShapeProblem, isWellFormed, readProblem, readText } from '@skerry/base';
 import { parseJson } from './json.ts';
 
 /** Reads a text file in any encoding that `readText` accepts. Errors do not include the path. */
@@ -38,7 +38,12 @@ export const settingsBytesMax: number = 1_024 * 1_024;
 
 /** Reads the JSON object in a settings file. Errors do not include the path. */
 export function readSettingsFile(path: string): Record<string, unknown> {
-  return settingsIn(parseJson(readTextFile(path, settingsBytesMax)), 'a JSON object');
+  const text = readTextFile(path, settingsBytesMax);
+  const settings = settingsIn(parseJson(text), 'a JSON object');
+  // The parser keeps the last of two members with one name, which could silently turn off `secure`.
+  const problem = fixedShapeProblem(text);
+  if (problem !== null) throw new Error(problem);
+  return settings;
 }
 
 /**

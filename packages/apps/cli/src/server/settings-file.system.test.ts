@@ -44,6 +44,16 @@ test('an invalid YAML settings file is rejected with the cause, and a syntax err
     await expect(read('node.yaml', text), text).rejects.toThrow(why);
 });
 
+test.each([
+  ['node.json', '{"secure": true, "node": "a", "secure": false}', '"secure" must occur only once'],
+  ['node.json', '{"secure": true, "s\\u0065cure": true}', '"secure" must occur only once'],
+  ['node.json', '{"peers": [{"node": "a", "node": "b"}]}', 'peers: 0: "node" must occur only once'],
+  ['node.yaml', 'limits: { watchersMax: 1, "watchersMax": 2 }', 'unique at line 1'],
+  ['node.yaml', '&name secure: true\n*name : false\n', 'unique at line 2'],
+])('a repeated member in %s is refused: %j', async (name, text, why) => {
+  await expect(read(name, text)).rejects.toThrow(why);
+});
+
 test.each(['!S3CRET', '*S3CRET', '>S3CRET', '|S3CRET', '!a!S3CRET', '@S3CRET'])(
   'the error about the unquoted token %s does not echo it',
   async (token) => {

@@ -6,7 +6,7 @@ const aliasesMax = 100;
 /** Reads a settings file: as YAML if it has that extension, and otherwise as JSON. Errors do not include the path. */
 export async function readServerSettings(path: string): Promise<Record<string, unknown>> {
   if (!/\.ya?ml$/i.test(path)) return readSettingsFile(path);
-  const { isScalar, LineCounter, parseDocument, visit } = await import('yaml');
+  const { isAlias, isNode, LineCounter, parseDocument, visit } = await import('yaml');
   const lineCounter = new LineCounter();
   // The library's check for duplicate keys takes quadratic time, which would stall a node during a reload.
   const document = parseDocument(readTextFile(path, settingsBytesMax), { lineCounter, uniqueKeys: false });
@@ -19,11 +19,12 @@ export async function readServerSettings(path: string): Promise<Record<string, u
   }
   visit(document, {
     Map: (_, { items }) => {
-      const seen = new Set<unknown>();
-      for (const { value, range } of items.map(({ key }) => key).filter(isScalar)) {
-        if (seen.has(value))
-          throw new Error(`keys must be unique at line ${lineCounter.linePos(range?.[0] ?? 0).line}`);
-        seen.add(value);
+      const seen = new Set<string>();
+      for (const key of items.map((item) => item.key).filter(isNode)) {
+        const name = String(isAlias(key) ? key.resolve(document) : key);
+        if (seen.has(name))
+          throw new Error(`keys must be unique at line ${lineCounter.linePos(key.range?.[0] ?? 0).line}`);
+        seen.add(name);
       }
     },
     Alias: (_, alias) => {

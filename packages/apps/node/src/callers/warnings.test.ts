@@ -1,12 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AccessRule } from './rights.ts';
-import { bindingWarnings, bypassWarnings, settingWarnings } from './warnings.ts';
-
-test('a bootstrap token causes a warning if it has several lines, and none if it has blanks', () => {
-  const warningsOf = (bootstrapToken: string): string[] => settingWarnings({ bootstrapToken, auditPrefixes: [] });
-  expect(warningsOf('four words\nand a line')).toEqual([expect.stringContaining('has several lines')]);
-  expect(warningsOf('four words and blanks')).toEqual([]);
-});
+import { bindingWarnings, bypassWarnings } from './warnings.ts';
 
 test.each([
   ['repository_id=1 ref=refs/heads/main', ['pull_request_target']],

@@ -1,3 +1,4 @@
+import { isUnexpanded } from '@skerry/base';
 import type { Warning } from '../runtime/warning.ts';
 import type { Issuers } from './jwt/issuers.ts';
 import type { BindingRecord } from './jwt/records.ts';
@@ -6,39 +7,19 @@ import { Rights, type AccessAction } from './rights.ts';
 
 /* Warnings about input that is valid, and so must keep working, but is almost certainly a mistake. */
 
-/** `${VAR}`, `$VAR`, `$(command)`, `{{ template }}`, `%VAR%` and `<placeholder>`. */
-const placeholder = /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|^\$[A-Za-z_]\w*$|^%\w+%$|^<.*>$/;
-
 /** `what` names the rule or setting that has the prefix. */
 export function prefixWarnings(what: string, prefixes: readonly string[]): string[] {
   return prefixes.flatMap((prefix) => {
     const literal = `${what} ${JSON.stringify(prefix)} matches only keys that begin with exactly that text`;
-    if (placeholder.test(prefix)) return [`${literal}, because variables are not expanded; write the value itself`];
+    if (isUnexpanded(prefix)) return [`${literal}, because variables are not expanded; write the value itself`];
     const star = prefix.indexOf('*');
     return star < 0 ? [] : [`${literal}, because * is not a wildcard; use ${JSON.stringify(prefix.slice(0, star))}`];
   });
 }
 
-export function settingWarnings({
-  bootstrapToken,
-  auditPrefixes,
-}: {
-  readonly bootstrapToken: string | null;
-  readonly auditPrefixes: readonly string[];
-}): string[] {
-  const warnings = prefixWarnings('the audit prefix', auditPrefixes);
-  if (bootstrapToken !== null && placeholder.test(bootstrapToken))
-    warnings.push(
-      'bootstrapToken looks like an unexpanded variable, so anyone who guesses that text is an administrator; set SKERRY_BOOTSTRAP_TOKEN to a random secret instead',
-    );
-  if (/[\r\n]/.test(bootstrapToken ?? ''))
-    warnings.push('bootstrapToken has several lines, so the CLI and the client reject it; use a token of one line');
-  return warnings;
-}
-
 export function bindingWarnings({ claims }: BindingRecord): string[] {
   const warnings = claims.flatMap(({ name, value }) => {
-    const why = placeholder.test(value) ? 'variables are not expanded' : value.includes('*') && '* is not a wildcard';
+    const why = isUnexpanded(value) ? 'variables are not expanded' : value.includes('*') && '* is not a wildcard';
     return why === false ? [] : `the claim ${name} must be exactly ${JSON.stringify(value)}, because ${why}`;
   });
   if (claims.every(({ name }) => name === 'iss' || name === 'aud'))

@@ -16,7 +16,6 @@ import { PrefixSchemasCache, RulesCache, type CacheStorage } from './rules-cache
 import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from '../callers/records.ts';
 import type { RequestAccess } from '../access/guard.ts';
 import { AccessTable, type Caller } from '../callers/table.ts';
-import { settingWarnings } from '../callers/warnings.ts';
 import type { Log } from '../runtime/log.ts';
 import { pause, type NodeRuntime } from '../runtime/runtime.ts';
 import type { KeysHost } from '../callers/jwt/issuer-keys.ts';
@@ -91,7 +90,6 @@ export class NodeAccess implements RequestAccess {
     this.schemas = new Schemas(new SchemaTable(), validator);
     this.audit = new Audit(log, config.auditPrefixes, runtime.nowMs);
     this.#log = log;
-    this.warn(settingWarnings(config));
   }
 
   /** Applies reloaded settings. */
@@ -99,7 +97,6 @@ export class NodeAccess implements RequestAccess {
     this.table.configure(tableOptionsOf(config));
     this.audit.configure(log, config.auditPrefixes);
     this.#log = log;
-    this.warn(settingWarnings(config));
   }
 
   warn(warnings: readonly string[]): void {

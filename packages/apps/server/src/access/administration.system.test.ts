@@ -2,7 +2,6 @@ import { prefixInterval, rangeOperation } from '@skerry/protocol';
 import { nodeId } from '@skerry/base';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bootstrapToken, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
-import { TestRegion } from '../testing/region.ts';
 
 const rules = [{ prefix: '', allow: ['read', 'write', 'watch'] }];
 let secure: SecureRegion;
@@ -149,18 +148,6 @@ describe('a warning about access control', () => {
     expect(await secure.http('PUT /v1/access/roles/second', { body: { rules } })).toMatchObject(lockout);
     await secure.http('PUT /v1/access/roles/second', { body: { rules: operate } });
     expect(await secure.http('DELETE /v1/access/tokens/second')).toMatchObject(lockout);
-  });
-
-  test('is logged for an unexpanded variable in bootstrapToken or a wildcard in auditPrefixes, and does not quote the token', async ({
-    onTestFinished,
-  }) => {
-    const settings = { partitions: 1, bootstrapToken: '${ADMIN_TOKEN_OF_SHOP}', auditPrefixes: ['secrets/*'] };
-    const region = await TestRegion.start(['a'], settings);
-    onTestFinished(() => region.stop());
-    const log = region.logLines.join();
-    expect(log).toContain('bootstrapToken looks like an unexpanded variable');
-    expect(log).toContain('* is not a wildcard');
-    expect(log).not.toContain('ADMIN_TOKEN_OF_SHOP');
   });
 });
 

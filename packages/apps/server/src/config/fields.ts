@@ -5,6 +5,7 @@ import { isProxyUrl } from '@skerry/sockets';
 import { z } from 'zod';
 import { defaultClientLimits, type ClientLimits } from '@skerry/node';
 import { clusterVersionSchema } from './cluster-version.ts';
+import { auditPrefixProblem, credentialsProblem, refusing, tokenProblem } from './refusals.ts';
 import { dashed, environmentName, type ConfigFieldKind } from './text.ts';
 import { defaultPeerLimits, type PeerLimits } from './limits.ts';
 import { readOrigin } from '../network/origins.ts';
@@ -296,7 +297,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
   natsServers: optional(
     'list',
-    z.array(natsUrl),
+    z.array(natsUrl.superRefine(refusing(credentialsProblem))),
     [],
     'NATS servers, as nats://host:port or tls://host:port. Required when link is nats. The node uses one at a time.',
   ),
@@ -365,7 +366,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   bootstrapToken: reloadable(
     optional(
       'text',
-      z.string().trim().min(16, 'must have at least 16 characters').nullable(),
+      z.string().trim().superRefine(refusing(tokenProblem)).nullable(),
       null,
       'Administrator token of at least 16 characters, used to create other tokens. Setting it enables access control.',
     ),
@@ -393,6 +394,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
           isProxyUrl,
           'must be an http:// or https:// address without a path; percent-encode a user and a password',
         )
+        .superRefine(refusing(credentialsProblem))
         .nullable(),
       null,
       'Outbound proxy for fetching the signing keys of issuers, as http://[user:password@]host:port. The node ignores HTTPS_PROXY.',
@@ -407,7 +409,12 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     ),
   ),
   auditPrefixes: reloadable(
-    optional('list', z.array(z.string()), [], 'Key prefixes whose requests are recorded in the audit log.'),
+    optional(
+      'list',
+      z.array(z.string().superRefine(refusing(auditPrefixProblem))),
+      [],
+      'Key prefixes whose requests are recorded in the audit log.',
+    ),
   ),
   logLevel: reloadable(
     optional('text', z.enum(logLevels), 'info', 'One of trace, debug, info, warn, error, fatal or silent.'),

@@ -70,14 +70,19 @@ function parseText(field: string, kind: ConfigFieldKind, text: string): unknown 
         return { region: name, urls: splitList(urls, '|') };
       });
     case 'overrides':
-      return Object.fromEntries(
-        splitList(text).map((override) => {
-          const [, name, number] = /^(\w+) *=(.+)$/.exec(override) ?? [];
-          if (name === undefined) throw new Error(`must be name=number, not ${JSON.stringify(override)}`);
-          return [name, number];
-        }),
-      );
+      return parseOverrides(text);
   }
+}
+
+function parseOverrides(text: string): Record<string, unknown> {
+  const overrides = new Map<string, unknown>();
+  for (const override of splitList(text)) {
+    const [, name, number] = /^(\w+) *=(.+)$/.exec(override) ?? [];
+    if (name === undefined) throw new Error(`must be name=number, not ${JSON.stringify(override)}`);
+    if (overrides.has(name)) throw new Error(`${name} must occur only once`);
+    overrides.set(name, number);
+  }
+  return Object.fromEntries(overrides);
 }
 
 function splitList(text: string, separator = ','): string[] {
