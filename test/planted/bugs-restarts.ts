@@ -1,4 +1,4 @@
-import { plan, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const claims = 'packages/delivery/config/src/restarts/slot-claim.ts';
 const admission = 'packages/delivery/config/src/restarts/admission.ts';
@@ -42,6 +42,21 @@ export const restartBugs: readonly PlantedBug[] = [
     what: 'A version that makes instances unhealthy after their start reaches all instances.',
     edits: [{ file: ownHarm, find: 'if (reason !== null) this.#mark(', replace: "if (reason === '') this.#mark(" }],
     caughtBy: plan('restarts-3001'),
+  },
+  {
+    name: 'harm-is-lost-in-short-outage',
+    what: 'An agent whose command has exited gives up its harm mark after one second without a connection.',
+    edits: [
+      {
+        file: 'packages/delivery/config/src/reports/leased-records.ts',
+        find: 'waitAtMost(this.#runtime, leaveMsMax, store())',
+        replace: 'waitAtMost(this.#runtime, leaveMsMax / 5, store())',
+      },
+    ],
+    caughtBy: test(
+      'packages/verification/simulator/src/instances/harm.test.ts',
+      'is held back by a command that exits while its agent %s',
+    ),
   },
   {
     name: 'reload-is-not-tested',

@@ -18,6 +18,8 @@ interface NewRecord {
 }
 
 const orphansMax = 16;
+/** It covers an election or a reconnect. A supervisor restarts a command only after its agent has ended, so the limit is short. */
+const leaveMsMax = 5_000;
 
 /** Writes and removes an instance's claims and failure marks, across its registrations. */
 export class LeasedRecords {
@@ -61,19 +63,30 @@ export class LeasedRecords {
     }
   }
 
-  /** Stores a record that outlasts the process, on a lease that is not renewed. This is tried once, in the region of the latest registration. */
+  /**
+   * Stores a record that outlasts the process, on a lease that is not renewed, in the region of the latest registration. No later
+   * process can write it instead, so this keeps trying for {@link leaveMsMax}, also without a connection.
+   */
   leaveBehind(ttlMs: number, recordOf: (session: Session) => NewRecord): void {
     const session = this.#session;
     if (session === null) return;
+    // All tries use one key, so that a try with an unknown outcome cannot leave a second record.
     const { key, value } = recordOf(session);
     const over = new AbortController();
+    const { signal } = over;
     const store = async (): Promise<void> => {
-      const lease = await session.lease(key, over.signal, ttlMs);
-      lease.stop();
-      await session.set(lease, value, { signal: over.signal });
+      for (let retries = 0; !signal.aborted; retries++) {
+        try {
+          const lease = await session.lease(key, signal, ttlMs);
+          lease.stop();
+          return void (await session.set(lease, value, { signal }));
+        } catch (error) {
+          if (!signal.aborted) this.#onError(error);
+          await passed(this.#runtime, backoffMs(retries), signal);
+        }
+      }
     };
-    const storing = store().catch((error: unknown) => over.signal.aborted || this.#onError(error));
-    const farewell = waitAtMost(this.#runtime, farewellMs, storing).then(() => {
+    const farewell = waitAtMost(this.#runtime, leaveMsMax, store()).then(() => {
       over.abort();
       this.#farewells.delete(farewell);
     });

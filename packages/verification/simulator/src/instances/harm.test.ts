@@ -1,7 +1,8 @@
 import { assertPresent, utf8Encode } from '@skerry/base';
+import { SkerryError } from '@skerry/client';
 import { abortRollout, backlogText, plan, rolloutStatus, runRollout, startRollout } from '@skerry/delivery';
 import { reportLeaseMs } from '@skerry/delivery-records';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { keys, Scene } from '../testing/restart-scene.ts';
 import { limits, prefix, type Server } from '../testing/restarting-fleet.ts';
 
@@ -125,6 +126,42 @@ describe('a stored version that fails after its start', () => {
     const waiting = assertPresent(waitingFor(scene, 'harm')[0], 'a server still waits');
     await scene.finish(next.follower.close());
     await scene.until(() => waiting.env === 'v2', reportLeaseMs + 2_000);
+  });
+
+  it.each<[string, (scene: Scene, server: Server) => () => void]>([
+    ['has lost its connection for three seconds', ({ cluster }, { client }) => cluster.disconnect(client)],
+    [
+      'is refused at its first try',
+      (_, { client }) => {
+        const lease = vi.spyOn(client, 'lease').mockRejectedValueOnce(new SkerryError({ code: 'OVERLOADED' }));
+        return () => lease.mockRestore();
+      },
+    ],
+  ])('is held back by a command that exits while its agent %s', async (_, disturb) => {
+    const scene = await Scene.start([1, 1, 1], { minHealthyMs: 5_000 });
+    await scene.write('v2');
+    await scene.until(() => scene.startsOf('v2').length === 2);
+    const { server } = assertPresent(scene.starts[0], 'a server has switched');
+    const heal = disturb(scene, server);
+    server.exit();
+    server.isKilled = true;
+    const ending = server.follower.close().then(() => server.client.close());
+    await scene.cluster.run(3_000);
+    heal();
+    await scene.finish(ending);
+    await scene.cluster.run(10_000);
+    expect(scene.startsOf('v2')).toHaveLength(2);
+    expect(waitingFor(scene, 'harm')).toHaveLength(1);
+  });
+
+  it('delays the end of an agent without a connection by at most five seconds', async () => {
+    const scene = await Scene.start([1]);
+    await scene.write('v2');
+    await scene.settle('v2');
+    const server = scene.server(0);
+    scene.kill(server);
+    server.exit();
+    await expect(scene.cluster.finish(server.follower.close(), 5_100)).resolves.toBeUndefined();
   });
 
   it('is held back by commands that exit, also when their agents start again', async () => {

@@ -50,7 +50,7 @@ export class RestartsRun implements Workload {
 
   async play(): Promise<void> {
     const [fleet, supervisor, checker] = [this.#fleet, this.#supervisor, this.#checker];
-    fleet.repeat(sampleEveryMs, () => checker.contacts.sample(supervisor.servers));
+    fleet.repeat(sampleEveryMs, () => checker.contacts.sample(supervisor.processes));
     fleet.repeat(reasonsEveryMs, () => checker.requireReasons(supervisor.servers));
     await fleet.prepare(this.#faults, async () => {
       await this.#operator.fill();

@@ -36,7 +36,7 @@ export class Supervisor {
       secretMin: () => this.secretMin,
       onSwitch: (server, next, isReload) => {
         // An eviction can free a slot between two periodic samples.
-        checker.contacts.sample(this.servers);
+        checker.contacts.sample(this.processes);
         checker.switching(server, next, isReload);
         if (isReload || checker.isRestarting(server)) this.#trigger(server);
       },
@@ -48,6 +48,11 @@ export class Supervisor {
   /** The agents that are running. */
   get servers(): Server[] {
     return [...this.#servers.values()].filter(({ isGone }) => !isGone);
+  }
+
+  /** Includes the agents that are stopping, which still need a quorum to store their harm marks. */
+  get processes(): Server[] {
+    return [...this.#servers.values()].filter(({ instance }) => instance.state !== 'ended');
   }
 
   start(): void {
