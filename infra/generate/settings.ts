@@ -23,8 +23,9 @@ export function describeSettings(): string {
   return settingsPage(describeConfig());
 }
 
-/** Throws if a setting has no description. */
-export function settingsPage(settings: readonly ConfigDescription[]): string {
+/** Throws if a listed setting has no description, or if a description belongs to no setting. */
+export function settingsPage(all: readonly ConfigDescription[]): string {
+  const settings = all.filter(({ isListed }) => isListed);
   const general = settings.filter(({ parts }) => parts.length === 0);
   const first = essentials.flatMap((name) => general.filter(({ field }) => field === name));
   const list = (members: readonly ConfigDescription[]): string =>
@@ -32,7 +33,12 @@ export function settingsPage(settings: readonly ConfigDescription[]): string {
   const groups = settings
     .filter(({ parts }) => parts.length > 0)
     .map(({ field, description, parts }) => {
-      const items = parts.map((part) => item(part.name, part, groupDescriptions[field]?.[part.name], `${field}.`));
+      const items = Object.entries(groupDescriptions[field] ?? {}).map(([name, text]) => {
+        const part = parts.find((each) => each.name === name);
+        if (part === undefined)
+          throw new Error(`setting-groups.ts describes ${field}.${name}, which is not a setting.`);
+        return item(name, part, text);
+      });
       return `\n### \`${field}\`\n\n${description}\n\n${items.join('\n')}\n`;
     });
   return `# Node settings
@@ -51,10 +57,12 @@ ${list(first)}
 
 Each setting has three forms: \`clientPort\` in a JSON or YAML file (\`--config\`), \`SKERRY_CLIENT_PORT\` in the environment, and
 \`--client-port\` as a flag. Flags override the environment, which overrides the file. In flags and variables, separate list items with commas:
-\`--timing tickMs=20,heartbeatTicks=4\`.
+\`--limits historyAgeMs=7d,watchersMax=50000\`.
 
 On \`SIGHUP\` (\`systemctl reload skerry\`), a node rereads the file and applies the settings marked *reloadable*. It logs any other
 changed setting, which takes effect after a restart. If the file is invalid, the node logs the error and keeps its settings.
+
+A node refuses a file that repeats a member. It expands no variables, and refuses a secret that is a placeholder, such as \`\${TOKEN}\`.
 
 \`Ms\` in a name means milliseconds, or a duration such as \`5s\` (\`ms\`, \`s\`, \`m\`, \`h\`, \`d\`).
 \`Bytes\` also accepts sizes such as \`1MiB\` or \`2GB\`. A node caps huge values, and raises queue and frame limits to hold the largest
@@ -67,19 +75,16 @@ ${list(general.filter((setting) => !first.includes(setting)))}
 ## Tuning
 
 Keep the defaults of these groups unless an error, a runbook or a measurement points to one of their settings.
+A node accepts further settings, which \`--print-config\` shows. A setting that this page does not list may change or disappear in any release.
 ${groups.join('')}`;
 }
 
 function item(
   name: string,
   setting: { readonly default: string | number | null; readonly reloads: boolean },
-  description: string | undefined,
-  group = '',
+  description: string,
 ): string {
-  if (description === undefined || description.trim() === '')
-    throw new Error(
-      `The setting ${group}${name} has no description. Add one in server/src/config/fields.ts or, inside a group, in setting-groups.ts.`,
-    );
+  if (description.trim() === '') throw new Error(`The setting ${name} has no description.`);
   const notes = [
     ...(setting.default === null ? [] : [`\`${setting.default}\``]),
     ...(setting.reloads ? ['reloadable'] : []),
