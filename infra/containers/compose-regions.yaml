@@ -9,6 +9,11 @@ name: skerry-regions
 x-endpoints: &endpoints
   SKERRY_ENDPOINTS: ws://north:7110,ws://south:7210,ws://west:7310
 
+# For a trial: the nodes have no TLS and no tokens, so their ports are published only on the host's loopback address.
+x-trial: &trial
+  <<: *endpoints
+  SKERRY_INSECURE: 'true'
+
 x-node: &node
   image: skerry
   build: { context: ../.., dockerfile: infra/containers/Containerfile }
@@ -19,7 +24,7 @@ services:
   north:
     <<: *node
     environment:
-      <<: *endpoints
+      <<: *trial
       SKERRY_HOME: north
       SKERRY_NODE: north-1
       SKERRY_REGION: north
@@ -36,7 +41,7 @@ services:
   south:
     <<: *node
     environment:
-      <<: *endpoints
+      <<: *trial
       SKERRY_HOME: south
       SKERRY_NODE: south-1
       SKERRY_REGION: south
@@ -53,7 +58,7 @@ services:
   west:
     <<: *node
     environment:
-      <<: *endpoints
+      <<: *trial
       SKERRY_HOME: west
       SKERRY_NODE: west-1
       SKERRY_REGION: west

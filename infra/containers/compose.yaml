@@ -17,6 +17,8 @@ x-node: &node
 
 x-region: &region
   <<: *endpoints
+  # For a trial: the nodes have no TLS and no tokens, so their ports are published only on the host's loopback address.
+  SKERRY_INSECURE: 'true'
   SKERRY_REGION: north
   SKERRY_BOOTSTRAP: n1,n2,n3
   SKERRY_PEERS: n1=ws://n1:7111,n2=ws://n2:7111,n3=ws://n3:7111

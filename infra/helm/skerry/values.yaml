@@ -6,7 +6,7 @@ region: north
 # loaded onto the Kubernetes nodes, as `kind load` does.
 image:
   repository: skerry # or your registry's, such as registry.example.com/skerry
-  # Default: the chart's appVersion. The tag of a 0.2 image must start with 0.1 or 0.2, so that it gets a probe that it supports.
+  # Default: the chart's appVersion.
   tag: ''
   pullPolicy: IfNotPresent
 # Secrets for a private registry: [{ name: registry }]
@@ -34,7 +34,7 @@ autoscaling:
 
 # The other regions, each with peer addresses of some of its nodes: { south: ['wss://south-0.south-nodes.south.svc.cluster.local:7111'] }
 regions: {}
-# Whether this region counts for majorities and global locks. Three or five voting regions suit any cluster. Needs cluster version 0.5.
+# Whether this region counts for majorities and global locks. Three or five voting regions suit any cluster.
 voting: true
 
 # Whether nodes advertise POD.RELEASE-nodes.NAMESPACE.svc.CLUSTER_DOMAIN, or POD.RELEASE-nodes, which resolves only in the release's
@@ -59,6 +59,9 @@ consul:
 storage:
   size: 10Gi
   className: ''
+
+# The chart needs both `tls` and `access`, unless you set this. Any pod in the cluster may then read, change and delete all data.
+insecure: false
 
 # Either value enables TLS on all ports. All regions of a cluster need the same CA. docs/kubernetes.md has both recipes.
 tls:

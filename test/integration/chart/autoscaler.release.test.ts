@@ -102,7 +102,12 @@ test.skipIf(!hasHelm)(
   'a pod joins and leaves a region with TLS and access rules (skipped without helm)',
   { timeout: 120_000 },
   async () => {
-    const pods = await Pods.plan([...scaling, 'tls.secret=certs', 'autoscaling.tokenSecret=operator']);
+    const pods = await Pods.plan([
+      ...scaling,
+      'insecure=false',
+      'tls.secret=certs',
+      'autoscaling.tokenSecret=operator',
+    ]);
     onTestFinished(() => pods.remove());
     const token = 'a-token-that-may-do-everything';
     pods.replicas = 4;

@@ -12,7 +12,7 @@ export const hasHelm: boolean = spawnSync('which', ['helm']).status === 0;
 /** The least that turns the autoscaler on. */
 export const scaling: readonly string[] = ['autoscaling.enabled=true', 'replication=3', 'partitions=8'];
 
-/** What the release `north` consists of, by kind. Throws what helm says against the values. */
+/** What the release `north` consists of, by kind. It is insecure unless the values say otherwise. Throws what helm says against the values. */
 export function render(values: readonly string[], kubeVersion = '1.35.0'): Readonly<Record<string, unknown>> {
   return renderFrom(chart, values, kubeVersion);
 }
@@ -33,7 +33,7 @@ export function notes(values: readonly string[]): string {
 
 function renderFrom(path: string, values: readonly string[], kubeVersion: string): Readonly<Record<string, unknown>> {
   const args = ['template', 'north', path, '--namespace', 'shop', '--kube-version', kubeVersion];
-  const text = execFileSync('helm', [...args, ...values.flatMap((value) => ['--set', value])], {
+  const text = execFileSync('helm', [...args, ...['insecure=true', ...values].flatMap((value) => ['--set', value])], {
     encoding: 'utf8',
     stdio: 'pipe',
   });

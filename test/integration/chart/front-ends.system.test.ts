@@ -30,8 +30,7 @@ describe.skipIf(!hasHelm)('the etcd and Consul ports of the chart (skipped witho
     });
   });
 
-  test('are refused with several partitions, or with an image of 0.2', () => {
+  test('are refused with several partitions', () => {
     expect(() => render(['etcd.enabled=true', 'partitions=2'])).toThrow('requires a region with one partition');
-    expect(() => render(['consul.enabled=true', 'image.tag=0.2.0'])).toThrow('requires version 0.3');
   });
 });

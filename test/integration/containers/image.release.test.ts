@@ -7,6 +7,7 @@ const settings = Object.entries({
   NODE: 'n1',
   REGION: 'north',
   BOOTSTRAP: 'n1',
+  INSECURE: 'true',
   ADVERTISE_CLIENT_URL: 'ws://127.0.0.1:8110',
   ADVERTISE_PEER_URL: 'ws://127.0.0.1:7111',
   ADVERTISE_ADMIN_URL: 'http://127.0.0.1:7112',
@@ -52,6 +53,11 @@ describe.skipIf(hasNoMachine)(`the image${skipReason}`, () => {
     expect(JSON.parse(await machine.run(useDocument))).toEqual({ title: 'shopping' });
     expect(await machine.run('podman exec node id -un')).toBe('node\n');
     expect(await machine.run('podman stop --time 60 node > /dev/null; podman wait node')).toBe('0\n');
+  });
+
+  test('refuses to start without TLS and access control, unless it is told to', async () => {
+    const { code, stderr } = await machine.attempt(`podman run --rm ${settings} -e SKERRY_INSECURE= skerry`);
+    expect([code, stderr]).toEqual([78, expect.stringContaining('--insecure')]);
   });
 
   test('asks for an endpoint in a container without a node', async () => {

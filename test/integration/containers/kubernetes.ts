@@ -14,7 +14,10 @@ export async function startKubernetes(): Promise<Machine> {
 }
 
 /** Installs the chart as the release `north`, in a namespace that enforces the strictest Pod Security Standard. */
-export async function installChart(machine: Machine, { before = '', flags = '' } = {}): Promise<void> {
+export async function installChart(
+  machine: Machine,
+  { before = '', flags = '--set insecure=true' } = {},
+): Promise<void> {
   await machine.run(`kubectl create namespace north
     kubectl label namespace north pod-security.kubernetes.io/enforce=restricted
     ${before}

@@ -37,7 +37,7 @@ describe.skipIf(hasNoMachine)(`agents on a kubelet${skipReason}`, () => {
     machine = await startKubernetes();
     await installChart(machine, {
       before: `kubectl -n north create secret generic bootstrap --from-literal=token=${token}`,
-      flags: '--set cluster=shop,nodes=1,access.bootstrapTokenSecret=bootstrap',
+      flags: '--set cluster=shop,nodes=1,insecure=true,access.bootstrapTokenSecret=bootstrap',
     });
     const address = await machine.run("kubectl -n north get service north -o jsonpath='{.spec.clusterIP}'");
     operator = `export SKERRY_ENDPOINTS=ws://${address}:7110 SKERRY_ACCESS_TOKEN=${token}`;

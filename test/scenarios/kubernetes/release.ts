@@ -38,9 +38,10 @@ export class Release {
     return this.#trial.shell(`helm -n ${this.namespace} ${args}`);
   }
 
+  /** Installs a release without TLS and tokens, unless `flags` add them. */
   async install(flags = ''): Promise<void> {
     await this.helm(
-      `install ${this.name} infra/helm/skerry --create-namespace --set region=${this.name},image.repository=$IMAGE ${flags}`,
+      `install ${this.name} infra/helm/skerry --create-namespace --set region=${this.name},image.repository=$IMAGE,insecure=true ${flags}`,
     );
   }
 

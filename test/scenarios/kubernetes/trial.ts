@@ -35,7 +35,7 @@ export interface Row {
 }
 
 const gapMsMax = 1_000;
-/** Only ends a row that hangs. The longest step, a rollback to 0.2, takes about 90 s. */
+/** Only ends a row that hangs. */
 const stepMsMax = 300_000;
 const pollMs = 200;
 

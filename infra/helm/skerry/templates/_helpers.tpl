@@ -4,8 +4,8 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{/*
-Computes `.Values.derived`, which every template uses: the values that are new since 0.2, with their defaults, because
-`helm upgrade --reuse-values` omits them, and the facts that depend on the installed release.
+Computes `.Values.derived`, which every template uses: the defaults of values that `helm upgrade --reuse-values`
+omits if the release was first installed without them, and the facts that depend on the installed release.
 */}}
 {{- define "skerry.derive" -}}
 {{- if not (hasKey .Values "derived") -}}
@@ -24,7 +24,7 @@ Computes `.Values.derived`, which every template uses: the values that are new s
 {{- with .Values.tls.secret -}}{{- $certificates = dig "data" dict (lookup "v1" "Secret" $.Release.Namespace .) -}}{{- end -}}
 {{- $isQualified := dig "qualifiedNames" nil $values -}}
 {{- if not (kindIs "bool" $isQualified) -}}
-{{- /* `helm template` sees neither the release nor the Secret, and certificates made for the 0.2 chart have only the short names. */ -}}
+{{- /* `helm template` sees neither the release nor the Secret, and the certificates may have only the short names. */ -}}
 {{- $isCertified := or (not .Values.tls.secret) (include "skerry.certifies" (list (get $certificates (printf "%s-0.pem" $name)) $qualified)) -}}
 {{- $isQualified = or (and $isNew $isCertified) (eq (get $recorded "skerry/names") "qualified") -}}
 {{- end -}}
@@ -50,9 +50,10 @@ release must keep it, because removing the field scales down to one pod.
 {{- $hasTls := not (empty (or .Values.tls.secret $issuer)) -}}
 {{- $externalDomain := dig "external" "domain" "" $values -}}
 {{- $bootstrapSecret := dig "access" "bootstrapTokenSecret" "" $values -}}
+{{- $isInsecure := or (dig "insecure" false $values) (include "skerry.isSet" (list . "insecure")) -}}
 {{- $_ := set .Values "derived" (dict
+  "isInsecure" (not (empty $isInsecure))
   "live" $live
-  "isImage02" (regexMatch "^v?0\\.[12]([.-]|$)" .Values.image.tag)
   "names" (ternary "qualified" "short" (not (empty $isQualified)))
   "internalDomain" $internal
   "qualifiedDomain" $qualified
@@ -75,6 +76,13 @@ release must keep it, because removing the field scales down to one pod.
   "monitor" (dig "serviceMonitor" dict $values)
 ) -}}
 {{- end -}}
+{{- end }}
+
+{{/* Takes the context and the name of a node's flag. Not empty if `env` or `args` turns that setting on. */}}
+{{- define "skerry.isSet" -}}
+{{- $values := (first .).Values -}}
+{{- $variable := printf "SKERRY_%s" (last . | upper | replace "-" "_") -}}
+{{- if or (has (get ($values.env | default dict) $variable) (list "true" "1")) (has (printf "--%s" (last .)) ($values.args | default list)) -}}true{{- end -}}
 {{- end }}
 
 {{/* a,b,c */}}
@@ -143,13 +151,28 @@ release must keep it, because removing the field scales down to one pod.
 {{- end -}}
 {{- range $name, $_ := include "skerry.frontEnds" . | fromJson -}}
 {{- if gt (int $.Values.partitions) 1 -}}{{- fail (printf "%s.enabled requires a region with one partition: set partitions=1" $name) -}}{{- end -}}
-{{- if $derived.isImage02 -}}{{- fail (printf "%s.enabled requires version 0.3: set image.tag" $name) -}}{{- end -}}
 {{- end -}}
 {{- if and .Values.tls.secret $derived.issuer -}}{{- fail "tls: set either secret or certManager.issuerRef, not both" -}}{{- end -}}
 {{- if and $derived.serviceType (not $derived.externalDomain) -}}{{- fail "external.serviceType needs external.domain, the domain under which other clusters reach the pods" -}}{{- end -}}
 {{- if and (eq $derived.serviceType "LoadBalancer") (not $derived.hasTls) -}}{{- fail "external.serviceType=LoadBalancer would expose the peer port without authentication: enable TLS first" -}}{{- end -}}
+{{- include "skerry.checkExposure" . -}}
 {{- include "skerry.checkCertificates" . -}}
 {{- include "skerry.checkUpgrade" . -}}
+{{- end }}
+
+{{/* Repeats the node's own check, so that an upgrade fails before it replaces a pod. */}}
+{{- define "skerry.checkExposure" -}}
+{{- $derived := .Values.derived -}}
+{{- $env := .Values.env | default dict -}}
+{{- $isSecure := include "skerry.isSet" (list . "secure") -}}
+{{- $accept := "To let any pod in the cluster read, change and delete all data, set insecure=true" -}}
+{{- if $derived.isInsecure -}}
+{{- if $isSecure -}}{{- fail "insecure cannot be combined with the setting secure: remove one of them" -}}{{- end -}}
+{{- else if not (or $derived.hasTls (include "skerry.isSet" (list . "tls-proxy"))) -}}
+{{- fail (printf "the nodes need TLS and access control: set tls.secret or tls.certManager.issuerRef, and access.bootstrapTokenSecret (see docs/kubernetes.md). %s" $accept) -}}
+{{- else if not (or $derived.operatorSecret $isSecure (get $env "SKERRY_BOOTSTRAP_TOKEN") (get $env "SKERRY_BOOTSTRAP_TOKEN_FILE")) -}}
+{{- fail (printf "the nodes need access control: set access.bootstrapTokenSecret, or access.operatorTokenSecret if the cluster has access rules. %s" $accept) -}}
+{{- end -}}
 {{- end }}
 
 {{- define "skerry.checkCertificates" -}}
@@ -179,7 +202,6 @@ release must keep it, because removing the field scales down to one pod.
 {{- $nodesBefore := len (splitList "," (get $before "SKERRY_BOOTSTRAP")) -}}
 {{- if lt (int $.Values.nodes) $nodesBefore -}}
 {{- if lt (int $.Values.nodes) (int (max 3 $.Values.replication)) -}}{{- fail (printf "nodes: cannot lower from %d to %d: the chart never drains the first three pods, nor below the replication factor" $nodesBefore (int $.Values.nodes)) -}}{{- end -}}
-{{- if not (hasKey $before "POD_PERMANENT_COUNT") -}}{{- fail "nodes: the running pods are from the 0.2 chart and would not drain: upgrade first, then lower nodes" -}}{{- end -}}
 {{- end -}}
 {{- $size := (first .spec.volumeClaimTemplates).spec.resources.requests.storage -}}
 {{- if ne (include "skerry.bytes" $size) (include "skerry.bytes" $.Values.storage.size) -}}{{- fail (printf "storage.size: Kubernetes cannot change it from %s in an existing StatefulSet: follow \"Grow the volumes\" in docs/kubernetes.md" $size) -}}{{- end -}}

@@ -13,10 +13,6 @@ spec:
   {{- end }}
   # The first start needs all voters running together. Updates still proceed one pod at a time.
   podManagementPolicy: Parallel
-  {{- if $derived.isImage02 }}
-  # A 0.2 node reports ready before it votes again, so wait before updating the next pod.
-  minReadySeconds: 15
-  {{- end }}
   selector:
     matchLabels: {{- include "skerry.labels" . | nindent 6 }}
   template:
@@ -32,9 +28,6 @@ spec:
       # On SIGTERM, the node drains if it was scaled down, waits until the quorum can spare it, and transfers leadership.
       terminationGracePeriodSeconds: {{ add 60 .Values.autoscaling.drainSeconds $derived.stopWaitSeconds }}
       serviceAccountName: {{ .Release.Name }}
-      # Kubernetes copies the name to this deprecated field and back. Unless Helm owns both, a rollback to the 0.2 chart would keep the
-      # name but delete the account, and no pod could be created.
-      serviceAccount: {{ .Release.Name }}
       # A Service named skerry-client would otherwise set SKERRY_CLIENT_PORT.
       enableServiceLinks: false
       securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
@@ -102,9 +95,13 @@ spec:
             {{- $defaults := dict
               "SKERRY_ENDPOINTS" (dict "value" (include "skerry.endpoints" .))
               "SKERRY_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
-            {{- if not $derived.isImage02 }}
             {{- $_ := set $defaults "SKERRY_AUTO_JOIN" (dict "value" "true") }}
             {{- $_ := set $defaults "SKERRY_STOP_WAIT_MS_MAX" (dict "value" (toString (mul 1000 $derived.stopWaitSeconds))) }}
+            {{- /* These are variables, because an image of the previous release ignores an unknown one, but rejects an unknown flag. */}}
+            {{- if $derived.isInsecure }}
+            {{- $_ := set $defaults "SKERRY_INSECURE" (dict "value" "true") }}
+            {{- else if $derived.hasTls }}
+            {{- $_ := set $defaults "SKERRY_SECURE" (dict "value" "true") }}
             {{- end }}
             {{- range $name, $secret := dict "SKERRY_BOOTSTRAP_TOKEN" $derived.bootstrapSecret "SKERRY_ACCESS_TOKEN" $derived.operatorSecret }}
             {{- if $secret }}{{ $_ := set $defaults $name (dict "valueFrom" (dict "secretKeyRef" (dict "name" $secret "key" "token"))) }}{{ end }}
@@ -146,7 +143,7 @@ spec:
             terminationGracePeriodSeconds: 30
           # A pod becomes ready when the region can spare another one, and stays ready without a quorum, for local reads.
           readinessProbe:
-            httpGet: { path: '/readyz?mode={{ ternary "local" "rolling" $derived.isImage02 }}', port: admin, scheme: {{ upper $derived.http }} }
+            httpGet: { path: '/readyz?mode=rolling', port: admin, scheme: {{ upper $derived.http }} }
             periodSeconds: 2
             timeoutSeconds: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}

@@ -9,7 +9,7 @@ export const autoscaling: Row = {
     await trial.shell('kubectl create namespace autoscaling');
     // With service links, this would set SKERRY_CLIENT_PORT to a URL.
     await north.kubectl('create service clusterip skerry-client --tcp=7110');
-    await north.follow('Autoscaling');
+    await north.follow('Autoscaling', (script) => script.replace(/tls\.secret=\S+/, 'insecure=true'));
     await north.untilRolledOut();
     const load = await north.startLoad();
 

@@ -15,7 +15,8 @@ export function downgrade(from: Version): Row {
       await north.untilRolledOut();
       const load = await north.startLoad();
 
-      await north.helm('upgrade north infra/helm/skerry');
+      await trial.expectRefusal(north.upgrade(''), 'set insecure=true');
+      await north.upgrade('--set insecure=true');
       await north.untilRolledOut();
       await trial.measure(load, `in the upgrade from ${from}`);
 

@@ -6,7 +6,7 @@ export const image: Row = {
   name: 'image',
   async run(trial) {
     const north = new Release(trial, 'image');
-    const notes = await north.helm('install north infra/helm/skerry --create-namespace');
+    const notes = await north.helm('install north infra/helm/skerry --create-namespace --set insecure=true');
     const [, remedy] = /^WARNING: no registry has the default image[^]*?\n\n([^]*?)\n\n/m.exec(notes) ?? [];
     if (remedy === undefined) throw new Error(`the notes do not warn about the image: ${notes}`);
     await trial.until('the pods to exist', () => north.pods().length === 3);

@@ -2,7 +2,7 @@ import { previousRelease } from '../../../support/harness/builds.ts';
 import { Release } from '../release.ts';
 import type { Row, Trial } from '../trial.ts';
 
-/** Upgrades a release of the previous chart and image that still has the short names of the 0.2 chart, also in its certificates. */
+/** Upgrades a release of the previous chart and image that has the short names, also in its certificates. */
 export const names: Row = {
   name: 'names',
   from: previousRelease,
@@ -22,7 +22,8 @@ export const names: Row = {
       );
     };
 
-    await north.follow('Upgrade');
+    await trial.expectRefusal(north.follow('Upgrade'), 'the nodes need access control');
+    await north.follow('Upgrade', (script) => script.replace('--reuse-values', '$& --set insecure=true'));
     await north.untilRolledOut();
     await trial.measure(load, 'in the upgrade with TLS');
     await expectNames('north-nodes');

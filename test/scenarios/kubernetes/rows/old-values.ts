@@ -1,15 +1,15 @@
-import { checkoutOf, previousRelease } from '../../../support/harness/builds.ts';
+import { previousRelease } from '../../../support/harness/builds.ts';
 import { chartOf, imageTagOf } from '../chart.ts';
 import { Release } from '../release.ts';
 import type { Row } from '../trial.ts';
 
-/** Installs this chart with the 0.2 chart's values.yaml and the previous release's image, and upgrades to the default image before it is available. */
+/** Installs this chart with the previous release's values.yaml and image, and upgrades to the default image before it is available. */
 export const oldValues: Row = {
   name: 'old-values',
   from: previousRelease,
   async run(trial) {
     const north = new Release(trial, 'old-values');
-    const chart = `north infra/helm/skerry -f ${chartOf(await checkoutOf('0.2'))}/values.yaml`;
+    const chart = `north infra/helm/skerry -f ${chartOf(trial.earlierCheckout)}/values.yaml --set insecure=true`;
     await north.helm(
       `install ${chart} --create-namespace --set image.repository=$IMAGE,image.tag=${imageTagOf(trial.earlierCheckout)}`,
     );
