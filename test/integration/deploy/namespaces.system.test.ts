@@ -27,7 +27,7 @@ test.skipIf(!canIsolate)(
 
     const next = startNode(directory);
     await next.prints('node started');
-    // Like a node of 0.5, this one now holds only LMDB's lock.
+    // This node now holds only LMDB's lock.
     rmSync(join(directory, 'north', 'LOCK'));
     await startNode(directory, ['--compact']).prints('is in use by another process');
     renameSync(join(directory, 'north'), join(directory, 'moved'));

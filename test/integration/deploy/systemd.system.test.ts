@@ -38,6 +38,7 @@ test.skipIf(!hasCompiler)(
     const env = {
       ...singleNode(directory),
       SKERRY_HOST: '0.0.0.0',
+      SKERRY_TLS_PROXY: 'true',
       SKERRY_BOOTSTRAP_TOKEN: crypto.randomUUID(),
       SKERRY_ADVERTISE_CLIENT_URL: 'ws://127.0.0.1:1',
       SKERRY_ADVERTISE_PEER_URL: 'ws://127.0.0.1:2',

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isLoopbackHost } from '@skerry/base';
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { createTestDirectory, removeTestDirectory } from '../directories.mjs';
 import { freePorts } from '../ports.ts';
@@ -27,7 +28,7 @@ export interface RegionOptions {
   readonly frontEnds?: readonly FrontEnd[];
   /** The `skerry` command of another build, which runs all nodes. Default: `BASELINE_SKERRY_BIN`, or else this build's. */
   readonly bin?: string;
-  /** The client library of {@link Region.client}. Default: this build's, which rejects nodes of 0.5 and earlier. */
+  /** The client library of {@link Region.client}. Default: this build's. */
   readonly connect?: typeof connect;
   /** Environment of a node's process. */
   readonly env?: (node: string) => Readonly<Record<string, string>>;
@@ -113,14 +114,15 @@ export class Region {
         ...settings,
       };
       writeFileSync(configFile, JSON.stringify(config));
-      // Earlier releases ignore these variables, but would reject the settings in the file.
+      // The previous release ignores this variable, but would reject the setting in the file.
+      const exposedEnv = isLoopbackHost(host(name)) ? {} : { SKERRY_INSECURE: 'true' };
       const frontEndEnv = frontEnds.map((one) => [`SKERRY_${one.toUpperCase()}_PORT`, `${place.frontEndPorts[one]}`]);
       return new RegionNode({
         ...place,
         adminUrl: `http://${host(name)}:${place.ports[2]}`,
         configFile,
         logFile: join(home, `${name}.log`),
-        env: { ...Object.fromEntries(frontEndEnv), ...env?.(name) },
+        env: { ...Object.fromEntries(frontEndEnv), ...exposedEnv, ...env?.(name) },
         runner: runner?.(name) ?? [],
         nodeArgs,
         launcher,

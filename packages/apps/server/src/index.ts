@@ -17,5 +17,4 @@ export { MergeError } from '@skerry/replica';
 export { BackupMerge, type MergedBackup } from './admin/backup-merge.ts';
 export { exitCodes, defaultClientLimits, type Fatal, type ClientLimits } from '@skerry/node';
 export { defaultPeerLimits, type PeerLimits } from './config/limits.ts';
-export { plaintextWarnings } from './config/plaintext-warnings.ts';
 export { startServer, type RunningServer, type ServerEvents, type RecoveryMode } from './server.ts';

@@ -11,10 +11,20 @@ import {
 } from '@skerry/replica';
 import { openStorage, retireFolder, wasLeftOpen } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
-import { fatalOf, readClocks, systemRuntime, type Fatal, type NotReadyReason, type NodeCoreLike } from '@skerry/node';
+import {
+  accessEnabledKey,
+  fatalOf,
+  readClocks,
+  RulesCache,
+  systemRuntime,
+  type Fatal,
+  type NotReadyReason,
+  type NodeCoreLike,
+} from '@skerry/node';
 import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
 import { configuredRelease } from './config/cluster-version.ts';
-import type { ServerConfig } from './config/config.ts';
+import { ConfigError, type ServerConfig } from './config/config.ts';
+import { accessControlProblem, peerHost } from './config/exposure.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
 import { defaultNameWarning } from './lifecycle/cluster-name.ts';
 import { lostDataDirectory, outdatedDataDirectory } from './lifecycle/directory-reasons.ts';
@@ -93,6 +103,7 @@ export interface ServerEvents {
  *
  * On failure, nothing is left open, and the promise rejects with:
  * - `CertificateError`, before anything is changed
+ * - `ConfigError`, if the node would listen beyond loopback without access control
  * - `StorageOpenError` or `StorageCorruptError`, if the data directory is unusable
  * - `DataDirectoryMismatchError`, if the data directory belongs to another node or does not fit `order`
  * - the operating system's error, if a port cannot be opened
@@ -187,9 +198,14 @@ async function startNode(
     : undefined;
   try {
     claimDataDirectory(config, storage, storage.identity.replica);
+    const hasStoredRules = new RulesCache(storage).read()?.has(accessEnabledKey) === true;
+    const unprotected = accessControlProblem(config, { hasStoredRules });
+    if (unprotected !== null) throw new ConfigError([unprotected]);
     const startState = await resolveStartState(config, storage, recovery);
+    if (peerHost(config) !== config.host)
+      log.info('the peer port listens on loopback only, because tlsProxy is set, and peers and regions are empty');
     const peerListener = await listenForPeers({
-      host: config.host,
+      host: peerHost(config),
       port: config.peerPort,
       descriptors: openFiles.budget.peers,
       limits: config.peerLimits,

@@ -28,6 +28,12 @@ export function usesTls(address: string): boolean {
   return address.includes('://') && /^(wss|https|tls):$/.test(protocolOf(address));
 }
 
+/** True if a NATS address does not require TLS, although it has credentials or names another machine. */
+export function exposesNatsTraffic(address: string): boolean {
+  const host = address.replace(/^\w+:\/\/|(:\d+)?\/?$|[[\]]/g, '');
+  return !usesTls(address) && !isLoopbackHost(host);
+}
+
 /** The same address with `wss:` in place of `ws:` or `http:`. */
 export function withTls(socketUrl: string): string {
   return /^(ws|http):$/.test(protocolOf(socketUrl)) ? socketUrl.replace(/^[^:]*/, 'wss') : socketUrl;

@@ -1,5 +1,6 @@
 export {
   addressLengthMax,
+  exposesNatsTraffic,
   isEndpoint,
   isHttpUrl,
   isLoopbackHost,

@@ -22,6 +22,8 @@ const unexpanded =
 /** Words that ask the reader of an example to fill in a value. */
 const instruction =
   /(^|[^a-z])((change|replace)[-_ ]?(me|this|with)|placeholder|redacted)+([^a-z]|$)|^your[-_ ].*(token|secret|password)$|(token|secret|password)[-_ ](goes[-_ ])?here$|^(x{3,}|\*{3,}|todo)$/i;
+/** The name of a secret in place of its value, as in `tls://me:PASSWORD@host`. */
+const secretName = /^([A-Z]+_)*(PASSWORD|TOKEN|[A-Z]+_SECRET)$/;
 
 /** True if `text` contains a variable or a template that nothing has expanded. */
 export function isUnexpanded(text: string): boolean {
@@ -33,5 +35,7 @@ export function placeholderProblem(secret: string): string | null {
   const text = secret.trim().replace(/^(["'])(.*)\1$/s, '$2');
   if (isUnexpanded(text))
     return 'is an unexpanded variable or template, which Skerry does not expand: give the secret itself';
-  return instruction.test(text) ? 'is a placeholder that anybody can guess: give the real secret' : null;
+  return instruction.test(text) || secretName.test(text)
+    ? 'is a placeholder that anybody can guess: give the real secret'
+    : null;
 }

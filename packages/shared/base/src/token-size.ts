@@ -21,9 +21,8 @@ export function mayRefuseHeaders(status: number): boolean {
 }
 
 /**
- * Explains a response in which a proxy, or a node of 0.4 or earlier, rejected a request because its token was too
- * large. Returns null for any other response. Status 400 has many causes, and some proxies give no reason, so in that
- * case the token's length decides.
+ * Explains a response in which a proxy rejected a request because its token was too large. Returns null for any other
+ * response. Status 400 has many causes, and some proxies give no reason, so in that case the token's length decides.
  */
 export function headerLimitProblem(token: string, status: number, body: string): string | null {
   if (!mayRefuseHeaders(status)) return null;

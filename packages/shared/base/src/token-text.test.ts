@@ -10,7 +10,7 @@ test.each(['two words', 'a/b+c==', 'tab\tand\u0001', 'Ã©', 'no\u00a0break', '�
   },
 );
 
-test('an access token is sent without hex encoding if a node of version 0.3 can read it', () => {
+test('an access token is sent without hex encoding if a header can carry it', () => {
   expect(headerToken('a/b+c==é')).toBe('a/b+c==é');
   expect(metadataToken('two words')).toBe('two words');
   expect(subprotocolToken('skerry_0a_B-c')).toBe('skerry_0a_B-c');

@@ -7,7 +7,7 @@ import { utf8Decode, utf8Encode } from './text.ts';
  */
 const hexPrefix = 'skerry.hex.';
 
-/** The token for an `Authorization` header. It stays as it is if a node of 0.3 can read it. */
+/** The token for an `Authorization` header. It stays as it is if a header can carry it. */
 export function headerToken(token: string): string {
   return /^[\x21-\x7e\x80-\x9f\xa1-\xff]*$/.test(token) ? token : hexToken(token);
 }

@@ -18,7 +18,7 @@ const held = new Set<string>();
  * Locks the directory until the returned function is called or the process dies. LMDB would let two processes write in turns, but
  * each would then reuse the other's sequence numbers.
  *
- * The holder keeps a kernel lock on a file that describes it. The description serves the error message, release 0.5, and systems
+ * The holder keeps a kernel lock on a file that describes it. The description serves the error message, and systems
  * without kernel locks. The file is linked into place complete and locked, so a reader never takes a new one for stale.
  */
 export function lockFolder(folder: string): () => void {

@@ -12,7 +12,7 @@ export interface Holder {
   readonly started: string;
   /** The PID namespace, outside which `pid` means nothing. Absent without /proc, and before release 0.6. */
   readonly namespace?: string;
-  /** The holder has a kernel lock on the lock file. Release 0.5 neither takes nor checks that lock. */
+  /** The holder has a kernel lock on the lock file. */
   readonly hasKernelLock?: true;
   /** A named pipe in the directory. The holder keeps it open, and the kernel closes it when the holder dies. */
   readonly pipe?: string;
@@ -26,7 +26,7 @@ const hostNamespace = 'pid:[4026531836]';
 /**
  * Describes this process as the holder of `folder`. `release` frees what the description needs.
  *
- * The pipe is for readers that have no kernel lock to check, such as release 0.5. It is omitted where the pid tells them
+ * The pipe is for readers that have no kernel lock to check. It is omitted where the pid tells them
  * enough, because some programs cannot copy a directory that contains a pipe.
  */
 export function becomeHolder(

@@ -26,7 +26,7 @@ export {
 } from './locate.ts';
 export { Pipelines } from './pipeline.ts';
 export { isProxyUrl, tunnelAgent, usesProxy, type ProxySettings } from './proxy.ts';
-export { currentToken, request, type AccessToken, type RequestOptions } from './request.ts';
+export { currentToken, request, sentByTlsHeader, type AccessToken, type RequestOptions } from './request.ts';
 export {
   CertificateError,
   dateOf,

@@ -38,6 +38,8 @@ export interface Located {
 
 export interface NotLocated {
   readonly problem: string;
+  /** True if the TLS policy has ruled out the node's address. */
+  readonly isSkipped?: boolean;
 }
 
 /** Set by a relay that cannot reach a node, so that the caller can verify the node at its advertised address. */
@@ -106,7 +108,6 @@ async function locateDirectly(node: KnownNode, options: LocateOptions): Promise<
 
 interface Failure extends NotLocated {
   readonly isStranger?: boolean;
-  readonly isSkipped?: boolean;
   /** Why a relay could not reach the node. */
   readonly detail?: string;
   readonly replica?: number;

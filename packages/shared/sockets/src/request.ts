@@ -1,7 +1,7 @@
 import { request as plainRequest, type Agent } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { Readable } from 'node:stream';
-import { headerLimitProblem, headerToken, mayRefuseHeaders, tokenSizeProblem } from '@skerry/base';
+import { headerLimitProblem, headerToken, mayRefuseHeaders, tokenSizeProblem, usesTls } from '@skerry/base';
 import { tlsOptionsOf, type CallerTls } from './dial.ts';
 import { tlsFailure } from './failure.ts';
 
@@ -19,6 +19,9 @@ export interface RequestOptions {
   /** Opens the connection of an HTTPS request, for example through a proxy. */
   readonly agent?: Agent | undefined;
 }
+
+/** Marks a token that is sent by HTTPS, so that a node behind a proxy that ends TLS does not relay it in clear text. */
+export const sentByTlsHeader = 'skerry-sent-by-tls';
 
 const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const redirectsMax = 20;
@@ -39,7 +42,8 @@ export async function request(
   if (accessToken === undefined) return send(url, given);
   const sizeProblem = tokenSizeProblem(accessToken);
   if (sizeProblem !== null) return unauthenticated(sizeProblem);
-  const headers = { ...given.headers, authorization: `Bearer ${headerToken(accessToken)}` };
+  const mark = usesTls(String(url)) ? { [sentByTlsHeader]: 'true' } : {};
+  const headers = { ...given.headers, ...mark, authorization: `Bearer ${headerToken(accessToken)}` };
   const response = await send(url, { ...given, headers });
   if (!mayRefuseHeaders(response.status)) return response;
   const problem = headerLimitProblem(accessToken, response.status, await response.clone().text());

@@ -22,6 +22,7 @@ interface InitFlags {
   readonly natsServer?: readonly string[];
   readonly nats?: readonly string[];
   readonly natsCredentials?: readonly string[];
+  readonly allowPlaintext?: boolean;
   readonly cluster?: string;
   readonly partitions: number;
   readonly listen?: string;
@@ -58,6 +59,7 @@ function initCommand(context: CliContext): Command {
       'NATS credentials file to copy to the nodes; repeat it as REGION=FILE for the file of each region',
       collect,
     )
+    .option('--allow-plaintext', 'accept nats:// addresses, with which passwords and writes may travel in clear text')
     .option('--cluster <name>', "name of the cluster (default: the directory's name with a random suffix)")
     .option('--partitions <count>', 'initial number of partitions', parseCount, 1)
     .addOption(
@@ -70,7 +72,7 @@ function initCommand(context: CliContext): Command {
     .addHelpText('after', helpText);
   groupOptions(command, {
     'Cluster options:': ['--region', '--cluster', '--partitions', '--listen', '--days'],
-    'NATS options:': ['--nats-server', '--nats', '--nats-credentials'],
+    'NATS options:': ['--nats-server', '--nats', '--nats-credentials', '--allow-plaintext'],
   });
   return onRun<InitFlags>(context, command, (flags, [directory = '']) => init(context, flags, directory));
 }
@@ -84,6 +86,7 @@ async function init({ terminal }: CliContext, flags: InitFlags, directory: strin
     ownNats: flags.natsServer === undefined ? null : { regions: flags.natsServer, passwords: newNatsPasswords() },
     partitions: flags.partitions,
     listen: flags.listen ?? null,
+    allowPlaintext: flags.allowPlaintext === true,
   });
   const paths = clusterPaths(directory);
   await writeCluster(plan, paths, flags.days);

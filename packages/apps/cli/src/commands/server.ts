@@ -5,11 +5,10 @@ import {
   describeConfig,
   exitCodes,
   loadConfig,
-  plaintextWarnings,
   type ConfigDescription,
   type ServerConfig,
 } from '@skerry/server';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { secretSettings, CliError } from '@skerry/processes';
 import { withoutSecretArguments } from '../arguments/secret-arguments.ts';
 import { readCredentials } from '../cluster/credentials.ts';
@@ -43,6 +42,8 @@ const startModes = ['newRegion', 'soleSurvivor', 'restored'] as const;
 const startFlags = '--rebuild, --new-region, --sole-survivor and --restored';
 /** Flags that select an action and are not settings. */
 const actions: readonly string[] = ['rebuild', 'downgrade', 'compact', ...startModes];
+/** A task on a stopped node exposes nothing, so it also accepts a settings file that was written for the previous release. */
+const offline = { host: '127.0.0.1', allowPlaintext: true };
 
 export function serverCommand(context: CliContext): Command {
   const command = new Command('server')
@@ -53,7 +54,7 @@ export function serverCommand(context: CliContext): Command {
     .option('--print-config', 'print every setting with its value and source, and exit')
     .option(
       '--downgrade',
-      "check that version 0.7 can open a stopped node's data directory, change nothing, and exit; the exit code is 1 if the upgrade was finalized",
+      "check that version 0.8 can open a stopped node's data directory, change nothing, and exit; the exit code is 1 if the upgrade was finalized",
     )
     .option('--compact', "shrink a stopped node's database file to the size of its data, and exit")
     .option('--rebuild', "move this node's data aside and rebuild it from its peers")
@@ -121,21 +122,15 @@ Examples:
       '--tls-cert',
       '--tls-key',
       '--tls-clients',
+      '--tls-proxy',
       '--bootstrap-token',
       '--open-requests-per-second',
       '--issuer-proxy',
       '--issuer-proxy-bypass',
     ],
+    'Accept a risk:': ['--insecure', '--allow-plaintext'],
     'Log and audit:': ['--log-level', '--log-buffer-bytes', '--audit-prefixes'],
-    'Tune timing and limits:': [
-      '--timing',
-      '--limits',
-      '--client-limits',
-      '--peer-limits',
-      '--link-limits',
-      '--journal-file-bytes',
-      '--scrub-interval-ms',
-    ],
+    'Tune timing and limits:': ['--timing', '--limits', '--client-limits', '--scrub-interval-ms'],
     'End the process:': ['--stop-wait-ms-max', '--stop-ms-max', '--apply-cpu-ms-max'],
     'Maintain a stopped node:': ['--compact', '--downgrade'],
     'Recover from data loss:': ['--rebuild', '--via', '--new-region', '--sole-survivor', '--restored'],
@@ -143,7 +138,8 @@ Examples:
     [sharedGroups.general]: ['--config', '--print-config'],
   });
   return onRun<ServerFlags>(context, command, async (flags) => {
-    const config = await configOf(flags, context);
+    const opensNoPort = flags.downgrade === true || flags.compact === true;
+    const config = await configOf(opensNoPort ? { ...flags, ...offline } : flags, context);
     if (config === null) return exitCodes.config;
     if (flags.printConfig === true) return printConfig(config, flags, context);
     const given = (['rebuild', ...startModes] as const).filter((flag) => flags[flag] === true);
@@ -166,7 +162,6 @@ async function printConfig(config: ServerConfig, flags: ServerFlags, { terminal 
   const file = flags.config === undefined ? {} : await readConfigFile(flags.config);
   const origins = { flags, environment: terminal.env, file, fileName: flags.config ?? '' };
   terminal.out(configTable(config, origins));
-  for (const { what, todo } of plaintextWarnings(config)) terminal.err(`Warning: ${visible(what)} ${todo}\n`);
   return 0;
 }
 
@@ -213,9 +208,12 @@ function withoutActions(flags: Readonly<Record<string, unknown>>): Record<string
   return Object.fromEntries(Object.entries(flags).filter(([name]) => !actions.includes(name)));
 }
 
-function addFlag(command: Command, { flag, kind, description, environment, default: value }: ConfigDescription): void {
+function addFlag(command: Command, setting: ConfigDescription): void {
+  const { flag, kind, description, environment, default: value, isListed } = setting;
   const text = `${description.replace(/\.$/, '')} (${environment}${value === null ? '' : `; default: ${value}`})`;
-  command.option(kind === 'boolean' ? `${flag} [boolean]` : `${flag} <${kind}>`, text);
+  command.addOption(
+    new Option(kind === 'boolean' ? `${flag} [boolean]` : `${flag} <${kind}>`, text).hideHelp(!isListed),
+  );
 }
 
 /** Prints the problems and returns null if the configuration is invalid. */

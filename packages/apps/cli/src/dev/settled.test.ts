@@ -35,7 +35,6 @@ describe('a restarted node of a dev cluster', () => {
   test.each<[string, States, Partial<NodeAnswer>, Record<string, Partial<NodeAnswer>>, string | null]>([
     ['has recovered when it is ready, connected and linked', {}, {}, {}, null],
     ['has not recovered before it is ready', {}, { notReady: 'it is rebuilt' }, {}, 'r1-1 is not ready: it is rebuilt'],
-    ['has recovered if its release does not report readiness', {}, { notReady: undefined }, {}, null],
     [
       'has not recovered before it is connected to its peers',
       {},

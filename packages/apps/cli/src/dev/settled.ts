@@ -6,8 +6,8 @@ import type { DevNodeState, DevState } from '../cluster/dev-state.ts';
 
 /** The part of a node's `/status` that is used here. */
 export interface NodeAnswer {
-  /** Why the node is not serving yet. Earlier versions do not report it. */
-  readonly notReady?: string | null | undefined;
+  /** Why the node is not serving yet. */
+  readonly notReady: string | null;
   readonly connectedPeers: readonly string[];
   /** The peers (`cut`) and regions (`cutRegions`) that the node rejects because of an injected fault. */
   readonly cut: readonly string[];
@@ -31,7 +31,7 @@ export function recoveryProblem(state: DevState, name: string, answers: Answers)
   const own = answers.get(name);
   if (region === undefined || own === undefined) return null;
   if (own === null) return `${name} is not responding`;
-  if (typeof own.notReady === 'string') return `${name} is not ready: ${own.notReady}`;
+  if (own.notReady !== null) return `${name} is not ready: ${own.notReady}`;
   const others = region.nodes.filter((node) => node.name !== name && isRunning(node));
   const inReach = others.filter((other) => !isCut(answers, [name, other.name]));
   const away = inReach.find((other) => !own.connectedPeers.includes(other.name));

@@ -3,6 +3,7 @@ import type { ServerConfig } from '@skerry/server';
 import { filesOf } from '../certs/files.ts';
 import { portsOf, urlsOf } from './address.ts';
 import { newClusterVersion } from './cluster-version.ts';
+import { isPlaintext } from './nats.ts';
 import { nodesOf, serversOf, type ClusterPlan, type PlannedServer } from './plan.ts';
 
 /** `install.sh` knows this name too. */
@@ -40,6 +41,7 @@ export function nodeSettings(plan: ClusterPlan, node: PlannedServer, token: stri
       })),
     ...(nats !== null && { link: 'nats', natsServers: nats.servers }),
     ...(nats !== null && nats.credentialsFile !== null && { natsCredentialsFile: natsCredentialsName }),
+    ...(nats !== null && isPlaintext(nats) && { allowPlaintext: true }),
     tlsCa: ca,
     tlsCert: cert,
     tlsKey: key,

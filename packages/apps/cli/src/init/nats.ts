@@ -1,3 +1,4 @@
+import { exposesNatsTraffic } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { formatAddress, natsPortsOf, type NodeAddress } from './address.ts';
 
@@ -24,6 +25,10 @@ export interface NatsAccess {
   readonly servers: readonly string[];
   /** The path on the operator's machine. */
   readonly credentialsFile: string | null;
+}
+
+export function isPlaintext({ servers }: NatsAccess): boolean {
+  return servers.some(exposesNatsTraffic);
 }
 
 /** Returns how each region reaches NATS. The result is empty if the regions are linked directly. */

@@ -212,10 +212,16 @@ test.each<[string, () => unknown]>([
   expect(attempt).toThrow(message);
 });
 
+test('NATS without TLS needs --allow-plaintext, which the nodes then accept too', () => {
+  const nats = { servers: ['nats://u:secret@a'], credentials: [] };
+  expect(() => plan([north, south], { nats })).toThrow(/^(?!.*secret).*--allow-plaintext/);
+  expect(settingsOf(plan([north, south], { nats, allowPlaintext: true }))[0]).toMatchObject({ allowPlaintext: true });
+});
+
 test('no message shows the password of NATS', () => {
   expect(() => overNats(['tls://u:secret/1@a'])).toThrow(/^(?!.*secret).*percent-encoded/);
   expect(() => withOwnNats(['a=tls://u:secret@a'])).toThrow(/^(?!.*secret).*use --nats URL/);
-  const [cluster, paths] = [overNats(['nats://u:secret@a']), clusterPaths('shop')];
+  const [cluster, paths] = [overNats(['tls://u:secret@a']), clusterPaths('shop')];
   const printed = reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, planWarnings(cluster)));
   expect(printed).toContain('1. Set up NATS');
   expect(printed).not.toContain('u:secret');
@@ -228,7 +234,6 @@ test.each<[string, ClusterPlan, string[]]>([
   ['an even number of nodes', plan(['a=h1,h2,h3,h4']), ['a has 4 nodes, which tolerate no more failures than 3']],
   ['a shared machine', plan(['a=h1,h1:7120,h2']), ['nodes of a share a machine']],
   ['loopback among other addresses', plan(['a=h1,h2,localhost']), ['cannot reach the loopback address of a-3']],
-  ['NATS without TLS', overNats(['nats://a']), ['may travel unencrypted']],
   ['a NATS server in each of three regions', withOwnNats(['a=h1', 'b=h2', 'c=h3']), []],
   ['half of the NATS servers in one region', withOwnNats(['a=h1', 'b=h2,h4', 'c=h3']), ['losing b would leave 2 of 4']],
   [

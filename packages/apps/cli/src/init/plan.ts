@@ -10,7 +10,7 @@ import {
   portsOf,
   type NodeAddress,
 } from './address.ts';
-import { natsUrl, planNats, type NatsAccess, type NatsPasswords, type NatsRequest } from './nats.ts';
+import { isPlaintext, natsUrl, planNats, type NatsAccess, type NatsPasswords, type NatsRequest } from './nats.ts';
 
 export interface ClusterRequest {
   readonly cluster: string;
@@ -22,6 +22,8 @@ export interface ClusterRequest {
   readonly partitions: number;
   /** The wildcard address that all nodes listen on. If null, it depends on the address of each node. */
   readonly listen: string | null;
+  /** Accepts NATS addresses that do not require TLS. Default false. */
+  readonly allowPlaintext?: boolean;
 }
 
 /** A node or a NATS server. */
@@ -115,6 +117,11 @@ export function planCluster({ cluster, partitions, listen, ownNats, ...request }
   const natsServersIn = planServers(ownNats?.regions ?? [], natsKind, listen);
   if (ownNats !== null) requireNatsInEachRegion([...natsServersIn.keys()], [...nodesIn.keys()]);
   const existingNats = planNats(request.nats, [...nodesIn.keys()]);
+  if (request.allowPlaintext !== true && [...existingNats.values()].some(isPlaintext))
+    throw new CliError(
+      'a nats:// address does not require TLS, so its password and all writes may travel in clear text: ' +
+        'use tls://, or pass --allow-plaintext to accept that',
+    );
   const regions = Array.from(nodesIn, ([name, nodes]): PlannedRegion => {
     const natsServers = natsServersIn.get(name) ?? [];
     if (ownNats === null) return { name, nodes, natsServers, nats: existingNats.get(name) ?? null };

@@ -1,4 +1,4 @@
-import { isLoopbackHost, usesTls } from '@skerry/base';
+import { isLoopbackHost } from '@skerry/base';
 import { machineOf, natsServersOf, serversOf, type ClusterPlan, type PlannedRegion } from './plan.ts';
 
 /** Describes the parts of a plan that work, but are unlikely to be intended in production. */
@@ -8,8 +8,6 @@ export function planWarnings(plan: ClusterPlan): string[] {
   const local = servers.filter(({ address }) => isLoopbackHost(address.host)).map(({ name }) => name);
   if (local.length > 0 && local.length < servers.length)
     warnings.push(`other machines cannot reach the loopback address of ${local.join(', ')}`);
-  if (plan.regions.some(({ nats }) => nats?.servers.some((url) => !usesTls(url))))
-    warnings.push('a nats:// address does not require TLS, so all writes may travel unencrypted; use tls://');
   return [...warnings, ...majorityWarnings(plan)];
 }
 

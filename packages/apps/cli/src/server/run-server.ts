@@ -74,13 +74,13 @@ export async function downgrade(config: ServerConfig, options: RunServerOptions)
   }
   if (!isPossible) {
     terminal.err(
-      `skerry: ${config.node} cannot be downgraded: the cluster version of ${directory} is 0.8, which 0.7 cannot read\n` +
-        'Nothing was changed. Start this version again. To move the data to a new 0.7 cluster, use skerry backup save and ' +
+      `skerry: ${config.node} cannot be downgraded: the cluster version of ${directory} is 0.9, which 0.8 cannot read\n` +
+        'Nothing was changed. Start this version again. To move the data to a new 0.8 cluster, use skerry backup save and ' +
         'skerry backup restore (docs/upgrading.md).\n',
     );
     return 1;
   }
-  terminal.out(`${directory} is ready for version 0.7 and needed no conversion\n`);
+  terminal.out(`${directory} is ready for version 0.8 and needed no conversion\n`);
   return 0;
 }
 

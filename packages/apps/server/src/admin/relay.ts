@@ -1,12 +1,13 @@
-import type { IncomingMessage, RequestListener, Server } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, RequestListener, Server } from 'node:http';
 import { Readable, type Duplex } from 'node:stream';
-import { anyAddress, tlsOnly, type TlsPolicy } from '@skerry/base';
+import { anyAddress, tlsOnly, usesTls, type TlsPolicy } from '@skerry/base';
 import {
   forwardUpgrade,
   locateNode,
   receivingNodePath,
   replicaHeader,
   request as send,
+  sentByTlsHeader,
   type CallerTls,
   type IncomingUpgrade,
   type KnownNode,
@@ -15,13 +16,15 @@ import {
 } from '@skerry/sockets';
 import type { DirectoryEntry, RegionStatus } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { ServerConfig } from '../config/config.ts';
 import { markAudited } from '../http/audit-routes.ts';
 import { tokenOf } from '../http/callers.ts';
 import { HttpError } from '../http/problem.ts';
 import { originForm, pathOf } from '../network/request-path.ts';
 
 export interface RelayOptions {
-  readonly own: Pick<KnownNode, 'cluster' | 'region' | 'node'> & { readonly tlsClients: boolean };
+  readonly own: Pick<KnownNode, 'cluster' | 'region' | 'node'> &
+    Pick<ServerConfig, 'tlsClients' | 'tlsProxy' | 'allowPlaintext'>;
   readonly client: Server;
   readonly admin: FastifyInstance;
   /** Serves a WebSocket of this node. */
@@ -35,9 +38,10 @@ export interface RelayOptions {
 }
 
 interface Relay extends RelayOptions {
-  /** A node with TLS relays only to addresses with TLS (I17). */
-  readonly tlsPolicy: TlsPolicy;
+  readonly tlsOnly: TlsPolicy;
 }
+
+const acceptPlaintext = 'To relay tokens in clear text, set allowPlaintext (--allow-plaintext) on the nodes';
 
 /** The admin routes that CLI commands need on other nodes. The rest of the admin API stays on the admin port. */
 const relayedPaths =
@@ -58,7 +62,7 @@ interface Target {
  * endpoint that it was given. Requests go to known nodes only, with the caller's own token, which the target checks again.
  */
 export function addRelay(given: RelayOptions): void {
-  const options = { ...given, tlsPolicy: given.certificates === null ? anyAddress : tlsOnly(given.warn) };
+  const options = { ...given, tlsOnly: tlsOnly((message) => given.warn(`${message} ${acceptPlaintext}.`)) };
   const { own, client, admin } = options;
   const isOwn = ({ region, node }: Target): boolean =>
     `/nodes/${region}/${node}` === receivingNodePath || (region === own.region && node === own.node);
@@ -115,7 +119,22 @@ function tlsOf({ certificates }: RelayOptions): CallerTls | undefined {
 }
 
 function callerOf(options: Relay, { headers }: IncomingMessage, signal: AbortSignal): LocateOptions {
-  return { tls: tlsOf(options), tlsPolicy: options.tlsPolicy, accessToken: tokenOf(headers) ?? undefined, signal };
+  const { own, certificates } = options;
+  const accessToken = tokenOf(headers) ?? undefined;
+  // A request that arrived by TLS continues only by TLS (I17).
+  const needsTls = certificates !== null || own.tlsProxy || (accessToken !== undefined && wasSentByTls(headers));
+  const tlsPolicy = needsTls && !own.allowPlaintext ? options.tlsOnly : anyAddress;
+  return { tls: tlsOf(options), tlsPolicy, accessToken, signal };
+}
+
+/** True if the caller, its browser or a proxy says that the request began as HTTPS. A false claim only restricts the relay. */
+function wasSentByTls(headers: IncomingHttpHeaders): boolean {
+  return (
+    headers[sentByTlsHeader] !== undefined ||
+    /\b(https|wss)\b/i.test(String(headers['x-forwarded-proto'])) ||
+    /\bproto="?(https|wss)\b/i.test(headers.forwarded ?? '') ||
+    usesTls(headers.origin ?? headers.referer ?? '')
+  );
 }
 
 function knownNode({ own, members, regions }: RelayOptions, { region, node }: Target): KnownNode {
@@ -136,7 +155,10 @@ async function relay(options: Relay, request: FastifyRequest, reply: FastifyRepl
   const located = await locateNode(node, caller);
   if ('problem' in located) {
     if (typeof node.replica === 'number') reply.header(replicaHeader, node.replica);
-    throw new HttpError('NO_ENDPOINT', located.problem);
+    throw new HttpError(
+      'NO_ENDPOINT',
+      located.isSkipped === true ? `${located.problem}. ${acceptPlaintext}` : located.problem,
+    );
   }
   if (target.rest === '/status') return reply.send(located.status);
   // The target writes the audit line.

@@ -149,7 +149,7 @@ describe('loadConfig', () => {
     ['one port for two listeners', { clientPort: 5, peerPort: 5 }, /^clientPort: .* must differ/],
     [
       'the host 0.0.0.0 without all advertised URLs',
-      { host: '0.0.0.0', advertiseClientUrl: 'ws://a:1', advertisePeerUrl: 'ws://a:2' },
+      { host: '0.0.0.0', insecure: true, advertiseClientUrl: 'ws://a:1', advertisePeerUrl: 'ws://a:2' },
       /^advertiseAdminUrl: is required/,
     ],
     ['an election timeout below two heartbeats', { timing: { heartbeatTicks: 15 } }, /^timing: electionTicksMin/],

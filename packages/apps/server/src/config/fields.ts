@@ -10,7 +10,7 @@ import { dashed, environmentName, type ConfigFieldKind } from './text.ts';
 import { defaultPeerLimits, type PeerLimits } from './limits.ts';
 import { readOrigin } from '../network/origins.ts';
 
-/** Settings written for version 0.1 may contain this limit. */
+/** The reference of 0.8 lists this limit, so a settings file may contain it. */
 const limitsWithoutEffect: { readonly runsBytesMax: number } = { runsBytesMax: 8 * 1_024 * 1_024 };
 
 /** A node of the same region, and the address of its peer port. */
@@ -72,6 +72,9 @@ export interface ServerConfig {
   readonly bootstrapToken: string | null;
   readonly openRequestsPerSecond: number | null;
   readonly secure: boolean;
+  readonly tlsProxy: boolean;
+  readonly insecure: boolean;
+  readonly allowPlaintext: boolean;
   readonly issuerProxy: string | null;
   readonly issuerProxyBypass: readonly string[];
   readonly auditPrefixes: readonly string[];
@@ -98,6 +101,8 @@ interface ConfigField {
   readonly default: string | null;
   /** True if a running node applies a new value when it reloads its settings. */
   readonly reloads: boolean;
+  /** False for an internal tuning value, which `--help` and the reference omit, and which any release may change. */
+  readonly isListed: boolean;
   /** For a group of overrides: its members, each with its default. */
   readonly parts: readonly ConfigPart[];
 }
@@ -148,11 +153,11 @@ function overrides<Defaults extends { readonly [Name in keyof Defaults]: number 
     parts.map((part) => [part.name, z.int().min(Math.min(1, part.default)).default(part.default)]),
   );
   const schema = z.strictObject(shape).prefault({});
-  return { kind: 'overrides', schema, description, default: null, reloads: false, parts };
+  return { kind: 'overrides', schema, description, default: null, reloads: false, isListed: true, parts };
 }
 
 function required(kind: ConfigFieldKind, schema: z.ZodType, description: string): ConfigField {
-  return { kind, schema, description, default: null, reloads: false, parts: [] };
+  return { kind, schema, description, default: null, reloads: false, isListed: true, parts: [] };
 }
 
 function optional(kind: ConfigFieldKind, schema: z.ZodType, value: unknown, description: string): ConfigField {
@@ -164,11 +169,23 @@ function optional(kind: ConfigFieldKind, schema: z.ZodType, value: unknown, desc
         : typeof value === 'string'
           ? value
           : JSON.stringify(value);
-  return { kind, schema: schema.default(value), description, default: shown, reloads: false, parts: [] };
+  return {
+    kind,
+    schema: schema.default(value),
+    description,
+    default: shown,
+    reloads: false,
+    isListed: true,
+    parts: [],
+  };
 }
 
 function reloadable(field: ConfigField): ConfigField {
   return { ...field, reloads: true };
+}
+
+function unlisted(field: ConfigField): ConfigField {
+  return { ...field, isListed: false };
 }
 
 export const defaultClusterName = 'skerry';
@@ -211,7 +228,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'text',
     z.string().min(1),
     '127.0.0.1',
-    'Address to listen on. Enable TLS and access control before you use a non-loopback address.',
+    'Address to listen on. It applies to all ports. Beyond loopback, the node needs TLS and access control, or insecure.',
   ),
   clientPort: optional('number', port, 7_110, 'Port for clients and the HTTP API; 0 picks a free port.'),
   peerPort: optional('number', port, 7_111, 'Port for other nodes and regions; 0 picks a free port.'),
@@ -346,7 +363,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
       'list',
       z.array(originSchema),
       [],
-      'Additional browser origins to allow (CORS), as https://host, or * for all. Localhost origins are allowed automatically unless TLS, bootstrapToken or secure is set.',
+      'Additional browser origins to allow (CORS), as https://host, or * for all. Localhost origins are allowed automatically unless TLS, bootstrapToken, secure or tlsProxy is set.',
     ),
   ),
   tlsCa: optional(
@@ -383,7 +400,25 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'boolean',
     z.boolean(),
     false,
-    'Always require an access token, and refuse to start on a non-loopback address without TLS.',
+    'Always require an access token, even before the node has any access rules.',
+  ),
+  tlsProxy: optional(
+    'boolean',
+    z.boolean(),
+    false,
+    'A proxy ends TLS, so listen beyond loopback without TLS, and always require an access token. The peer port checks no tokens, so only nodes may reach it.',
+  ),
+  insecure: optional(
+    'boolean',
+    z.boolean(),
+    false,
+    'Listen beyond loopback without TLS or without access control. Anyone who can connect may then read, change and delete all data.',
+  ),
+  allowPlaintext: optional(
+    'boolean',
+    z.boolean(),
+    false,
+    'Advertise, relay to and use addresses without TLS although the node or its caller uses TLS. Tokens and data then travel in clear text.',
   ),
   issuerProxy: reloadable(
     optional(
@@ -442,22 +477,22 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'validationParseMsMax',
     'validationMemoryBytesMax',
   ]),
-  peerLimits: overrides(defaultPeerLimits, 'Limits for connections within a region, as name=number pairs.', [
-    'frameBytesMax',
-  ]),
-  linkLimits: overrides(
-    defaultDirectLinkLimits,
-    'Limits for direct links between regions, as name=number pairs.',
-    'all',
+  peerLimits: unlisted(
+    overrides(defaultPeerLimits, 'Limits for connections within a region, as name=number pairs.', ['frameBytesMax']),
   ),
-  journalFileBytes: optional(
-    'number',
-    z
-      .int()
-      .min(64 * 1_024)
-      .max(256 * 1_024 * 1_024),
-    8 * 1_024 * 1_024,
-    'Size of each journal (write-ahead log) file. Up to six are kept on disk, and five in memory.',
+  linkLimits: unlisted(
+    overrides(defaultDirectLinkLimits, 'Limits for direct links between regions, as name=number pairs.', 'all'),
+  ),
+  journalFileBytes: unlisted(
+    optional(
+      'number',
+      z
+        .int()
+        .min(64 * 1_024)
+        .max(256 * 1_024 * 1_024),
+      8 * 1_024 * 1_024,
+      'Size of each journal (write-ahead log) file. Up to six are kept on disk, and five in memory.',
+    ),
   ),
   scrubIntervalMs: optional(
     'number',
@@ -493,7 +528,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
 };
 
-export interface ConfigDescription extends Pick<ConfigField, 'kind' | 'default' | 'description' | 'reloads' | 'parts'> {
+export interface ConfigDescription extends Omit<ConfigField, 'schema'> {
   readonly field: keyof ServerConfig;
   /** For example `--client-port`. */
   readonly flag: string;

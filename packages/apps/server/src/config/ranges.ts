@@ -29,7 +29,7 @@ export const ranges: Readonly<Record<string, Range>> = {
   'linkLimits.deadMs': { min: 200, why: 'idle connections would close between two pings' },
 };
 
-/** Clamps each setting to its range, with a warning. Rejecting it would stop a node that ran with version 0.2. */
+/** Clamps each setting to its range, with a warning. */
 export function clampToRanges(config: ServerConfig, warn: (warning: string) => void): ServerConfig {
   const adjusted = structuredClone(config);
   for (const [setting, { min = 0, max = Infinity, why }] of Object.entries(ranges)) {

@@ -44,7 +44,7 @@ test('a bootstrap token of several lines is refused', () => {
   expect(() => load({ bootstrapToken: 'four words\nand a line' })).toThrow('bootstrapToken: has several lines');
 });
 
-test.each(['me:${PASSWORD}', 'me:$PASSWORD', '$TOKEN', '${USER}:k9Tq2', 'me:<password>', 'me:changeme'])(
+test.each(['me:${PASSWORD}', 'me:$PASSWORD', '$TOKEN', '${USER}:k9Tq2', 'me:<password>', 'me:changeme', 'me:PASSWORD'])(
   'the credentials %s in an address are refused',
   (credentials) => {
     expect(() => load({ natsServers: [`tls://${credentials}@broker`] })).toThrow('natsServers.0: the password is a');

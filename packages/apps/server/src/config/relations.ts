@@ -1,5 +1,6 @@
-import { isLoopbackHost, isSocketUrl } from '@skerry/base';
+import { isSocketUrl } from '@skerry/base';
 import { directLinkLimits } from '@skerry/link-direct';
+import { exposureProblems } from './exposure.ts';
 import type { ServerConfig } from './fields.ts';
 
 /** Checks the constraints between settings, and returns each violation with the field that it is reported for. */
@@ -45,7 +46,12 @@ export function relationProblems(config: ServerConfig): [keyof ServerConfig, str
     ]);
   if (config.peerLimits.frameBytesMax < 2 * config.limits.uncommittedBytesMax)
     problems.push(['peerLimits', 'frameBytesMax must be at least twice limits.uncommittedBytesMax']);
-  problems.push(...frontEndProblems(config), ...linkProblems(config), ...tlsProblems(config));
+  problems.push(
+    ...frontEndProblems(config),
+    ...linkProblems(config),
+    ...tlsProblems(config),
+    ...exposureProblems(config),
+  );
   return problems;
 }
 
@@ -90,13 +96,6 @@ function tlsProblems(config: ServerConfig): [keyof ServerConfig, string][] {
   const missing = (['tlsCa', 'tlsCert', 'tlsKey'] as const).filter((field) => config[field] === null);
   if (given.length > 0 && missing.length > 0)
     return missing.map((field) => [field, `is required: TLS needs tlsCa, tlsCert and tlsKey`]);
-  if (given.length === 0 && config.secure && !isLoopbackHost(config.host))
-    return [
-      [
-        'secure',
-        `requires TLS because ${config.host} is not a loopback address: set tlsCa, tlsCert and tlsKey (see skerry certs create)`,
-      ],
-    ];
   if (given.length === 0) return config.tlsClients ? [['tlsClients', 'requires tlsCa, tlsCert and tlsKey']] : [];
   const plain = (url: string): boolean => url.startsWith('ws:');
   const notTlsMessage = (url: string): string => `${url} is not a TLS address, but this node uses TLS: use wss://`;

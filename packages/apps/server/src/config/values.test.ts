@@ -37,7 +37,7 @@ test.each([
   expect(() => fromFile(settings)).toThrow(problem);
 });
 
-test('a value that version 0.2 accepted, but that cannot work, is adjusted with a warning', () => {
+test('a value that cannot work is adjusted with a warning', () => {
   const warnings: string[] = [];
   const file = { ...single, limits: { keyBytesMax: 2_000 }, peerLimits: { handshakeMs: 1 } };
   const { limits, peerLimits } = loadConfig({ file }, (warning) => warnings.push(warning));

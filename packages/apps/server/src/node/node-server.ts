@@ -22,8 +22,7 @@ import { addRelay } from '../admin/relay.ts';
 import { statusSnapshotOf, logStatusChanges } from '../admin/reporter.ts';
 import { StatusPolls } from '../admin/status-polls.ts';
 import { BackgroundScrub } from './background-scrub.ts';
-import { exposureWarning } from '../network/exposure.ts';
-import { plaintextWarnings } from '../config/plaintext-warnings.ts';
+import { alwaysRequiresToken, exposureWarning } from '../config/exposure.ts';
 import { FrontEnds, type FrontEndUrls } from '../front-ends/front-ends.ts';
 import { transferAllLeadership, leadershipTransferMsMax } from '../lifecycle/leadership-transfer.ts';
 import { HttpApi } from '../http/http-api.ts';
@@ -91,7 +90,8 @@ export class NodeServer {
     const tls = (callers: ServerTls['callers']): ServerTls | null =>
       certificates === null ? null : { certificates, callers };
     this.#nodeId = nodeId(config.node);
-    const node = new SkerryNode(config, { ...accessPartsOf(config, log), storage });
+    const settings = { ...config, secure: alwaysRequiresToken(config) };
+    const node = new SkerryNode(settings, { ...accessPartsOf(config, log), storage });
     this.#node = node;
     this.access = node.access;
     const { clusterNowMs } = node;
@@ -229,8 +229,7 @@ export class NodeServer {
 
   /** Opens the ports, and returns their addresses. */
   async listen(peerListener: PeerListener): Promise<Urls & FrontEndUrls> {
-    const { config, openFiles, log } = this.#parts;
-    for (const { what, todo } of plaintextWarnings(config)) log.warn(`${what} ${todo}`);
+    const { config, openFiles } = this.#parts;
     this.#peerListener = peerListener;
     queueConnections(this.#http.app.server, openFiles.budget.clients);
     queueConnections(this.#admin.server, openFiles.budget.admin);

@@ -10,7 +10,6 @@ import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings } from '../admin/upgrade.ts';
 import { configuredRelease } from '../config/cluster-version.ts';
 import type { ServerConfig } from '../config/config.ts';
-import { plaintextWarnings } from '../config/plaintext-warnings.ts';
 import { lowMemoryWarnings } from '../runtime/low-memory.ts';
 import type { OpenFiles } from '../runtime/open-files.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
@@ -47,7 +46,6 @@ export function nodeWarnings(
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, configuredRelease(config.clusterVersion)),
     ...unconfiguredRegionWarnings(config, regions),
-    ...plaintextWarnings(config),
     ...openFiles.warnings(),
     ...lowMemoryWarnings(config.node, memoryLimitBytes),
     ...keyWarnings(access.table.issuers, access.nowMs()),

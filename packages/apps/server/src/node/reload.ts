@@ -3,7 +3,7 @@ import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
 import type { NodeAccess } from '@skerry/node';
 import { describeConfig, type ServerConfig } from '../config/config.ts';
-import { exposureWarning } from '../network/exposure.ts';
+import { alwaysRequiresToken, exposureWarning } from '../config/exposure.ts';
 import type { Origins } from '../network/origins.ts';
 
 /** The components of a node that use reloadable settings. */
@@ -50,12 +50,9 @@ export async function reload(parts: ReloadTargets, read: () => Promise<ServerCon
   if (exposed !== null) log.warn(`INSECURE: ${exposed}`);
 }
 
-/**
- * True if the node has no TLS, bootstrap token or `secure` setting. Such a node also allows web pages served from
- * loopback addresses.
- */
-export function isUnsecured({ tlsCert, bootstrapToken, secure }: ServerConfig): boolean {
-  return tlsCert === null && bootstrapToken === null && !secure;
+/** True if the settings ask for neither TLS nor tokens. Such a node also allows web pages from loopback addresses. */
+export function isUnsecured(config: ServerConfig): boolean {
+  return config.tlsCert === null && config.bootstrapToken === null && !alwaysRequiresToken(config);
 }
 
 /** Copies the reloadable settings from `next` into `config`, and reports all differences. */
