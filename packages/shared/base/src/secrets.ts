@@ -18,7 +18,7 @@ export function shownName(name: string): string {
 
 /** `${VAR}`, `$VAR`, `$(command)`, `{{ template }}`, `%VAR%`, `<name>`, and their relatives in other tools. */
 const unexpanded =
-  /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|<%.*%>|^\$(env:)?[A-Za-z_]\w*$|^%\w+%$|^<.*>$|^[#%]?\{[A-Za-z_][\w.]*\}#?$|^(__|@@?)[A-Z]\w*\1$/;
+  /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|<%.*%>|^\$(?:env:)?[A-Za-z_]\w*$|^%\w+%$|^<.*>$|^[#%]?\{[A-Za-z_][\w.]*\}#?$|^(__|@@?)[A-Z]\w*\1$/;
 /** Words that ask the reader of an example to fill in a value. */
 const instruction =
   /(^|[^a-z])((change|replace)[-_ ]?(me|this|with)|placeholder|redacted)+([^a-z]|$)|^your[-_ ].*(token|secret|password)$|(token|secret|password)[-_ ](goes[-_ ])?here$|^(x{3,}|\*{3,}|todo)$/i;

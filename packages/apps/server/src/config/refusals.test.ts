@@ -33,7 +33,7 @@ test.each([
   expect(() => loadConfig({ file: node, environment: { SKERRY_BOOTSTRAP_TOKEN: token } })).toThrow(problem);
 });
 
-test.each(['we exchange messages daily', 'k9$Tq{2<x>%f7Lw_0aZ', '$2b$12$Vq0mYc8u1rK3xPz7', '3f9c0a7e5b1d4c28'])(
+test.each(['we exchange messages daily', 'k9$Tq{2<x>%f7Lw_0aZ', '$2b$12$Vq0mYc8u1rK3xPz7', '__Vq0mYc8u1rK3xPz7'])(
   'the bootstrap token %s is accepted',
   (bootstrapToken) => {
     expect(load({ bootstrapToken })).toMatchObject({ bootstrapToken });
