@@ -16,7 +16,7 @@ export const restartBugs: readonly PlantedBug[] = [
   {
     name: 'slot-ignores-other-regions',
     what: 'An instance takes a slot without waiting for the claims of the other regions.',
-    edits: [{ file: claims, find: "write(size === 1 ? 1 : 'reachable')", replace: 'write(1)' }],
+    edits: [{ file: claims, find: ".size === 1 ? 1 : 'reachable'", replace: '.size === 1 ? 1 : 1' }],
     caughtBy: plan('restarts-101026'),
   },
   {

@@ -391,7 +391,7 @@ test('--once keeps the files if the cluster has lost its data, and says so', asy
   expect(stdout).toMatch(/keeping the version on disk: (?!Skerry did not respond)/);
 
   // Without its record, the agent knows nothing about the files.
-  for (const name of ['stored.json', 'stored.json.gz']) host.write(`.files.skerry/${name}`);
+  host.write('.files.skerry/stored.json.gz');
   await host.agent([], env).prints('unhealthy: there are no keys under replaced/');
   expect(host.read('files/main')).toBe('A');
 });

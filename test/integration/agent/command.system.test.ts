@@ -58,7 +58,7 @@ function installLauncher(prefix: string): string {
 
 /** Whether the version that `dir` shows is the last good one on disk. */
 function isRecorded(dir: string): boolean {
-  const file = new RecordFile(join(dir, '..skerry'), { disk: systemDisk, mirroredMode: null });
+  const file = new RecordFile(join(dir, '..skerry'), systemDisk);
   file.load();
   return file.record?.version === basename(realpathSync(join(dir, '..data')));
 }

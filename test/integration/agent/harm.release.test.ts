@@ -60,10 +60,10 @@ describe.skipIf(!hasPython)('agents with commands (skipped without Python)', { t
   });
 
   // The test is skipped if the release cannot be built.
-  test.skipIf(whyNoBuilds('0.6') !== null)(
-    'of 0.6 pause for the harm that a newer agent reports, and take its fix',
+  test.skipIf(whyNoBuilds('0.8') !== null)(
+    'of 0.8 pause for the harm that a newer agent reports, and take its fix',
     async () => {
-      const old = await binOf('0.6');
+      const old = await binOf('0.8');
       const { db, agents, write, running, settle } = await startFleet([undefined, old, old, old]);
       const olds = agents.slice(1);
 

@@ -40,7 +40,6 @@ test('application instances keep their values when an empty cluster replaces the
   await expect
     .poll(() => [running.files(), config.value, config.problem], patience)
     .toEqual([{ a: '3' }, { a: '3' }, null]);
-  expect(agent.stdout).not.toContain('UPGRADE_FIRST');
 });
 
 test('canaries that restart while Skerry is down keep a direct write that was made during the rollout', async () => {

@@ -124,13 +124,6 @@ test('the overview shows an aborted rollout as unresolved until the next apply, 
   await expect.poll(() => overviewOf(prefix), patiently).toBeUndefined();
 });
 
-test('the overview does not show a rollout as lacking a controller if a controller of version 0.4 runs it', async () => {
-  await abandonRollout('legacy/');
-  await root.set(rolloutKeys('legacy/').legacyProbe, 'nonce');
-  const overview = (await readOverview(root)).prefixes.find(({ prefix }) => prefix === 'legacy/');
-  expect(overview?.rollout).toMatchObject({ id: 'a1', unattended: false });
-});
-
 test('a token sees changes under the prefixes that it may read, with or without the right to watch', async () => {
   const prefixes = ['rights/both/', 'rights/read/', 'rights/watch/', 'rights/none/'];
   for (const prefix of prefixes) await putReports(root, prefix, [{}]);
@@ -173,14 +166,6 @@ test('the overview tracks 2,000 instances and an open rollout without rereading 
     .toMatchObject({ unhealthy: 1, rollout: { unattended: true } });
   await expect.poll(() => cost.scans, patiently).toBeGreaterThan(1);
   expect(cost.valueBytes).toBeLessThan(10_000);
-});
-
-test('the overview lists no prefixes if the cluster version is below 0.4', async () => {
-  const old = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
-  onTestFinished(() => old.stop());
-  const db = await connect({ endpoints: [old.server.clientUrl] });
-  onTestFinished(() => db.close());
-  expect(await readOverview(db)).toEqual({ isSupported: false, isComplete: true, prefixes: [] });
 });
 
 test('followOverview fails with TIMEOUT when the region stops responding', async () => {

@@ -20,6 +20,7 @@ export async function putReports(
       rollout: null,
       state: 'healthy',
       reason: null,
+      hasCheck: true,
       ...fields,
     };
     return { set: rolloutKeys(prefix).report(report.process), value: JSON.stringify(report) };

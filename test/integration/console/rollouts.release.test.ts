@@ -7,7 +7,6 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFin
 import { DevProcess } from '../../support/harness/dev.ts';
 import { chromiumPath, launch } from '../../support/chromium.ts';
 import { freeBasePort } from '../../support/ports.ts';
-import { ErrorNode } from '../errors/node.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { failureReason, forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
 import { setSchema } from './keys.ts';
@@ -240,7 +239,6 @@ describe.skipIf(chromiumPath === null)(
       await open('rollouts', prefix);
       await page.getByText('running: 0 of 4 healthy').waitFor();
       await page.getByText('Without a health check: web-1', { exact: true }).waitFor();
-      await page.getByText(/^On release 0\.4, which cannot confirm .*: web-2$/).waitFor();
       const notice = { name: 'web-3', process: 'p3', region: 'region-1', rollout: id };
       await db.txn({
         then: [{ set: keys.stopped('p3'), value: JSON.stringify(notice) }, { delete: keys.report('p3') }],
@@ -344,18 +342,6 @@ describe.skipIf(chromiumPath === null)(
       expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
       expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
       await inspect(page, 'failed rollout');
-    });
-
-    test('a cluster that is not finalized says how to enable rollouts', async () => {
-      const node = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
-      onTestFinished(() => node.stop());
-      const { page: old } = await openPage(browser, `${node.server.adminUrl}/#/rollouts/web%2F`);
-      await old.getByText('skerry upgrade finalize').waitFor();
-      await old.getByRole('link', { name: 'All prefixes' }).click();
-      await old.getByRole('heading', { name: 'Rollouts', exact: true }).waitFor();
-      await old.getByText('skerry upgrade finalize').waitFor();
-      expect(await old.getByRole('alert').count()).toBe(0);
-      await old.close();
     });
 
     test('an undo shows its diff, warns of a later apply, and reverts the rollout that was shown', async () => {

@@ -51,11 +51,11 @@ function report(prefix: string, process: string, fields: Partial<InstanceReport>
   return put(rolloutKeys(prefix).report(process), { ...usual, process, state: 'healthy', ...fields });
 }
 
-/** Opens the rollout `r1`, whose controller has had a heartbeat in `region`. Null means a controller of 0.4. */
-async function open(prefix: string, region: string | null = 'north') {
+/** Opens the rollout `r1`, whose controller has had a heartbeat in `region`. */
+async function open(prefix: string, region = 'north') {
   const keys = rolloutKeys(prefix);
-  await put(keys.start('r1'), { id: 'r1', changes: [], bakeMs: 1, ...(region !== null && { hasHeartbeat: true }) });
-  if (region !== null) await put(keys.attendance('r1'), { region });
+  await put(keys.start('r1'), { id: 'r1', changes: [], bakeMs: 1, hasHeartbeat: true });
+  await put(keys.attendance('r1'), { region });
   await put(keys.current, { id: 'r1' });
   return keys;
 }
@@ -126,8 +126,8 @@ test('the metrics show an open rollout in exactly one state, and omit a rollout 
   await put(keys.abort('r1'));
   await put((await open('roll/promoted/')).promotion('r1'));
   await db.delete((await open('roll/cleaned/')).start('r1'));
-  await open('roll/legacy/', null);
-  await expectStates('rollouts_open', 'roll/legacy/', { unknown: 1 });
+  await open('roll/far/', 'lost');
+  await expectStates('rollouts_open', 'roll/far/', { unknown: 1 });
   expect((await scrape()).match(/^skerry_rollouts_open\{prefix="roll.*/gm)).toHaveLength(1);
 });
 

@@ -12,8 +12,6 @@ export interface Disk {
   mkdir(path: string, mode: number): void;
   /** Creates a file that must not exist. */
   create(path: string, content: Uint8Array | string, mode: number): void;
-  /** Overwrites the start of an existing file. */
-  overwrite(path: string, content: string): void;
   append(path: string, content: Uint8Array): void;
   link(existing: string, path: string): void;
   symlink(target: string, path: string): void;
@@ -29,7 +27,6 @@ export interface Disk {
 export const systemDisk: Disk = {
   mkdir: (path, mode) => fs.mkdirSync(path, mode),
   create: (path, content, mode) => fs.writeFileSync(path, content, { flag: 'wx', mode }),
-  overwrite: (path, content) => fs.writeFileSync(path, content, { flag: 'r+' }),
   append: (path, content) => fs.appendFileSync(path, content),
   link: fs.linkSync,
   symlink: fs.symlinkSync,

@@ -4,7 +4,7 @@ import { SpareLinks, uniqueName, type Layout } from './layout.ts';
 import type { TreeContext, VersionTree } from './version-tree.ts';
 
 /**
- * The layout of version 0.4, in which `--dir` is the link. For `/srv/shop`:
+ * The layout in which `--dir` is the link. For `/srv/shop`:
  *
  *     /srv/shop -> .shop.skerry/versions/NAME
  *     /srv/.shop.skerry                          the state directory

@@ -40,7 +40,7 @@ export class Permissions {
     this.#grant(path, this.#directoryMode, -this.#directoryMode);
   }
 
-  /** Creates or corrects a directory that versions are written below. Version 0.4 cleared the setgid bit of these. */
+  /** Creates or corrects a directory that versions are written below. In a directory that version 0.4 wrote, these lack the setgid bit. */
   ensureDirectory(path: string): void {
     const existing = lstatOrNull(path);
     if (existing?.isDirectory() === false) this.#disk.unlink(path);

@@ -32,7 +32,7 @@ interface RecordedSecret {
   readonly ciphertext: string;
   /** The hash of the plaintext. */
   readonly hash: string;
-  /** Only for a plaintext with ambiguous escapes. Agents before 0.7 do not write it. */
+  /** Only for a plaintext with ambiguous escapes. A record from before 0.7 lacks it. */
   readonly literalEscapes?: LiteralEscapes;
 }
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { contentOrNull, lstatOrNull, replaceFile, type Disk } from './disk.ts';
+import { contentOrNull, lstatOrNull, removeTree, replaceFile, type Disk } from './disk.ts';
 import { isRecordedSecrets, type RecordedSecrets } from './recorded-secrets.ts';
 
 /** The last good stored version. */
@@ -22,35 +22,27 @@ export interface StoredRecord {
   readonly secrets?: RecordedSecrets | undefined;
 }
 
-export interface RecordOptions {
-  readonly disk: Disk;
-  /** If not null, the record is mirrored for version 0.4, with this file mode. */
-  readonly mirroredMode: number | null;
-}
-
 const recordName = 'stored.json.gz';
-const mirrorName = 'stored.json';
+const legacyName = 'stored.json';
 const versionName = /^[\d._]*[\da-f]{32}-[\da-f]{8}$/;
 
 /**
  * Keeps the record in the state directory. It is compressed, because each change rewrites it and it names every file.
  *
- * An agent of version 0.4 reads and writes only `stored.json`, and drops the field `isMirror` when it writes. A
- * `stored.json` without that field is therefore newer than the compressed record.
+ * A directory of version 0.4 has its record in `stored.json`. Versions 0.5 to 0.8 kept a partial copy there, with the field `isMirror`.
+ * The next save removes that file.
  */
 export class RecordFile {
-  /** The version that `stored.json` names. It must exist, because an agent of version 0.4 would switch to it. */
-  mirrored: string | null = null;
   readonly #statePath: string;
-  readonly #options: RecordOptions;
+  readonly #disk: Disk;
   /** The file that holds the record, and its content. */
   #saved: { readonly path: string; readonly content: Buffer; readonly record: StoredRecord } | null = null;
   /** Whether the last save was left incomplete. */
   #isUnfinished = false;
 
-  constructor(statePath: string, options: RecordOptions) {
+  constructor(statePath: string, disk: Disk) {
     this.#statePath = statePath;
-    this.#options = options;
+    this.#disk = disk;
   }
 
   /** The record that was last loaded or saved. */
@@ -65,11 +57,8 @@ export class RecordFile {
 
   /** A damaged record counts as missing, so that the agent still starts. */
   load(): void {
-    const mirror = this.#read(mirrorName, (content) => content);
-    const own = this.#read(recordName, gunzipSync);
-    this.mirrored = mirror?.record.version ?? null;
-    this.#saved = mirror !== null && !('isMirror' in mirror.record) ? mirror : (own ?? mirror);
-    this.#isUnfinished = this.#options.mirroredMode !== null && this.mirrored !== this.record?.version;
+    const legacy = this.#read(legacyName, (content) => content);
+    this.#saved = legacy !== null && !('isMirror' in legacy.record) ? legacy : this.#read(recordName, gunzipSync);
   }
 
   damage(): string | null {
@@ -94,37 +83,16 @@ export class RecordFile {
     if (!this.#isUnfinished && essence(record) === essence(this.record) && this.damage() === null) return;
     this.#isUnfinished = true;
     const content = gzipSync(JSON.stringify(record));
-    this.#saved = { path: await this.#replace(recordName, content), content, record };
-    await this.#options.disk.sync(this.#statePath);
-    await this.#mirror(record);
-    this.#isUnfinished = false;
-  }
-
-  /**
-   * Copies the record to `stored.json`, for an agent of version 0.4. Usually only the field `version` changes. That
-   * field has a fixed length and lies in the first disk sector, so it is overwritten in place.
-   */
-  async #mirror({ version, prefix, paths }: StoredRecord): Promise<void> {
-    const { disk, mirroredMode: fileMode } = this.#options;
-    if (fileMode === null) return;
-    const path = join(this.#statePath, mirrorName);
-    const start = `{"version":"${version}",`;
-    const rest = JSON.stringify({ isMirror: true, prefix, fileMode, paths: paths.toSorted() }).slice(1);
-    const before = contentOrNull(path)?.toString();
-    if (before?.slice(start.length) !== rest) {
-      await this.#replace(mirrorName, start + rest);
-      await disk.sync(this.#statePath);
-    } else if (!before.startsWith(start)) {
-      disk.overwrite(path, start);
-      await disk.sync(path);
+    const path = join(this.#statePath, recordName);
+    await replaceFile(this.#disk, { path, draft: join(this.#statePath, 'draft') }, content);
+    this.#saved = { path, content, record };
+    await this.#disk.sync(this.#statePath);
+    const legacyPath = join(this.#statePath, legacyName);
+    if (lstatOrNull(legacyPath) !== null) {
+      await removeTree(this.#disk, legacyPath);
+      await this.#disk.sync(this.#statePath);
     }
-    this.mirrored = version;
-  }
-
-  async #replace(name: string, content: Uint8Array | string): Promise<string> {
-    const path = join(this.#statePath, name);
-    await replaceFile(this.#options.disk, { path, draft: join(this.#statePath, 'draft') }, content);
-    return path;
+    this.#isUnfinished = false;
   }
 
   #read(

@@ -65,8 +65,7 @@ export class VersionedDirectory {
     this.#context = { disk, permissions: new Permissions(disk, options) };
     this.layout = chooseLayout(this.path, options.layout, this.#context);
     this.state = new StateDirectory(this.layout, this.#context);
-    const mirroredMode = this.layout.name === 'link' ? options.fileMode : null;
-    this.#records = new RecordFile(this.state.path, { disk, mirroredMode });
+    this.#records = new RecordFile(this.state.path, disk);
     this.#spare = new SpareCopy(this.state.path, disk);
     this.#times = new ModificationTimes(disk);
   }
@@ -368,7 +367,7 @@ export class VersionedDirectory {
 
   async #removeUnused(): Promise<void> {
     const trees = [this.#linked, this.#stored, this.#active, this.#staged, this.#previous];
-    const used = new Set([...trees.map((tree) => tree?.name), this.#records.mirrored]);
+    const used = new Set(trees.map((tree) => tree?.name));
     for (const [name, tree] of this.#trees) {
       if (used.has(name)) continue;
       tree.close();

@@ -6,9 +6,23 @@ import type { Decrypt } from './values/secrets.ts';
 /** The parts of a client that an instance uses. */
 export type InstanceClient = Pick<
   Client,
-  'watch' | 'close' | 'home' | 'lease' | 'get' | 'list' | 'set' | 'runtime' | 'connection'
-> &
-  Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover' | 'cluster' | 'onWrongCluster' | 'delete' | 'regions'>>;
+  | 'watch'
+  | 'close'
+  | 'home'
+  | 'lease'
+  | 'get'
+  | 'list'
+  | 'set'
+  | 'runtime'
+  | 'connection'
+  | 'watchWhole'
+  | 'inRegion'
+  | 'failover'
+  | 'cluster'
+  | 'onWrongCluster'
+  | 'delete'
+  | 'regions'
+>;
 
 /** Makes a binding an instance, which reports its state and takes part in staged rollouts. */
 export interface RolloutOptions {

@@ -7,12 +7,12 @@ export interface Applied extends LastApply {
   readonly prefix: string;
 }
 
-/** The token does not cover the prefix, the cluster has no records yet, or no record can have such a key. */
-const unavailable: ReadonlySet<string> = new Set(['FORBIDDEN', 'UPGRADE_FIRST', 'BAD_REQUEST', 'KEY_TOO_LONG']);
+/** The token does not cover the prefix, or no record can have such a key. */
+const unavailable: ReadonlySet<string> = new Set(['FORBIDDEN', 'BAD_REQUEST', 'KEY_TOO_LONG']);
 
 /**
- * Finds the apply record that manages `key`. Resolves to null if there is none, if the token may not read it, or if the cluster does
- * not support records. The reads are local by default, so they need no quorum.
+ * Finds the apply record that manages `key`. Resolves to null if there is none, or if the token may not read it.
+ * The reads are local by default, so they need no quorum.
  */
 export async function findApplied(
   db: Pick<Client, 'get'>,

@@ -27,11 +27,11 @@ export interface Commit {
 
 /** What the last apply wrote or found equal under one prefix. An apply that only records a newer commit keeps the attribution. */
 export interface ApplyRecord extends Attribution {
-  /** The last commit of a repository that was applied. Release 0.4 ignores this field. */
+  /** The last commit of a repository that was applied. */
   readonly commit?: Commit | undefined;
   /** The hash of each managed value, by its key without the prefix. */
   readonly hashes: ReadonlyMap<string, string>;
-  /** The path of the manifest in its git checkout. Release 0.5 drops this field and the following ones when it writes the record. */
+  /** The path of the manifest in its git checkout. A record of release 0.5 lacks this field and the following ones. */
   readonly manifest?: string | undefined;
   /** The paths in `hashes` whose values another manifest or another git history has applied. */
   readonly inherited?: readonly string[] | undefined;

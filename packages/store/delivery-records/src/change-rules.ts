@@ -25,9 +25,9 @@ export interface Protection extends RuleScope {
   readonly kind: 'protection';
   /** How long the rollout must have lasted, counted from the version of its start. */
   readonly minRolloutMs: number;
-  /** The stages with which the rollout must begin, such as `['1', '25%']`. Absent if it may have any. It needs cluster version 0.7. */
+  /** The stages with which the rollout must begin, such as `['1', '25%']`. Absent if it may have any. */
   readonly stages?: readonly string[];
-  /** The shortest bake time that the rollout may have. Absent if it may have any. It needs cluster version 0.7. */
+  /** The shortest bake time that the rollout may have. Absent if it may have any. */
   readonly minBakeMs?: number;
 }
 
@@ -40,10 +40,7 @@ export interface Freeze extends RuleScope {
   readonly untilMs: number;
 }
 
-/**
- * The covered keys change only by global calls (I37). It needs cluster version 0.8. It is a kind and not a field of {@link Protection},
- * because release 0.7 skips a record of an unknown kind, but would ignore a field, require a rollout, and drop the field in its next write.
- */
+/** The covered keys change only by global calls (I37). */
 export interface GlobalProtection extends RuleScope {
   readonly kind: 'global';
 }

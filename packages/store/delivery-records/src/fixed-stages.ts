@@ -9,7 +9,7 @@ export interface Staging {
   readonly bakeMs: number;
 }
 
-/** True for a protection with stages or a minimum bake time. A node of 0.6 would enforce neither. */
+/** True for a protection with stages or a minimum bake time. */
 export function fixesStages(rule: ChangeRule): boolean {
   return rule.kind === 'protection' && (rule.stages !== undefined || rule.minBakeMs !== undefined);
 }

@@ -1,5 +1,5 @@
 import { readAttendance, readRolloutStart } from './rollout-values.ts';
-import { reportLeaseMs, type InstanceReport, type RolloutKeys } from './rollouts.ts';
+import { reportLeaseMs, type InstanceReport, type RolloutKeys, type RolloutStart } from './rollouts.ts';
 
 /*
  * Determines from the rollout records which instances and controllers are alive. Controllers, the status output and the
@@ -43,13 +43,10 @@ export interface AttendanceInput {
 export function isUnattended(id: string, { keys, get, hasHeartbeat, isReachable, nowMs }: AttendanceInput): boolean {
   const [start, attendance] = [get(keys.start(id)), get(keys.attendance(id))];
   if (start === undefined || hasHeartbeat || get(keys.held(id)) !== undefined) return false;
-  // A controller of 0.4 has no heartbeat, whether it has started the rollout or resumed it.
-  if ((get(keys.legacyProbe)?.version ?? '') > (attendance ?? start).version) return false;
-  const record: { readonly hasHeartbeat?: boolean; readonly region?: unknown } | null = readRolloutStart(start.value);
-  if (record?.hasHeartbeat !== true) return false;
   const region = readAttendance(attendance?.value ?? null)?.region;
   if (region !== undefined) return isReachable(region);
   // The controller writes its first heartbeat after the start record, so allow time for it to arrive.
   const hasWaited = nowMs - timeOfVersion(start.version) > reportLeaseMs;
+  const record: Partial<RolloutStart> & { readonly region?: unknown } = readRolloutStart(start.value) ?? {};
   return hasWaited && (typeof record.region !== 'string' || isReachable(record.region));
 }

@@ -92,7 +92,7 @@ export const readRolloutStart: RecordReader<RolloutStart> = readerOf<RolloutStar
 });
 /** Reads the settings of a start that a protection can fix. */
 export const readStaging: RecordReader<Staging> = readerOf<Staging>({ stages: listOf(stage), bakeMs: amount });
-/** Reads what a controller states about its promotion. A controller of 0.4 states nothing. */
+/** Reads what a controller states about its promotion. The records of 0.4 state nothing. */
 export const readPromotionRemarks: RecordReader<PromotionRemarks> = readerOf<PromotionRemarks>({
   forced: optional(flag),
   untested: optional(listOf(text)),

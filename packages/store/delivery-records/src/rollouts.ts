@@ -6,7 +6,7 @@ import { recordKey } from './delivery-keys.ts';
  * Regions write them independently and do not keep causal order, so each event of a rollout is a write-once key under its random ID.
  * A rollout is open while `current` names it, its start exists, and it has neither an abort nor a promotion.
  *
- * Instances and controllers of 0.4 ignore unknown keys and fields, but reject an unknown `state`. Later additions are therefore optional.
+ * Readers ignore unknown keys and fields, but reject an unknown `state`. A field that stored records may lack is optional.
  */
 
 /** The keys of one prefix. An empty last argument gives the prefix of all keys of that kind, to list or watch them. */
@@ -33,7 +33,7 @@ export interface RolloutKeys {
   summary(id: string): string;
   /** The apply record that the promotion writes. */
   applyRecord(id: string): string;
-  /** Takes the place of `applyRecord` if the rollout changes schemas, so that a controller of 0.4 cannot promote the files alone. */
+  /** Takes the place of `applyRecord` if the rollout changes schemas. */
   applyRecordWithSchemas(id: string): string;
   /** Exists once the last stage of a held rollout has passed, including its gate. */
   held(id: string): string;
@@ -44,8 +44,6 @@ export interface RolloutKeys {
    * one.
    */
   heartbeat(id: string, controller: string): string;
-  /** Only controllers of 0.4 write it, before each stage. */
-  readonly legacyProbe: string;
   /** The list of the changed keys, in the order of the start, each with the hash of its promoted value. */
   undo(id: string): string;
   /** The bytes that the change with this index replaces. */
@@ -58,12 +56,9 @@ export interface RolloutKeys {
   failure(id: string, instance: string): string;
   /** A {@link StopNotice}. */
   stopped(processId: string): string;
-  /** Exists once an instance has registered. It has no lease, and its name has one segment, so that the cleanup of 0.5 keeps it. */
+  /** Exists once an instance has registered. It has no lease. */
   readonly seen: string;
-  /**
-   * A place in the queue of a region's instances that wait for a restart slot. Like claims and failure marks, it has its own lease, and
-   * a name of one segment, so that the cleanup of 0.5 keeps it.
-   */
+  /** A place in the queue of a region's instances that wait for a restart slot. Like claims and failure marks, it has its own lease. */
   queue(region: string, lane: string, place: string): string;
   /** A {@link SlotClaim}. */
   claim(id: string): string;
@@ -71,7 +66,7 @@ export interface RolloutKeys {
   mark(digest: string, id: string): string;
   /** The {@link Departures} of a region, which only its nodes write. The name has one segment, so that every cleanup keeps it. */
   departures(region: string): string;
-  /** A {@link HarmMark}. It is listed after the version's failure marks, and an instance of 0.6 takes it for one. */
+  /** A {@link HarmMark}. It is listed after the version's failure marks. */
   harm(digest: string, id: string): string;
   /** The {@link SlotClaim} of an instance that tests a reload before the others. It does not count toward the budget. */
   reloadClaim(id: string): string;
@@ -97,7 +92,6 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     held: (id) => key(`controller/held/${id}`),
     attendance: (id) => key(`controller/attendance/${id}`),
     heartbeat: (id, controller) => recordKey('report', prefix, `heartbeat/${id}/${controller}`),
-    legacyProbe: key('controller/probe'),
     undo: (id) => key(`controller/undo/${id}`),
     replaced: (id, index) => key(`controller/replaced/${id}/${index}`),
     archive: (id) => key(`controller/archive/${id}`),
@@ -149,7 +143,7 @@ export interface RolloutStart {
    * {@link InstanceReport.recovering}.
    */
   readonly includeUnhealthy?: boolean;
-  /** True if the rollout's controllers write heartbeats. A rollout that version 0.4 started lacks this field. */
+  /** True in every new start, because release 0.8 never counts a rollout without it as unattended. */
   readonly hasHeartbeat?: boolean;
 }
 
@@ -187,7 +181,7 @@ export interface RolloutPromotion {
 
 /** The fields of a promotion that state how it came about. */
 export interface PromotionRemarks {
-  /** True if an operator forced the promotion. A controller of 0.4 does not record this. */
+  /** True if an operator forced the promotion. The records of 0.4 lack this. */
   readonly forced?: boolean;
   /** The changed keys that an instance would run, and that none had confirmed. */
   readonly untested?: readonly string[];
@@ -237,7 +231,7 @@ export interface InstanceReport {
    * the report can arrive before the failure record.
    */
   readonly failedAfterMs?: number;
-  /** Whether the instance has a health check. Every instance of 0.5 reports this, so its absence marks one of 0.4. */
+  /** Whether the instance has a health check. A stored report of 0.4 lacks this field. */
   readonly hasCheck?: boolean;
   /**
    * The store's time of the first report from this operating system process. The first report itself lacks this field,
@@ -327,7 +321,7 @@ export interface FailureMark {
 
 /**
  * A stored version has started on an instance that was healthy before, and the instance has become unhealthy since. While a whole budget
- * of these marks exists, no healthy instance switches to that version (I32). Only instances of 0.6 read `failures`.
+ * of these marks exists, no healthy instance switches to that version (I32). `failures` has no meaning, but release 0.8 requires it.
  * A process that ends leaves its mark on a longer lease, and the next process with the same name takes it over.
  */
 export interface HarmMark extends FailureMark {

@@ -4,7 +4,7 @@ import { recordKey } from './delivery-keys.ts';
 
 /*
  * The schemas that a repository defines for one applied prefix. They are stored as one record, in the same transaction
- * as the files. Writing any key of the kind `schema` needs the action `schema` on the prefix, and cluster version 0.5.
+ * as the files. Writing any key of the kind `schema` needs the action `schema` on the prefix.
  */
 
 export interface SchemaKeys {

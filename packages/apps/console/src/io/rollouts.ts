@@ -1,4 +1,4 @@
-import { SkerryError, type Client } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import {
   abortRollout,
   followRolloutStatus,
@@ -34,10 +34,6 @@ interface RolloutName {
 }
 
 export const patience = { blocking: false, timeoutMs: 5_000 } as const;
-
-export function needsFinalization(error: unknown): boolean {
-  return error instanceof SkerryError && error.code === 'UPGRADE_FIRST';
-}
 
 /**
  * Yields the status whenever it changes. If the token lacks the `watch` right, it yields only once, because the watch

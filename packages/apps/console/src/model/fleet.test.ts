@@ -5,7 +5,7 @@ import { concernsOf, type Fleet, type Scope, scopeOf, verdictOf } from './fleet.
 
 function fleetOf(prefixes: readonly Partial<PrefixOverview>[], scope: Scope = 'all', isComplete = true): Fleet {
   const rows = prefixes.map((fields) => ({ ...calm, ...fields }));
-  return { state: 'known', scope, isSupported: true, isComplete, prefixes: rows };
+  return { state: 'known', scope, isComplete, prefixes: rows };
 }
 
 test('the console calls the cluster healthy only if it can see all application instances and none has a problem', () => {

@@ -14,7 +14,7 @@ export interface Cached {
   readonly home: string | null;
   /** By name: the key without its prefix. */
   readonly entries: ReadonlyMap<string, Kept>;
-  /** The encoded key versions and session tokens (see `memory.ts`). Release 0.4 neither writes nor reads this field. */
+  /** The encoded key versions and session tokens (see `memory.ts`). A cache of release 0.4 or earlier lacks this field. */
   readonly memory?: string | undefined;
 }
 

@@ -4,9 +4,8 @@ import type { RolloutOptions } from '../instance-types.ts';
 import type { ConfigIssue, StandardSchema } from '../values/schema.ts';
 import type { Decrypt } from '../values/secrets.ts';
 
-/** The parts of a client that {@link bindConfig} uses. `home` is needed only for `{region}`. */
-export type ConfigClient = Pick<Client, 'watch' | 'close'> &
-  Partial<Pick<Client, 'watchWhole' | 'cluster' | 'onWrongCluster'>> & { readonly home?: string };
+/** The parts of a client that {@link bindConfig} uses without the option `rollout`. */
+export type ConfigClient = Pick<Client, 'watchWhole' | 'close' | 'cluster' | 'onWrongCluster' | 'home'>;
 /**
  * A client, or a function that connects one. You remain responsible for closing a client that you pass. A function is
  * retried until it succeeds, and {@link Config.close} closes its client.

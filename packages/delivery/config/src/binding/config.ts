@@ -238,7 +238,7 @@ export class Config<T> {
       try {
         await (instance === null ? watch() : instance.during(asInstanceClient(client), watch));
       } finally {
-        stopListening?.();
+        stopListening();
       }
     };
     const onError = (error: unknown): void => this.#report({ kind: 'unreachable', issues: [], ...causeOf(error) });
@@ -248,9 +248,9 @@ export class Config<T> {
   }
 
   /** A watch resumes without a new state, so the earlier problem, if any, returns when the client has reconnected. */
-  #reportWrongCluster(client: ConfigClient): (() => void) | undefined {
+  #reportWrongCluster(client: ConfigClient): () => void {
     let earlier: ConfigProblem | null = null;
-    return client.onWrongCluster?.((error) => {
+    return client.onWrongCluster((error) => {
       if (error !== null) {
         earlier = this.#problem;
         this.#report({ kind: 'unreachable', issues: [], ...causeOf(error) });

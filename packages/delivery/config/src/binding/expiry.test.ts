@@ -3,7 +3,7 @@ import type { Client } from '@skerry/client';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import type { PrefixFollower, PrefixVersion } from '../instance-types.ts';
-import { clientKinds, Scene } from '../testing/scene.ts';
+import { Scene } from '../testing/scene.ts';
 import { bindConfig } from './config.ts';
 import { followPrefix } from './follow-prefix.ts';
 
@@ -60,18 +60,16 @@ async function startFollower(saved?: PrefixVersion): Promise<() => Promise<Prefi
 
 const instances: readonly (readonly [name: string, start: () => Promise<unknown>])[] = [
   ['an agent', () => startFollower()],
-  ...clientKinds.map(([name, narrow]): (typeof instances)[number] => [
-    `a binding with ${name}`,
+  [
+    'a binding',
     async () => {
       const schema = z.object({ banner: z.string().nullable().default(null) });
-      const config = await scene.cluster.finish(
-        bindConfig(narrow(scene.client), { prefix: 'shop/', format: 'text', schema }),
-      );
+      const config = await scene.cluster.finish(bindConfig(scene.client, { prefix: 'shop/', format: 'text', schema }));
       onTestFinished(() => config.close());
       loads.push(config.value.banner);
       config.onChange(({ banner }) => void loads.push(banner));
     },
-  ]),
+  ],
 ];
 
 describe.each(instances)('%s', (_, start) => {

@@ -185,7 +185,7 @@ class Follower implements PrefixFollower {
       succeeded();
     };
     await this.#instance.during(client, async (register) => {
-      const stopListening = client.onWrongCluster?.((error) =>
+      const stopListening = client.onWrongCluster((error) =>
         error === null ? this.#setWrongCluster(null) : this.#noteUnreachable(error),
       );
       try {
@@ -204,7 +204,7 @@ class Follower implements PrefixFollower {
           },
         });
       } finally {
-        stopListening?.();
+        stopListening();
         this.#client = null;
       }
     });

@@ -7,7 +7,6 @@ import { z } from 'zod';
 import type { FollowPrefixOptions, PrefixFollower, PrefixVersion } from '../instance-types.ts';
 import { createToken } from '../testing/access.ts';
 import { keys, RolloutScene } from '../testing/rollout-scene.ts';
-import { clientKinds } from '../testing/scene.ts';
 import { CacheFile } from './cache-file.ts';
 import type { ConfigOptions } from './config-types.ts';
 import { bindConfig, type Config } from './config.ts';
@@ -112,12 +111,6 @@ describe.for([
     await heal();
     expect([config.value.kill, config.problem?.kind, [...cached]]).toEqual(['off', 'invalid', ['off']]);
   });
-});
-
-test('a binding refuses a client that would ignore the option', async () => {
-  const [, narrow] = assertPresent(clientKinds[1], 'an older client');
-  const binding = bindConfig(narrow(scene.client), { prefix: 'shop/', format: 'text', schema, ...local });
-  await expect(scene.cluster.finish(binding)).rejects.toThrow('requires a client of Skerry 0.7');
 });
 
 test('a watch shows no pending write of a key that its token may not watch, and no pending record', async () => {

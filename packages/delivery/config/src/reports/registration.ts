@@ -93,7 +93,7 @@ export class Registration {
     this.region = client.home;
     const serving = servingRegionOf(client) ?? this.region;
     this.#via = serving === this.region ? null : serving;
-    this.#served = (this.#via === null ? null : client.inRegion?.(this.#via)) ?? client;
+    this.#served = this.#via === null ? client : client.inRegion(this.#via);
   }
 
   /** Resolves when the registration has ended, and its last writes are done. */
@@ -322,6 +322,6 @@ export class Registration {
 
 /** The region through which the client should register. Null while it is disconnected. */
 function servingRegionOf(client: InstanceClient): string | null {
-  if (client.failover !== true || client.inRegion === undefined) return client.home;
+  if (!client.failover) return client.home;
   return client.connection?.region ?? null;
 }

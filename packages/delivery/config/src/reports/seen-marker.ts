@@ -19,7 +19,7 @@ const waitMsSpread = 10_000;
  * Resolves with false if `signal` aborts first.
  *
  * A new fleet finds no record all at once, so only the instance with the first report writes it immediately. The others look again after a
- * random delay, because that instance may have crashed, or may run a release that does not know the record.
+ * random delay, because that instance may have crashed.
  */
 export async function markSeen(client: Pick<Client, 'get' | 'list' | 'set'>, sighting: Sighting): Promise<boolean> {
   const { keys, process, runtime, signal } = sighting;

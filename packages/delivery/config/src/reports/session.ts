@@ -3,10 +3,12 @@ import { reportLeaseMs } from '@skerry/delivery-records';
 import { plainFeed } from '../values/feed.ts';
 import type { InstanceClient } from '../instance-types.ts';
 
+/** The instance's client, or its client for the region to which it has failed over. Only the first has `inRegion`. */
 export type SessionClient = Pick<
   InstanceClient,
-  'watch' | 'lease' | 'list' | 'set' | 'delete' | 'regions' | 'connection' | 'inRegion'
->;
+  'watch' | 'lease' | 'list' | 'set' | 'delete' | 'regions' | 'connection'
+> &
+  Partial<Pick<InstanceClient, 'inRegion'>>;
 
 export interface SessionParts {
   readonly client: SessionClient;
@@ -83,8 +85,8 @@ export class Session {
   }
 
   async delete(key: string): Promise<void> {
-    const response = await this.#client.delete?.(key, callOptions(1, this.signal));
-    if (response?.timeout !== false) throw this.#noQuorum();
+    const response = await this.#client.delete(key, callOptions(1, this.signal));
+    if (response.timeout) throw this.#noQuorum();
   }
 
   async list(prefix: string, listing: Listing): Promise<Entry<Uint8Array>[]> {
@@ -106,7 +108,7 @@ export class Session {
     // A client without failover still connects to another region during an outage, and stays there for a while afterwards.
     const isAway = (this.#client.connection?.region ?? this.region) !== this.region;
     const client = (isAway ? this.#client.inRegion?.(this.region) : null) ?? this.#client;
-    const regions = (await client.regions?.({ timeoutMs: callMs, signal })) ?? [];
+    const regions = await client.regions({ timeoutMs: callMs, signal });
     if (regions.find(({ state }) => state === 'self')?.region !== this.region) throw this.#noQuorum();
     return new Set(regions.flatMap(({ region, state }) => (state === 'self' || state === 'up' ? [region] : [])));
   }

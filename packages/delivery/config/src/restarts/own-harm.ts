@@ -5,7 +5,6 @@ import type { Attempt, Leased } from '../reports/leased-records.ts';
 import type { Session } from '../reports/session.ts';
 import type { Health } from '../state/health.ts';
 import type { Version } from '../values/version.ts';
-import { passed } from '../timing.ts';
 
 interface Failure extends Pick<HarmMark, 'reason' | 'afterMs'> {
   readonly digest: string;
@@ -24,10 +23,6 @@ interface Harm extends Failure {
 /** How long a mark outlasts the exit of the command, and a stop of the instance, in multiples of `patienceMs`. */
 const exitPatiences = 10;
 const stopPatiences = 2;
-/** With this many failures in a mark, an instance of 0.6 makes its longest pause between tries. */
-const failuresForLongestPause = 6;
-/** A lagging watch can contradict a write, so a mark is restored at most this often. */
-const restoreIntervalMs = 500;
 
 /** Keeps a harm mark stored while the stored version has made this instance unhealthy after its start (I32). */
 export class OwnHarm {
@@ -131,33 +126,17 @@ export class OwnHarm {
       const value = this.#valueOf(session, harm);
       const record = await records.create(session, { key: keys.harm(digest, session.nextId()), value }, signal);
       records.remove(replaced.splice(0).map(({ key }) => key));
-      void this.#restore(record, value, AbortSignal.any([signal, record.lease.lost]));
       return record;
     };
     void records.maintain(null, write, stop.signal);
     return (this.#harm = harm);
   }
 
-  /** An instance of 0.6 deletes all marks of a version that has started on it. */
-  async #restore({ lease }: Leased, value: HarmMark, stop: AbortSignal): Promise<void> {
-    const { runtime, records } = this.#owner;
-    const restore: Attempt<void> = async (session, signal) => {
-      while (!signal.aborted) {
-        await session.watchUntil(lease.key, { prefix: false, signal }, ({ size }) => size === 0);
-        await session.set(lease, value, { signal });
-        await passed(runtime, restoreIntervalMs, signal);
-      }
-    };
-    await records.insist(restore, stop);
-  }
-
   #valueOf({ region }: Session, harm: Failure): HarmMark {
-    const { name, budget } = this.#owner;
     return {
-      name,
+      name: this.#owner.name,
       reason: harm.reason.slice(0, reasonLengthMax),
-      // An instance of 0.6 cannot count marks, so it pauses for long only if a single one is a whole budget.
-      failures: budget.maxUnavailable === 1 ? failuresForLongestPause : 1,
+      failures: 1,
       region,
       keyVersion: this.#suspects.get(harm.digest) ?? null,
       afterMs: harm.afterMs,

@@ -1,5 +1,5 @@
 import { randomFloat } from '@skerry/base';
-import { SkerryError, type RegionCount, type Runtime } from '@skerry/client';
+import type { RegionCount, Runtime } from '@skerry/client';
 import { readSlotClaim, type RolloutKeys, type SlotClaim } from '@skerry/delivery-records';
 import { latestMark } from './failure-marks.ts';
 import { blockingHarm, harmMarksOf } from './harm-watch.ts';
@@ -242,16 +242,8 @@ export class SlotAttempt {
   /** Resolves with the regions to read from. The regions that have confirmed the write see it, even if another one does not respond. */
   async #markAsHeld(lease: Leased['lease'], claim: SlotClaim): Promise<RegionCount> {
     const [session, signal] = [this.#session, this.#signal];
-    const write = async (regions: RegionCount): Promise<RegionCount> =>
-      (await session.set(lease, claim, { regions, signal })) ? regions : 1;
-    const { size } = await session.regionsUp(signal);
-    try {
-      return await write(size === 1 ? 1 : 'reachable');
-    } catch (error) {
-      // Before cluster version 0.5, a call can wait only for a number of regions.
-      if (error instanceof SkerryError && error.code === 'UPGRADE_FIRST') return write(size);
-      throw error;
-    }
+    const regions = (await session.regionsUp(signal)).size === 1 ? 1 : 'reachable';
+    return (await session.set(lease, claim, { regions, signal })) ? regions : 1;
   }
 
   /** The claims of other instances, without those of regions that are down. */

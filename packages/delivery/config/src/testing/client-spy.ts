@@ -106,7 +106,6 @@ export function withBatches(watch: WholeWatch, batches: AsyncGenerator<WholeBatc
     get token() {
       return watch.token;
     },
-    consistent: watch.consistent !== false,
     acceptLoss: () => watch.acceptLoss(),
     [Symbol.asyncIterator]: () => batches,
   };

@@ -1,7 +1,6 @@
 import type { Client, ConnectOptions } from '@skerry/client';
 import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
 import { onTestFinished, vi } from 'vitest';
-import type { ConfigClient } from '../binding/config-types.ts';
 import { systemRuntime } from '../timing.ts';
 import { createToken, type Rules } from './access.ts';
 import { ClientSpy } from './client-spy.ts';
@@ -112,18 +111,3 @@ export class Scene {
     }
   }
 }
-
-/** The clients that `bindConfig` accepts. A client of 0.4 has no `watchWhole`, so each prefix needs a plain watch. */
-export const clientKinds: readonly (readonly [name: string, narrow: (client: Client) => ConfigClient])[] = [
-  ['a current client', (client) => client],
-  [
-    'a client without watchWhole',
-    (client) => ({
-      watch: (key, options) => client.watch(key, options),
-      close: () => client.close(),
-      get home() {
-        return client.home;
-      },
-    }),
-  ],
-];

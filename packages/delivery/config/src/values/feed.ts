@@ -1,21 +1,8 @@
 import type { Client, Coverage, WatchedChange, WholeBatch } from '@skerry/client';
 
-/** The parts of a client that an instance reads through. A client of 0.4 has no `watchWhole`, and `home` is needed only for `{region}`. */
-export type Watcher = Pick<Client, 'watch'> &
-  Partial<Pick<Client, 'watchWhole' | 'cluster'>> & { readonly home?: string };
-
 /** A batch from `watchWhole` or from a plain `watch`. A plain watch has no session token, so its coverage is `unknown`. */
-export interface FeedBatch extends Omit<WholeBatch, 'coverage' | 'isWhole'> {
+export interface FeedBatch extends Pick<WholeBatch, 'events' | 'isState' | 'isBehind' | 'region'> {
   readonly coverage: Coverage | 'unknown';
-}
-
-/** One watch, which begins with a complete state. */
-export interface Feed extends AsyncIterable<FeedBatch> {
-  /** Empty for a plain watch. */
-  readonly token: string;
-  /** False if the batches include pending writes. */
-  readonly consistent?: boolean;
-  acceptLoss(): void;
 }
 
 export interface FeedOptions {
@@ -23,12 +10,8 @@ export interface FeedOptions {
   readonly signal: AbortSignal;
 }
 
-/** Presents a plain watch of one key or prefix as a feed. */
-export function plainFeed(client: Pick<Client, 'watch'>, target: string, options: FeedOptions): Feed {
-  return { token: '', acceptLoss: () => {}, [Symbol.asyncIterator]: () => plainBatches(client, target, options) };
-}
-
-async function* plainBatches(
+/** Watches one key or prefix, beginning with a complete state. The records of rollouts need no session token. */
+export async function* plainFeed(
   client: Pick<Client, 'watch'>,
   target: string,
   options: FeedOptions,

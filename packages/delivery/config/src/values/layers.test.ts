@@ -2,7 +2,7 @@ import { SkerryError } from '@skerry/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { bindConfig, type Config } from '../binding/config.ts';
-import { clientKinds, Scene } from '../testing/scene.ts';
+import { Scene } from '../testing/scene.ts';
 
 const prefix = ['shop/default/', 'shop/{region}/'];
 const schema = z.strictObject({ port: z.number(), currency: z.string() });
@@ -29,9 +29,9 @@ async function valueAfter(ms = 1): Promise<unknown> {
   return config?.value;
 }
 
-describe.each(clientKinds)('with %s', (_, narrow) => {
+describe('in a binding with layers', () => {
   test('a later prefix overrides an earlier one, until its key is deleted', async () => {
-    config = await bindConfig(narrow(scene.client), { prefix, schema });
+    config = await bindConfig(scene.client, { prefix, schema });
     expect(config.value).toEqual({ port: 80, currency: 'EUR' });
     await scene.set('shop/default/port', '81');
     await scene.set('shop/default/currency', '"CAD"');
@@ -41,7 +41,7 @@ describe.each(clientKinds)('with %s', (_, narrow) => {
   });
 
   test('an overridden value is neither parsed nor reported as a change', async () => {
-    config = await bindConfig(narrow(scene.client), { prefix, schema });
+    config = await bindConfig(scene.client, { prefix, schema });
     const onChange = vi.fn<() => void>();
     config.onChange(onChange);
     await scene.set('shop/default/currency', 'not JSON');
@@ -51,13 +51,13 @@ describe.each(clientKinds)('with %s', (_, narrow) => {
 
   test('the defaults are not delivered before the overrides have arrived', async () => {
     scene.spy.delayWatchesOf('shop/north/');
-    const binding = bindConfig(narrow(scene.client), { prefix, schema }).catch((error: unknown) => error);
+    const binding = bindConfig(scene.client, { prefix, schema }).catch((error: unknown) => error);
     await scene.cluster.advance(3_000);
     expect(await binding).toMatchObject({ name: 'ConfigError', kind: 'unreachable' });
   });
 
   test('{region} in a prefix still means the home region during a failover, and changes when the home region changes', async () => {
-    config = await bindConfig(narrow(scene.client), { prefix, schema });
+    config = await bindConfig(scene.client, { prefix, schema });
     await scene.cluster.converged();
     await scene.failOver();
     expect(await valueAfter(5_000)).toEqual({ port: 80, currency: 'EUR' });
@@ -67,15 +67,15 @@ describe.each(clientKinds)('with %s', (_, narrow) => {
   });
 
   test('{region} works in a key and in a single prefix', async () => {
-    config = await bindConfig(narrow(scene.client), { key: 'shop/{region}/currency', schema: z.string() });
+    config = await bindConfig(scene.client, { key: 'shop/{region}/currency', schema: z.string() });
     expect(config.value).toBe('EUR');
     await config.close();
-    config = await bindConfig(narrow(scene.client), { prefix: 'shop/{region}/', schema: z.unknown() });
+    config = await bindConfig(scene.client, { prefix: 'shop/{region}/', schema: z.unknown() });
     expect(config.value).toEqual({ currency: 'EUR' });
   });
 
-  test('all watches restart after a failure', async () => {
-    config = await bindConfig(narrow(scene.client), { prefix, schema });
+  test('the watch restarts after a failure', async () => {
+    config = await bindConfig(scene.client, { prefix, schema });
     scene.spy.failNextBatch(new SkerryError({ code: 'SLOW_CONSUMER' }));
     await scene.set('shop/default/port', '81');
     await valueAfter();

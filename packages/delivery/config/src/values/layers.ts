@@ -1,8 +1,10 @@
-import { SkerryError, type Runtime } from '@skerry/client';
+import { SkerryError, type Client, type Runtime } from '@skerry/client';
 import type { Binding } from './entries.ts';
-import { plainFeed, type Feed, type Watcher } from './feed.ts';
 import type { Memory } from './memory.ts';
 import { StoredVersions, type FeedView, type Layered, type Notice } from './stored-versions.ts';
+
+/** The parts of a client that an instance reads its values through. */
+export type Watcher = Pick<Client, 'watchWhole' | 'cluster' | 'home'>;
 
 const regionPlaceholder = '{region}';
 /** The client has no event for `setHome()`, and its watches need not move when the home changes. */
@@ -39,7 +41,7 @@ export interface Following {
   /** Called for each complete version, one call at a time. */
   readonly onState: (state: Layered) => Promise<void>;
   /**
-   * Called when the watches have responded, but there is no complete version. For example, the instance has lost its
+   * Called when the watch has responded, but there is no complete version. For example, the instance has lost its
    * copy of a value, and the node has only an older one.
    */
   readonly onIncomplete?: (gap: string | null) => void;
@@ -67,14 +69,13 @@ export class Layers {
     this.#isPrefix = !('key' in binding);
   }
 
-  /** Runs until a watch ends or fails. */
+  /** Runs until the watch ends or fails. */
   async follow(client: Watcher, following: Following): Promise<void> {
     const isRegional = this.#templates.some((template) => template.includes(regionPlaceholder));
-    if (!isRegional) return this.#watchAll(client, following);
+    if (!isRegional) return this.#watch(client, following);
     const { runtime } = this.#owner;
     const { signal } = following;
     do {
-      if (!client.home) throw new TypeError(`${regionPlaceholder} requires a client with a home region`);
       this.region = client.home;
       const moved = new AbortController();
       const checkHome = (): void => {
@@ -83,24 +84,13 @@ export class Layers {
       };
       let cancel = runtime.setTimer(homeCheckMs, checkHome);
       try {
-        await this.#watchAll(client, { ...following, signal: AbortSignal.any([signal, moved.signal]) });
+        await this.#watch(client, { ...following, signal: AbortSignal.any([signal, moved.signal]) });
       } catch (error) {
         if (!moved.signal.aborted) throw error;
       } finally {
         cancel();
       }
     } while (client.home !== this.region && !signal.aborted);
-  }
-
-  /** Uses one watch for all layers, so that their changes arrive together. A client older than 0.5 needs one for each. */
-  async #watchAll(client: Watcher, following: Following): Promise<void> {
-    const versions = this.#versionsNow();
-    const targets = [...new Set(versions.targets)];
-    await this.#watch(
-      client,
-      client.watchWhole === undefined ? targets.map((target) => [target]) : [targets],
-      following,
-    );
   }
 
   #versionsNow(): StoredVersions {
@@ -113,25 +103,17 @@ export class Layers {
     return this.#versions;
   }
 
-  /** Runs one watch for each group of targets. */
-  async #watch(client: Watcher, groups: readonly (readonly string[])[], following: Following): Promise<void> {
-    const versions = this.#versions as StoredVersions;
+  /** Uses one watch for all layers, so that their changes arrive together. */
+  async #watch(client: Watcher, following: Following): Promise<void> {
+    const versions = this.#versionsNow();
+    const targets = [...new Set(versions.targets)];
     const { runtime } = this.#owner;
     const stop = new AbortController();
     const options = { prefix: this.#isPrefix, signal: AbortSignal.any([following.signal, stop.signal]) };
-    const isLocal = this.#owner.consistent === false;
-    const feedOf = (targets: readonly string[]): Feed =>
-      client.watchWhole?.(targets, { ...options, ...(isLocal && { consistent: false }), tokens: versions.tokens }) ??
-      plainFeed(client, targets[0] ?? '', options);
-    const views = groups.map((targets): FeedView => ({
-      feed: feedOf(targets),
-      targets,
-      cluster: client.cluster,
-      latest: null,
-    }));
-    if (isLocal && views.some(({ feed }) => feed.consistent !== false))
-      throw new TypeError('consistent: false requires a client of Skerry 0.7 or later; upgrade @skerry/client');
-    versions.setFeeds(views);
+    const consistent = this.#owner.consistent !== false;
+    const feed = client.watchWhole(targets, { ...options, consistent, tokens: versions.tokens });
+    const view: FeedView = { feed, consistent, cluster: client.cluster, latest: null };
+    versions.setFeed(view);
     let cancelSettle = (): void => {};
     let replacedSinceMs: number | null = null;
     let queue = Promise.resolve();
@@ -150,22 +132,18 @@ export class Layers {
         }
         const state = versions.current();
         if (state !== null) await following.onState(state);
-        else if (views.every(({ latest }) => latest !== null)) following.onIncomplete?.(versions.gap());
+        else if (view.latest !== null) following.onIncomplete?.(versions.gap());
       }));
-    const watch = async (view: FeedView): Promise<void> => {
-      for await (const batch of view.feed) {
-        const detail = this.#owner.keepsCluster === true ? versions.otherCluster(view, batch) : null;
-        if (detail !== null) throw new SkerryError({ code: 'WRONG_CLUSTER', detail });
-        if (batch.isState) await following.verify?.(view.targets, options.signal);
-        await update(() => versions.take(view, batch));
-      }
-    };
-    const watches = views.map(watch);
     try {
-      await Promise.race(watches);
+      for await (const batch of feed) {
+        const detail = this.#owner.keepsCluster === true ? versions.otherCluster(batch) : null;
+        if (detail !== null) throw new SkerryError({ code: 'WRONG_CLUSTER', detail });
+        if (batch.isState) await following.verify?.(targets, options.signal);
+        await update(() => versions.take(batch));
+      }
     } finally {
       stop.abort();
-      await Promise.allSettled([...watches, queue]);
+      await Promise.allSettled([queue]);
       cancelSettle();
     }
   }

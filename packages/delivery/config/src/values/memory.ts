@@ -13,7 +13,7 @@ import { entriesOf, versionOf, type Version } from './version.ts';
  */
 
 export interface Memory {
-  /** The name of the cluster that the values come from. Release 0.5 neither writes nor reads it. */
+  /** The name of the cluster that the values come from. A memory that release 0.5 saved lacks it. */
   readonly cluster?: string | undefined;
   /** The session tokens of the watches. */
   readonly tokens: readonly string[];

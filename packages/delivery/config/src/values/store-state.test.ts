@@ -3,7 +3,7 @@ import type { WatchBatch } from '@skerry/client';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { bindConfig } from '../binding/config.ts';
-import { clientKinds, Scene } from '../testing/scene.ts';
+import { Scene } from '../testing/scene.ts';
 import { plainFeed } from './feed.ts';
 import { StoreState } from './store-state.ts';
 
@@ -110,7 +110,7 @@ describe('the local copy of the watched keys (StoreState)', () => {
   });
 });
 
-describe.each(clientKinds)('a configuration that is bound with %s', (_, narrow) => {
+describe('a bound configuration', () => {
   it('keeps its value and reports `behind` while the failover region returns older values', async () => {
     const scene = await Scene.start({ hasSouth: true });
     const { cluster } = scene;
@@ -119,7 +119,7 @@ describe.each(clientKinds)('a configuration that is bound with %s', (_, narrow) 
     cluster.cut('north', 'south');
     await scene.set('k', '3');
     const problems: string[] = [];
-    const config = await bindConfig(narrow(scene.client), {
+    const config = await bindConfig(scene.client, {
       key: 'k',
       schema: z.number(),
       onProblem: ({ kind }) => problems.push(kind),

@@ -141,7 +141,7 @@ export class StoreState {
 
 /**
  * True if `mine` is the expiry of the value that the node shows, as after a clock correction. An expiry's version
- * immediately follows the value's, so this also recognizes one that was saved, or that an older client delivered.
+ * immediately follows the value's, so this also recognizes one that was saved.
  */
 function isReturn(theirs: Shown, mine: Shown): boolean {
   if (theirs.raw === null || mine.raw !== null) return false;

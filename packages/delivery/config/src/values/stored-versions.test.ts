@@ -2,21 +2,20 @@ import { utf8Decode, utf8Encode } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
 import type { FeedBatch } from './feed.ts';
 import { decodeMemory } from './memory.ts';
-import { StoredVersions, type FeedView, type Layered, type Notice } from './stored-versions.ts';
+import { StoredVersions, type Layered, type Notice } from './stored-versions.ts';
 
 /** Follows `p/`. Events are written as `KEY=VALUE@VERSION`, and deletes as `KEY@VERSION`. */
 class Reader {
   readonly notices: Notice['kind'][] = [];
   readonly versions: StoredVersions;
-  readonly #view: FeedView;
 
   constructor(earlier: Layered | null = null, values = earlier?.version.entries ?? new Map()) {
     const memory = earlier && decodeMemory(earlier.version.memory(), values);
     this.versions = new StoredVersions({ targets: ['p/'], isPrefix: true }, memory, ({ kind }) =>
       this.notices.push(kind),
     );
-    this.#view = { feed: { token: 'token', acceptLoss: () => {} } as FeedView['feed'], targets: ['p/'], latest: null };
-    this.versions.setFeeds([this.#view]);
+    const feed = { token: 'token', acceptLoss: () => {} };
+    this.versions.setFeed({ feed, consistent: true, cluster: undefined, latest: null });
   }
 
   async take(coverage: FeedBatch['coverage'], text: string, isState = true): Promise<string | null> {
@@ -26,7 +25,7 @@ class Reader {
       version: version.padStart(5, '0'),
     }));
     const isBehind = coverage !== 'complete' && coverage !== 'replaced';
-    await this.versions.take(this.#view, { events, isState, coverage, isBehind, region: 'r2' });
+    await this.versions.take({ events, isState, coverage, isBehind, region: 'r2' });
     return this.values;
   }
 

@@ -1,5 +1,7 @@
+import { assertPresent } from '@skerry/base';
+import type { WholeWatch } from '@skerry/client';
 import type { InstanceReport } from '@skerry/delivery-records';
-import type { Feed, FeedBatch } from './feed.ts';
+import type { FeedBatch } from './feed.ts';
 import { keyVersionOf } from './key-version.ts';
 import { encodeMemory, type Memory } from './memory.ts';
 import { PendingValues } from './pending-values.ts';
@@ -44,12 +46,13 @@ export interface Notice {
   readonly message: string;
 }
 
-/** A watch, its targets, and its latest batch. */
+/** The watch of all targets, and its latest batch. */
 export interface FeedView {
-  readonly feed: Feed;
-  readonly targets: readonly string[];
-  /** The name of the watched cluster. A client older than 0.6 does not report it. */
-  readonly cluster?: string | undefined;
+  readonly feed: Pick<WholeWatch, 'token' | 'acceptLoss'>;
+  /** False if the batches include pending writes. */
+  readonly consistent: boolean;
+  /** The name of the watched cluster. */
+  readonly cluster: string | undefined;
   latest: FeedBatch | null;
 }
 
@@ -60,7 +63,7 @@ interface Targets extends Pick<Layered, 'isPrefix'>, Partial<Pick<Layered, 'decr
 
 const keysNamedMax = 5;
 
-/** Turns the batches of an instance's watches into the versions that it may run (I24). It has no I/O and no timers. */
+/** Turns the batches of an instance's watch into the versions that it may run (I24). It has no I/O and no timers. */
 export class StoredVersions {
   readonly targets: readonly string[];
   readonly #isPrefix: boolean;
@@ -71,7 +74,7 @@ export class StoredVersions {
   #tokens: readonly string[];
   /** The name of the cluster that the held values come from, if it is known. */
   #cluster: string | undefined;
-  #views: readonly FeedView[] = [];
+  #view: FeedView | null = null;
   #isTrusted: boolean;
   #wasEmpty: boolean;
   #losses = 0;
@@ -99,14 +102,14 @@ export class StoredVersions {
 
   /** Session tokens that together cover everything that the instance holds. */
   get tokens(): readonly string[] {
-    const current = this.#views.map(({ feed }) => feed.token).filter((token) => token !== '');
-    return current.length > 0 ? [...new Set(current)] : this.#tokens;
+    const token = this.#view?.feed.token;
+    return token ? [token] : this.#tokens;
   }
 
-  /** All watches are on a cluster that replaced the earlier one, and it has values. */
+  /** The watch is on a cluster that replaced the earlier one, and it has values. */
   get isReplaced(): boolean {
     const hasValues = [...this.#states.values()].some((state) => !state.isShownEmpty);
-    return this.#views.every(({ latest }) => latest?.coverage === 'replaced') && (hasValues || !this.#holdsValues);
+    return this.#view?.latest?.coverage === 'replaced' && (hasValues || !this.#holdsValues);
   }
 
   get #holdsValues(): boolean {
@@ -114,7 +117,8 @@ export class StoredVersions {
   }
 
   /** Explains why the batch may come from another cluster than the held values do, or returns null. */
-  otherCluster({ cluster }: FeedView, batch: FeedBatch): string | null {
+  otherCluster(batch: FeedBatch): string | null {
+    const cluster = this.#view?.cluster;
     if (cluster === undefined || cluster === this.#cluster) return null;
     if (this.#cluster !== undefined)
       return `the values come from cluster ${this.#cluster}, but the node is in cluster ${cluster}`;
@@ -129,34 +133,35 @@ export class StoredVersions {
     return { cluster: this.#cluster, tokens: this.tokens, layers: targets.map((target) => [target, known(target)]) };
   }
 
-  /** The watches must have been started with {@link tokens}. */
-  setFeeds(views: readonly FeedView[]): void {
+  /** The watch must have been started with {@link tokens}. */
+  setFeed(view: FeedView): void {
     this.#tokens = this.tokens;
-    this.#views = views;
+    this.#view = view;
   }
 
-  async take(view: FeedView, batch: FeedBatch): Promise<void> {
-    const committed = view.feed.consistent === false ? await this.#pending.take(batch) : batch.events;
-    for (const target of view.targets) {
-      const events = view.targets.length === 1 ? committed : committed.filter(({ key }) => key.startsWith(target));
-      await this.#states.get(target)?.take(batch, events);
+  async take(batch: FeedBatch): Promise<void> {
+    const view = assertPresent(this.#view, 'a batch comes from a watch');
+    const committed = view.consistent ? batch.events : await this.#pending.take(batch);
+    for (const [target, state] of this.#states) {
+      const events = this.#states.size === 1 ? committed : committed.filter(({ key }) => key.startsWith(target));
+      await state.take(batch, events);
     }
     view.latest = batch;
-    if (!isUnrelated(batch)) this.#setCluster(view);
+    if (!isUnrelated(batch)) this.#setCluster();
     if (batch.coverage === 'lost')
       this.#giveUp(
-        [view],
         `values that this instance had read are lost, because their region was evicted, rebuilt or restored`,
       );
   }
 
   /** Takes the state of the cluster that replaced the earlier one. */
   acceptReplacement(): void {
-    for (const view of this.#views) this.#setCluster(view);
-    this.#giveUp(this.#views, 'the cluster was replaced, or restored from a backup');
+    this.#setCluster();
+    this.#giveUp('the cluster was replaced, or restored from a backup');
   }
 
-  #setCluster({ cluster = this.#cluster }: FeedView): void {
+  #setCluster(): void {
+    const cluster = this.#view?.cluster ?? this.#cluster;
     if (this.#cluster !== undefined && cluster !== this.#cluster) {
       const message = `the values now come from cluster ${cluster} instead of ${this.#cluster}; to prevent that, connect with the option cluster`;
       this.#onNotice({ kind: 'reset', message });
@@ -166,16 +171,14 @@ export class StoredVersions {
 
   /** Null while there is no complete version. */
   current(): Layered | null {
-    const batches = this.#views.map(({ latest }) => latest);
+    const batch = this.#view?.latest ?? null;
     // Every layer must have arrived, because defaults without their overrides are a configuration that nobody stored.
-    if (!batches.every((batch) => batch !== null) || ![...this.#states.values()].every(({ isKnown }) => isKnown))
-      return null;
+    if (batch === null || ![...this.#states.values()].every(({ isKnown }) => isKnown)) return null;
     const layers = this.#layers();
     if (layers.some(([, { held }]) => [...held.values()].some(({ raw }) => raw === lostValue))) return null;
     const entries = entriesOf(layers, this.#decrypts);
-    const lagging = batches.find(({ isBehind, coverage }) => isBehind || coverage === 'replaced');
-    const { region = '' } = lagging ?? batches[0] ?? {};
-    const isBehind = lagging !== undefined;
+    const { region } = batch;
+    const isBehind = batch.isBehind || batch.coverage === 'replaced';
     this.#isTrusted ||= !isBehind && entries.size > 0;
     if (entries.size === 0 && !this.#wasEmpty && this.#isPrefix)
       this.#onNotice({ kind: 'empty', message: `all keys under ${this.targets.join(', ')} were deleted` });
@@ -200,9 +203,8 @@ export class StoredVersions {
 
   /** See {@link Layered.gap}. */
   gap(): string | null {
-    const keys = this.#olderKeys(this.targets);
-    const batches = this.#views.flatMap(({ latest }) => latest ?? []);
-    const { region, coverage } = batches.find((batch) => batch.coverage !== 'complete') ?? batches[0] ?? {};
+    const keys = this.#olderKeys();
+    const { region, coverage } = this.#view?.latest ?? {};
     if (keys.length === 0) return null;
     if (coverage === 'replaced' || coverage === 'unrelated')
       return `${region} knows nothing of the data that was read before, as after a loss or a restore; keeping the values of: ${named(keys)}`;
@@ -221,21 +223,19 @@ export class StoredVersions {
     };
   }
 
-  #giveUp(views: readonly FeedView[], cause: string): void {
-    const targets = views.flatMap((view) => view.targets);
-    const keys = this.#olderKeys(targets);
-    for (const target of targets) this.#states.get(target)?.adopt();
-    for (const view of views) {
-      view.latest &&= { ...view.latest, coverage: 'complete', isBehind: false };
-      view.feed.acceptLoss();
-    }
+  #giveUp(cause: string): void {
+    const view = assertPresent(this.#view, 'only a watch can show a loss');
+    const keys = this.#olderKeys();
+    for (const state of this.#states.values()) state.adopt();
+    view.latest &&= { ...view.latest, coverage: 'complete', isBehind: false };
+    view.feed.acceptLoss();
     this.#losses++;
     if (keys.length > 0)
       this.#onNotice({ kind: 'reset', message: `${cause}; taking the stored state, which differs in: ${named(keys)}` });
   }
 
-  #olderKeys(targets: readonly string[]): readonly string[] {
-    return [...new Set(targets.flatMap((target) => this.#states.get(target)?.state.olderKeys ?? []))];
+  #olderKeys(): readonly string[] {
+    return [...new Set([...this.#states.values()].flatMap(({ state }) => state.olderKeys))];
   }
 
   #layers(): Layered['layers'] {

@@ -13,7 +13,7 @@ export interface Cursor {
   readonly history: HistoryPosition;
   /** It covers the changes of rules too. */
   readonly rollouts: RolloutPosition;
-  /** Null in a cursor of 0.6, which continues with the next conflict. */
+  /** Null in a cursor that 0.6 saved, which continues with the next conflict. */
   readonly ledger: LedgerPosition | null;
 }
 
@@ -60,7 +60,7 @@ export function decodeCursor(given: string, prefix: string): Cursor {
   return { origin: { cluster, region, life }, history, rollouts: { settledMs, count, listed, unlisted }, ledger };
 }
 
-/** Throws unless the cursor's revisions are those of this region. A cursor that was read from a node of 0.5 has no life. */
+/** Throws unless the cursor's revisions are those of this region. A cursor that was saved from a node of 0.5 has no life. */
 export function requireOrigin({ origin }: Cursor, { cluster, region, life }: RegionIdentity): void {
   if (origin.cluster !== cluster) throw refusal(`belongs to the cluster ${origin.cluster}, and this is ${cluster}`);
   if (origin.region !== region)

@@ -51,7 +51,7 @@ export interface ChangeLine {
   readonly commit: string | null;
   /** The reason that was given for bypassing a protection or a freeze. */
   readonly bypass: string | null;
-  /** The keys that changed, or that a rollout's candidate changes, in order. A controller of 0.5 does not record the latter. */
+  /** The keys that changed, or that a rollout's candidate changes, in order. The records of 0.5 lack the latter. */
   readonly keys: readonly string[];
   /** The keys among `keys` that were deleted. */
   readonly deleted: readonly string[];

@@ -147,14 +147,7 @@ export class RolloutReader {
   async *#keys(under: string): AsyncGenerator<Page['entries'][number], void, undefined> {
     const { db, call } = this.#source;
     for (let after: string | null = ''; after !== null; this.pageCount++) {
-      let page: Page;
-      try {
-        page = await db.list(under, { ...call, after, limit: pageEntries, keysOnly: true });
-      } catch (error) {
-        // A cluster version below 0.4 has no rollouts.
-        if (error instanceof SkerryError && error.code === 'UPGRADE_FIRST') return;
-        throw error;
-      }
+      const page: Page = await db.list(under, { ...call, after, limit: pageEntries, keysOnly: true });
       if (page.timeout) throw timedOut('the records of rollouts');
       yield* page.entries;
       after = page.next;

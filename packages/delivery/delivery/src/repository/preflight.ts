@@ -46,7 +46,7 @@ export function prepareRepository(
   throw new DeliveryError(first.error.code, `${count} cannot be applied`, [...new Set(details)]);
 }
 
-/** Rejects if the token lacks a right, if the cluster is too old for the schemas, or if a rollout is needed that cannot start. */
+/** Rejects if the token lacks a right, or if a rollout is needed that cannot start. */
 export async function preflight(
   db: RepositoryClient,
   prepared: PreparedTargets,

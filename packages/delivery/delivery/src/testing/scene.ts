@@ -57,10 +57,9 @@ export class Scene extends RolloutRecords {
     return this.put(keys.summary(id), { ...by, message: null, stages: ['1'], keyCount: 1 });
   }
 
-  /** The report is of 0.4 unless `fields` has `hasCheck`. */
   report(process: string, fields: Partial<InstanceReport> = {}): this {
     const reads = [{ key: 'shop/', prefix: true }];
-    const state = { version: 'v', rollout: null, state: 'healthy', reason: null };
+    const state = { version: 'v', rollout: null, state: 'healthy', reason: null, hasCheck: true };
     return this.put(keys.report(process), { name: process, process, region: 'north', reads, ...state, ...fields });
   }
 

@@ -27,21 +27,18 @@ it('a held claim moves with an instance that registers again in another region',
   expect(scene.starts[before]?.atMs).toBeGreaterThan(atMs + startMs);
 });
 
-it.each([4, 5, 6])(
-  'a budget of two is used in full at cluster version 0.%i, and ignores an instance without one',
-  async (release) => {
-    const scene = await Scene.start([1, 1, 2], { maxUnavailable: 2 }, release);
-    const plain = await scene.join({ command: undefined, startTimeoutMs: undefined });
-    await scene.settle('v1');
-    scene.reset();
-    scene.servers.pop();
-    await scene.write('v2');
-    await scene.cluster.run(100);
-    expect(plain.starts).toEqual(['v1', 'v2']);
-    await scene.settle('v2');
-    expect(scene.downMax).toBe(2);
-  },
-);
+it('a budget of two is used in full, and ignores an instance without one', async () => {
+  const scene = await Scene.start([1, 1, 2], { maxUnavailable: 2 });
+  const plain = await scene.join({ command: undefined, startTimeoutMs: undefined });
+  await scene.settle('v1');
+  scene.reset();
+  scene.servers.pop();
+  await scene.write('v2');
+  await scene.cluster.run(100);
+  expect(plain.starts).toEqual(['v1', 'v2']);
+  await scene.settle('v2');
+  expect(scene.downMax).toBe(2);
+});
 
 it('an instance delays a switch without a connection, and then makes it at a random moment and reports that', async () => {
   const scene = await Scene.start([1, 1, 1, 1], { minHealthyMs: 5_000 });

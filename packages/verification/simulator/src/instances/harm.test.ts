@@ -3,7 +3,7 @@ import { SkerryError } from '@skerry/client';
 import { abortRollout, backlogText, plan, rolloutStatus, runRollout, startRollout } from '@skerry/delivery';
 import { reportLeaseMs } from '@skerry/delivery-records';
 import { describe, expect, it, vi } from 'vitest';
-import { keys, Scene } from '../testing/restart-scene.ts';
+import { Scene } from '../testing/restart-scene.ts';
 import { limits, prefix, type Server } from '../testing/restarting-fleet.ts';
 
 function waitingFor(scene: Scene, cause: string): Server[] {
@@ -104,16 +104,6 @@ describe('a stored version that fails after its start', () => {
     await scene.finish(abortRollout(scene.db, prefix, scene.clock));
     await scene.cluster.run(8_000);
     expect(waiting?.starts).toEqual(['v1', 'v3', 'v1']);
-  });
-
-  it('stays held back when an agent of 0.6 deletes all its marks', async () => {
-    const scene = await Scene.start([1, 1, 1]);
-    await harmFirst(scene);
-    const { entries } = await scene.finish(scene.db.list(keys.mark('', '').slice(0, -1)));
-    expect(entries).toHaveLength(1);
-    for (const { key } of entries) await scene.finish(scene.db.delete(key));
-    await scene.cluster.run(3_000);
-    expect(scene.startsOf('v2')).toHaveLength(2);
   });
 
   it('stays held back when a supervisor restarts the unhealthy agent, until that agent is gone for good', async () => {

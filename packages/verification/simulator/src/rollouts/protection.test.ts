@@ -300,7 +300,7 @@ describe('a protection that fixes the stages', () => {
       site.hidesRules = false;
       expect(await site.pipeline.warnings('2', choices)).toEqual([[message]]);
       await expect(site.pipeline.apply('2', choices)).rejects.toMatchObject({ code: 'PROTECTED', details: [message] });
-      // A command of 0.6 does not see the stages of a rule either.
+      // The node refuses the start even if the command has not seen the rule.
       site.hidesRules = true;
       expect(await site.pipeline.apply('2', choices)).toMatchObject({ reason: 'protected', message });
     }

@@ -18,8 +18,8 @@ export const keys: RolloutKeys = rolloutKeys(prefix);
 export class Scene extends RestartingFleet {
   #db: Client | null = null;
 
-  static async start(regions: readonly number[], options: ServerOptions = {}, release?: number): Promise<Scene> {
-    const scene = new Scene(Math.max(1, ...regions), release);
+  static async start(regions: readonly number[], options: ServerOptions = {}): Promise<Scene> {
+    const scene = new Scene(Math.max(1, ...regions));
     const [operator, ...clients] = await scene.cluster.clients([1, ...regions], { failover: true });
     scene.#db = operator;
     await scene.finish(apply(scene.db, await scene.#plan('v1'), scene.clock));

@@ -116,12 +116,10 @@ export class RestartingFleet {
   /** The most servers that were down at a time since the last {@link reset}. */
   downMax = 0;
 
-  /** With `release`, the cluster stays at that earlier cluster version. */
-  constructor(regionCount: number, release?: number) {
+  constructor(regionCount: number) {
     this.cluster = new ScriptedCluster(regionCount, {
       timing: { tickMs: 100, electionTicksMin: 8, electionTicksMax: 12 },
-      isNew: release === undefined,
-      initialRelease: release,
+      isNew: true,
     });
   }
 

@@ -20,7 +20,7 @@ export function protectCommand(context: CliContext): Command {
     `
 Nodes refuse every change of a protected key, through every API, except the promotion of a rollout. skerry apply uses a
 rollout by itself. Any other change needs --bypass REASON. Without --stages and --min-bake, a rollout can give a change to all
-instances at once. Those two flags need cluster version 0.7.
+instances at once.
 
 With --global, nodes instead refuse every change except a global set, delete or swap. See docs/protect.md.
 
@@ -46,7 +46,7 @@ Examples:
       'the shortest bake time that a rollout may have, such as 1m (default: no minimum)',
       parseMinimum,
     )
-    .option('--global', 'require global calls instead of rollouts; needs cluster version 0.8');
+    .option('--global', 'require global calls instead of rollouts');
   onSet<ProtectFlags>(context, set, (scope, flags) => {
     if (flags.global === true) {
       if ((flags.minRollout ?? flags.stages ?? flags.minBake) === undefined) return { kind: 'global', ...scope };

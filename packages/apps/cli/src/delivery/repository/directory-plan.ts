@@ -52,7 +52,7 @@ export async function planWithContext(session: Session, directory: string, flags
   return { plan, head, isExcluded, unreachable, json };
 }
 
-/** Only the apply of a manifest records a commit. Release 0.5 does not record the manifest's path. */
+/** Only the apply of a manifest records a commit. A record of release 0.5 lacks the manifest's path. */
 function manifestWarnings(plan: Plan): string[] {
   const { commit, manifest } = plan.record ?? {};
   if (commit === undefined || !hasChanges(plan)) return [];

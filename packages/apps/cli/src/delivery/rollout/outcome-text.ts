@@ -61,14 +61,13 @@ export function outcomeLines(outcome: RolloutOutcome): string[] {
 }
 
 function proofLines(outcome: RolloutOutcome): string[] {
-  const { leftOut, untested, gaps, unchecked, unconfirmed, stopped } = outcome;
+  const { leftOut, untested, gaps, unchecked, stopped } = outcome;
   const unused = untested.filter((key) => !gaps.keys.includes(key));
   return [
     ...listLine('left out as unreachable', leftOut),
     ...listLine('stopped during the rollout', [...new Set(stopped)]),
     ...listLine('no selected instance ran', unused),
     ...listLine('no health check', unchecked),
-    ...listLine('health not confirmed, because they run 0.4', unconfirmed),
     ...gapLines(gaps),
     ...vanishedLines(outcome),
   ];

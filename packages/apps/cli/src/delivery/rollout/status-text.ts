@@ -145,8 +145,9 @@ function instancesText({ regions, backlog, uncompared = [] }: RolloutStatus): st
   if (rows.length === 0) return 'No instance is registered.\n';
   const nameOf = ({ name, reason }: InstanceGroup['instances'][number]): string =>
     reason === null ? name : `${name} (${shorten(reason, reasonLengthMax)})`;
-  const namesWith = (check: false | null): string[] =>
-    rows.flatMap(({ instances }) => instances.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name));
+  const unchecked = rows.flatMap(({ instances }) =>
+    instances.filter(({ hasCheck }) => !hasCheck).map(({ name }) => name),
+  );
   const behindNames = rows.flatMap(({ behind, instances }) =>
     behind === true ? instances.map(({ name }) => name) : [],
   );
@@ -155,8 +156,7 @@ function instancesText({ regions, backlog, uncompared = [] }: RolloutStatus): st
     ...listLine('Could not compare with the stored version', uncompared),
     ...(backlog.count === 0 ? [] : [visible(backlogText(backlog))]),
     ...fullReasonLines(rows.flatMap(({ instances }) => instances)),
-    ...listLine('Without a health check', namesWith(false)),
-    ...listLine('Running 0.4, so they cannot confirm their health on request', namesWith(null)),
+    ...listLine('Without a health check', unchecked),
   ];
   const table = formatTable(rows, [
     { heading: 'REGION', cell: ({ region }) => region },

@@ -18,7 +18,7 @@ interface RolloutChangesProps {
   readonly source: RolloutSource;
   readonly prefix: string;
   readonly summary: RolloutSummary;
-  /** The rollout as this page saw it while it was open. A controller of 0.4 deletes the candidate at the end. */
+  /** The rollout as this page saw it while it was open. The records of an ended rollout may lack its candidate. */
   readonly seen: OpenRollout | null;
 }
 

@@ -30,8 +30,7 @@ interface InstancesProps extends Marked {
 export function Instances({ regions, expected, backlog, trouble, ...marked }: InstancesProps): JSX.Element {
   const all = regions.flatMap(({ groups }) => groups).flatMap(({ instances }) => instances);
   const total = all.length;
-  const namesWith = (check: false | null): string[] =>
-    all.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name);
+  const unchecked = all.filter(({ hasCheck }) => !hasCheck).map(({ name }) => name);
   const [shown, more] = useFirst(regions, 'regions');
   return (
     <section class="card" aria-labelledby="instances">
@@ -57,8 +56,7 @@ export function Instances({ regions, expected, backlog, trouble, ...marked }: In
       </div>
       {more}
       <div class="hint fleet-notes">
-        <Names label="Without a health check" names={namesWith(false)} />
-        <Names label="On release 0.4, which cannot confirm its health before a promotion" names={namesWith(null)} />
+        <Names label="Without a health check" names={unchecked} />
       </div>
     </section>
   );

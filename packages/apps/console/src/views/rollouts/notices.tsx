@@ -24,12 +24,3 @@ export function HowToStart({
     </section>
   );
 }
-
-export function NotFinalized(): JSX.Element {
-  return (
-    <p class="card">
-      Rollouts need cluster version 0.4 or later. When every node runs this release, run:{' '}
-      <code>skerry upgrade finalize</code>
-    </p>
-  );
-}

@@ -5,7 +5,7 @@ import { GapList } from './gaps.tsx';
 
 /** What the instances had reported when this page's abort or promotion finished. */
 export function Outcome({ outcome }: { readonly outcome: RolloutOutcome }): JSX.Element {
-  const { state, returned, returning, stuck, unknown, stopped, unchecked, unconfirmed, gaps } = outcome;
+  const { state, returned, returning, stuck, unknown, stopped, unchecked, gaps } = outcome;
   return (
     <div role="status" aria-label="Outcome">
       {state === 'aborted' ? (
@@ -22,7 +22,6 @@ export function Outcome({ outcome }: { readonly outcome: RolloutOutcome }): JSX.
           {/* The untested keys are omitted here, because the summary lists them. */}
           <GapList gaps={{ keys: [], instances: gaps.instances }} />
           <Names label="Counted without a health check" names={unchecked} />
-          <Names label="Counted without a confirmation, because they run 0.4" names={unconfirmed} />
         </>
       )}
       <Names label="Stopped cleanly during the rollout" names={stopped} />

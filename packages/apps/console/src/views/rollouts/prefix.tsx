@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { needsFinalization, type RolloutSource } from '../../io/rollouts.ts';
+import type { RolloutSource } from '../../io/rollouts.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Shown } from '../../parts/shown.tsx';
 import { Actions } from './actions.tsx';
@@ -7,7 +7,7 @@ import { RolloutChanges } from './changes.tsx';
 import { EarlierRollouts } from './earlier.tsx';
 import { Instances } from './instances.tsx';
 import { useLiveStatus } from './live-status.ts';
-import { HowToStart, NotFinalized } from './notices.tsx';
+import { HowToStart } from './notices.tsx';
 import { Summary } from './summary.tsx';
 import { Undo } from './undo.tsx';
 
@@ -18,7 +18,6 @@ interface PrefixProps {
 
 export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
   const { status, lastOpen, error } = useLiveStatus(source, prefix);
-  if (needsFinalization(error)) return <NotFinalized />;
   const problem = error !== null && (
     <p class="between" role="alert">
       {status === null ? 'The rollouts cannot be read' : 'This page is out of date'}: <Shown text={whyOf(error)} />.

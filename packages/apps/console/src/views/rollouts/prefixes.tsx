@@ -20,7 +20,7 @@ import { CommitHash } from '../../parts/last-apply.tsx';
 import { useRules } from '../../parts/rules.tsx';
 import { Preview } from '../../parts/shown.tsx';
 import type { Tone } from '../../parts/state.tsx';
-import { HowToStart, NotFinalized } from './notices.tsx';
+import { HowToStart } from './notices.tsx';
 import { PrefixRows } from './prefix-table.tsx';
 
 /** The number of rows shown at first, and added by "Show more prefixes". The totals and the filter cover all rows. */
@@ -34,7 +34,6 @@ interface PrefixesProps {
 /** Shows the overview of all prefixes. It requests only the rules, because the console follows the rest for every view. */
 export function Prefixes({ fleet, database }: PrefixesProps): JSX.Element {
   const blindness = blindnessOf(fleet);
-  if (fleet.state === 'known' && !fleet.isSupported) return <NotFinalized />;
   if (blindness !== null)
     return (
       <p class="between" role="alert">

@@ -275,15 +275,12 @@ export class StageObserver {
     return missing;
   }
 
-  /**
-   * Writes a roll call, which asks the members to confirm their health, and returns its nonce. Instances of 0.4 cannot
-   * respond, so nothing is written if the stage has only such instances.
-   */
+  /** Writes a roll call, which asks the members to confirm their health, and returns its nonce. */
   async #callRoll({ members }: Situation): Promise<string> {
     const [store, { id }] = [this.#store, this.#start];
     const call: RollCall = { nonce: randomHex(store.db.runtime.random, 4) };
     const then = [{ set: store.keys.rollCall(id, this.#caller), value: JSON.stringify(call) }];
-    const canRespond = members.some(({ report }) => report?.hasCheck !== undefined);
+    const canRespond = members.some(({ report }) => report !== undefined);
     if (canRespond && !(await store.write({ if: store.stillOpen(id), then }))) throw new Stop(superseded);
     this.#deadlines.calledMs = this.nowMs;
     this.feed.wake();

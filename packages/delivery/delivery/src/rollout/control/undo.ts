@@ -54,7 +54,7 @@ interface Undo {
   readonly hasLaterApply: boolean;
 }
 
-/** How much later than its apply record a rollout's summary may be dated. A controller of 0.4 read the clock for each. */
+/** How much later than its apply record a rollout's summary may be dated. In the records of 0.4, their times differ. */
 const startMsMax = 60_000;
 /** No value has this hash, so a key that is recorded with it is drift. */
 const prunedHash = 'pruned';
@@ -118,7 +118,7 @@ export async function undoRollout(db: RolloutClient, prefix: string, options: Un
   return { prefix, id, keys: restorations.map(({ key }) => key) };
 }
 
-/** Records the restored keys that the promotion had pruned, because a plan of 0.5 does not read `pruned`. Null if there are none. */
+/** Records the restored keys that the promotion had pruned, because `pruned` has a size limit and may lack them. Null if there are none. */
 function withPrunedKeys({ applied, restorations }: Undo, prefix: string): ApplyRecord | null {
   const paths = restorations.filter(({ hash }) => hash === null).map(({ key }) => key.slice(prefix.length));
   if (applied === null || paths.length === 0) return null;

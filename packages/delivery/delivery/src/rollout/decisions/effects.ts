@@ -79,9 +79,9 @@ export class Effects {
     return memo(this.#decoded, runs, () => decodeIndexes(runs, this.#changes.length));
   }
 
-  /** The changes that an instance reports running. Null if it does not run the candidate, or is older than 0.5. */
+  /** The changes that an instance reports running. Null if it does not run the candidate. */
   reported(report: InstanceReport): Indexes | null {
-    return report.rollout === this.#start.id && report.hasCheck !== undefined ? this.decode(report.runs) : null;
+    return report.rollout === this.#start.id ? this.decode(report.runs) : null;
   }
 
   /**

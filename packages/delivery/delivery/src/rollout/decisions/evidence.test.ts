@@ -9,15 +9,14 @@ import { aftermathOf } from '../status/outcome.ts';
 import { namesakesOf } from './selection.ts';
 import { statusOf } from '../status/status.ts';
 
-const current = { hasCheck: true };
-const onCandidate = { ...current, rollout: 'r1' };
+const onCandidate = { rollout: 'r1' };
 const changing = (...names: string[]) => names.map((name) => ({ key: `shop/${name}`, value: 'new', replaces: '050' }));
 
 /** Two instances in each region. North overrides `timeout`. */
 function layered(settings: Partial<StartRecord>): Scene {
   const scene = new Scene(settings).storing({ 'shop/default/timeout': '1', 'shop/north/timeout': '2' });
-  for (const process of ['n1', 'n2']) scene.report(process, { ...current, ...layeredIn('north') });
-  for (const process of ['s1', 's2']) scene.report(process, { ...current, ...layeredIn('south') });
+  for (const process of ['n1', 'n2']) scene.report(process, { ...layeredIn('north') });
+  for (const process of ['s1', 's2']) scene.report(process, { ...layeredIn('south') });
   return scene;
 }
 
@@ -57,7 +56,7 @@ describe('the selection of instances that read layered prefixes', () => {
 
   it('replaces an instance that reports being unaffected with an instance that reads other layers', () => {
     const scene = layered({ changes: changing('default/limit') }).select('s1');
-    scene.report('s2', { ...current, ...layeredIn('south') });
+    scene.report('s2', { ...layeredIn('south') });
     scene.report('s1', { ...onCandidate, ...layeredIn('south'), runs: '' });
     expect([scene.staff(), scene.weigh().tally]).toEqual([
       ['n2'],
@@ -110,13 +109,12 @@ describe('a changed key that no instance has tested', () => {
   });
 });
 
-it("a healthy report counts only if it confirms the controller's latest request for a health check, unless the instance runs version 0.4", () => {
+it("a healthy report counts only if it confirms the controller's latest request for a health check", () => {
   const weigh = (fields: Partial<InstanceReport>, isOverdue = false) =>
     new Scene().select('a').report('a', fields).weigh({ nonce: 'c2', isOverdue }).kind;
   expect(weigh({ ...onCandidate, confirms: ['c1'] })).toBe('unconfirmed');
   expect(weigh(onCandidate, true)).toBe('missing');
   expect(weigh({ ...onCandidate, confirms: ['c1', 'c2'] })).toBe('passed');
-  expect(weigh({ rollout: 'r1' })).toBe('passed');
 });
 
 describe('a selected instance that stops cleanly', () => {
@@ -183,8 +181,8 @@ it("each instance's deadline starts when it is selected, and an instance that wa
 describe('an instance that has failed over', () => {
   const failedOver = (settings: Partial<StartRecord> = {}) =>
     new Scene(settings)
-      .report('before', { ...current, name: 'web', region: 'west' })
-      .report('after', { ...current, name: 'web', region: 'west', via: 'south', earlier: ['before'] });
+      .report('before', { name: 'web', region: 'west' })
+      .report('after', { name: 'web', region: 'west', via: 'south', earlier: ['before'] });
 
   it('is selected through the region that serves it, also by a stage that names its home', () => {
     expect(failedOver({ stages: [{ region: 'west' }] }).choose(1)).toMatchObject({ processes: ['after'], leftOut: [] });
@@ -200,7 +198,7 @@ describe('an instance that has failed over', () => {
     const { groups = [] } = statusOf(scene, { regions: regions as never, showSecrets: false }).regions.at(-1) ?? {};
     expect(groups).toMatchObject([
       { via: 'south', unknown: false, instances: [{ process: 'after' }] },
-      { via: null, unknown: true, instances: [{ process: 'stale', hasCheck: null }] },
+      { via: null, unknown: true, instances: [{ process: 'stale' }] },
     ]);
   });
 });
@@ -214,13 +212,12 @@ it('a stage selects an instance that has failed over, and ignores its old report
 
 it('a stage prefers the newest report of an instance that keeps crashing, even before its first check', () => {
   const scene = new Scene({ includeUnhealthy: true });
-  for (const process of ['a', 'b', 'c']) scene.report(process, { ...current, name: 'web', state: 'unhealthy' });
-  expect(scene.report('d', { ...current, name: 'web', state: 'baking' }).chosen(1)).toEqual(['d']);
+  for (const process of ['a', 'b', 'c']) scene.report(process, { name: 'web', state: 'unhealthy' });
+  expect(scene.report('d', { name: 'web', state: 'baking' }).chosen(1)).toEqual(['d']);
 });
 
-it('a rollout with no healthy instance needs includeUnhealthy, which selects unhealthy instances first if they run version 0.5', () => {
-  const sick = (settings: Partial<StartRecord>) =>
-    new Scene(settings).report('old', { state: 'unhealthy' }).report('sick', { ...current, state: 'unhealthy' });
+it('a rollout with no healthy instance needs includeUnhealthy, which selects unhealthy instances first', () => {
+  const sick = (settings: Partial<StartRecord>) => new Scene(settings).report('sick', { state: 'unhealthy' });
   expect(sick({}).choose(1)).toMatchObject({ reason: expect.stringContaining('--include-unhealthy') });
   expect(sick({ includeUnhealthy: true }).report('a').report('b').report('c').chosen(1)).toEqual(['sick']);
   expect(
@@ -231,13 +228,13 @@ it('a rollout with no healthy instance needs includeUnhealthy, which selects unh
 });
 
 it('after an abort, an instance counts as reverted only once it has reported healthy on the stored values', () => {
-  const left = { ...current, declines: 'r1' };
+  const left = { declines: 'r1' };
   const scene = new Scene().select('back', 'wedged', 'running', 'outdated', 'checking', 'gone', 'far', 'stopped');
   scene.put(keys.abort('r1'), { ...by, reason: 'stop' }).stop('stopped');
   scene.report('back', left).report('wedged', { ...left, state: 'unhealthy', reason: 'the reload failed' });
   scene
     .report('running', onCandidate)
-    .report('outdated', current)
+    .report('outdated')
     .report('checking', { ...left, state: 'baking' });
   expect(aftermathOf(scene.report('far', { ...left, region: 'west' }).situation)).toEqual({
     returned: ['back'],
@@ -252,8 +249,8 @@ it('after an abort, an instance counts as reverted only once it has reported hea
 });
 
 describe('the next apply', () => {
-  const attended = (settings: Partial<StartRecord> = { hasHeartbeat: true }, region = 'north') =>
-    new Scene({ ...settings, deadlineMs: 60_000 }).put(keys.attendance('r1'), { region }).select('a');
+  const attended = (region = 'north') =>
+    new Scene({ deadlineMs: 60_000 }).put(keys.attendance('r1'), { region }).select('a');
   const codeAfter = (scene: Scene, afterMs = 60_000) =>
     abandonment(scene, scene.rollout, { reachable: scene.reachable, nowMs: scene.clockMs + afterMs })?.code;
 
@@ -264,9 +261,7 @@ describe('the next apply', () => {
   it.each([
     ['has a heartbeat', attended().put(keys.heartbeat('r1', 'c'), {})],
     ['is held', attended().put(keys.held('r1'), {})],
-    ['has its controller in an unreachable region', attended({ hasHeartbeat: true }, 'west')],
-    ['was started by 0.4', attended({})],
-    ['was resumed by 0.4', attended().put(keys.legacyProbe, 'nonce')],
+    ['has its controller in an unreachable region', attended('west')],
   ])('spares a rollout that %s, until an instance fails', (_, scene) => {
     expect(codeAfter(scene)).toBeUndefined();
     scene.put(keys.failure('r1', 'a'), { name: 'a', process: 'a', region: 'north', reason: '502', afterMs: 4 });

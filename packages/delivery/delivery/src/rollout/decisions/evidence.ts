@@ -83,10 +83,10 @@ export function weighEvidence(situation: Situation, { isOverdue = () => false, n
 
 /**
  * True if a healthy member has not confirmed the roll call. Its report alone does not prove that it is alive, because a
- * report outlives its process by up to the lease's TTL. An instance of 0.4 cannot confirm, so its report must do.
+ * report outlives its process by up to the lease's TTL.
  */
 function isSilent({ state, report }: Member, nonce: string | undefined): boolean {
-  if (nonce === undefined || state !== 'healthy' || report?.hasCheck === undefined) return false;
+  if (nonce === undefined || state !== 'healthy' || report === undefined) return false;
   return report.confirms?.includes(nonce) !== true;
 }
 
@@ -140,7 +140,7 @@ function findDeparture(
     );
   const how =
     successor === undefined
-      ? 'it disappeared: it crashed, lost its connection, or runs 0.4, which cannot announce a clean stop'
+      ? 'it disappeared: it crashed, or lost its connection'
       : 'it lost its lease, and dropped the change';
   return blame(vanished, 'instance-disappeared', how);
 }

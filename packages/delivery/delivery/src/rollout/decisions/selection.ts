@@ -45,8 +45,7 @@ export function choicesOf({ records, start, reachable, members }: Situation, eff
   const present = affected.filter(({ report }) => isReachable(report, reachable));
   const running = present.filter(({ report }) => selected.has(report.process));
   for (const indexes of new Set(running.map((offer) => offer.indexes))) cross(uncovered, indexes);
-  const isFit = (report: InstanceReport): boolean =>
-    isWell(report) || (start.includeUnhealthy === true && report.hasCheck !== undefined);
+  const isFit = (report: InstanceReport): boolean => isWell(report) || start.includeUnhealthy === true;
   const free = present.filter(({ report }) => report.declines !== start.id && !selected.has(report.process));
   const starting = free.filter(({ report }) => report.state === 'baking' && !isWell(report));
   return { affected, eligible: free.filter(({ report }) => isFit(report)), starting, uncovered };
@@ -116,7 +115,7 @@ function explainNobody(
   if (affected.length > 0) {
     const stateOf = (report: InstanceReport): string => {
       if (!isReachable(report, reachable)) return `unreachable in ${servingRegion(report)}`;
-      if (report.state === 'unhealthy') return report.hasCheck === undefined ? 'unhealthy, and of 0.4' : 'unhealthy';
+      if (report.state === 'unhealthy') return 'unhealthy';
       return isWell(report) ? 'outside the stage' : 'not healthy yet';
     };
     const described = affected.map(({ report }) => [report.name, stateOf(report)]);
@@ -189,9 +188,9 @@ export function selectionOf({ records, start }: Situation, { report, indexes }: 
   };
 }
 
-/** Groups offers by how well they can test a change: with a health check, unknown (release 0.4), and without one. */
+/** Groups offers by how well they can test a change: first those with a health check, and then the others. */
 function byHealthCheck(offers: readonly Offer[]): Offer[][] {
-  return [true, undefined, false].map((hasCheck) => offers.filter(({ report }) => report.hasCheck === hasCheck));
+  return [true, false].map((hasCheck) => offers.filter(({ report }) => (report.hasCheck === true) === hasCheck));
 }
 
 /** Takes `count` offers: first those that run uncovered changes, and then the others in their order. */

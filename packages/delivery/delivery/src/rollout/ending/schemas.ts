@@ -15,10 +15,7 @@ export function candidateWrite(prefix: string, id: string, { wanted }: SchemaCha
   return { set: schemaKeys(prefix).candidate, value: encodeSchemaRecord({ schemas: wanted, rollout: id }) };
 }
 
-/**
- * Returns the undo entry for the schema record. Its key is outside the prefix, so a controller of 0.4 refuses the undo
- * instead of restoring the files without their schemas.
- */
+/** Returns the undo entry for the schema record. Unlike the other entries, its key is outside the prefix. */
 export function undoEntry(prefix: string, { wanted, version }: SchemaChange): UndoEntry {
   const value = schemaValue(wanted);
   return { key: schemaKeys(prefix).current, hash: value && hashOf(value), existed: version !== null };

@@ -12,11 +12,9 @@ export interface Proof {
   readonly gaps: Gaps;
   /** The names of the healthy instances that have no health check, so that only their schema, check and reload were tested. */
   readonly unchecked: readonly string[];
-  /** The names of the healthy instances that run 0.4. They cannot confirm their health, so their reports can be 15 s old. */
-  readonly unconfirmed: readonly string[];
 }
 
-export const noProof: Proof = { healthy: 0, untested: [], gaps: noGaps, unchecked: [], unconfirmed: [] };
+export const noProof: Proof = { healthy: 0, untested: [], gaps: noGaps, unchecked: [] };
 
 export async function readProof(store: RolloutStore, situation: Situation): Promise<Proof> {
   const { records, start, members } = situation;
@@ -24,13 +22,10 @@ export async function readProof(store: RolloutStore, situation: Situation): Prom
   const survey = await readSurvey(store, { records, start, stored, outsiders });
   const confirmed = confirmedChanges(situation, survey.effects);
   const healthy = members.filter(({ state }) => state === 'healthy');
-  const namesWith = (hasCheck: false | undefined): string[] =>
-    healthy.flatMap(({ name, report }) => (report?.hasCheck === hasCheck ? [name] : [])).sort();
   return {
     healthy: healthy.length,
     untested: keysOutside(situation, confirmed),
     gaps: findGaps(situation, survey, confirmed),
-    unchecked: namesWith(false),
-    unconfirmed: namesWith(undefined),
+    unchecked: healthy.flatMap(({ name, report }) => (report?.hasCheck === true ? [] : [name])).sort(),
   };
 }

@@ -29,10 +29,7 @@ export interface ControllerKeys extends RolloutKeys {
    * region can replace the abort itself, such as one for a deadline.
    */
   verdict(id: string, code: AbortReason): string;
-  /**
-   * The key that a controller rewrites to find the regions that confirm a new write. It is separate from `legacyProbe`,
-   * because a write to that key identifies a controller of 0.4.
-   */
+  /** The key that a controller rewrites to find the regions that confirm a new write. */
   readonly probe: string;
 }
 
@@ -69,7 +66,7 @@ export interface ValueHash {
   readonly hash: string | null;
 }
 
-/** The region in which a record was written. A controller of 0.5 does not record it. */
+/** The region in which a record was written. The records of 0.5 lack it. */
 interface Located {
   readonly region?: string;
 }
@@ -79,7 +76,7 @@ export interface SummaryRecord extends Attribution, Located {
   /** The reason for which the start bypassed a protection or a freeze. */
   readonly bypass?: string | undefined;
   readonly keyCount: number;
-  /** The hash of the git commit that started the rollout. A controller of 0.5 records neither it nor `hashes`. */
+  /** The hash of the git commit that started the rollout. The records of 0.5 have neither it nor `hashes`. */
   readonly commit?: string | undefined;
   /** The candidate, by which a later run recognizes a change that was rejected. */
   readonly hashes?: readonly ValueHash[];
@@ -133,7 +130,7 @@ export interface AbortRecord extends RolloutAbort, Located {
   /** The stage that was running; 0 before the first. */
   readonly stage?: number;
   readonly instance?: FailedInstance;
-  /** The machine-readable reason. A controller of 0.4 does not record it. */
+  /** The machine-readable reason. The records of 0.4 lack it. */
   readonly code?: AbortReason;
   /** The commit of the run that wrote the abort. That run may have resumed the rollout of an earlier commit. */
   readonly commit?: string;

@@ -23,7 +23,7 @@ export type AbortReason =
   | 'frozen'
   | 'purged';
 
-/** `passed` and `forced` are promotions. `unknown` is an abort or a promotion by a controller of 0.4. */
+/** `passed` and `forced` are promotions. `unknown` is an abort or a promotion in the records of 0.4. */
 export type EndReason = AbortReason | 'passed' | 'forced' | 'held' | 'undone' | 'unknown';
 
 /**

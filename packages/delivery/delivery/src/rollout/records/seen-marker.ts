@@ -3,7 +3,7 @@ import { rolloutKeys } from '@skerry/delivery-records';
 import { inTime, type Store } from '../../store.ts';
 import type { RolloutStore } from './store.ts';
 
-/* The record that a prefix has had an instance. Instances of 0.5 and earlier do not write it, so controllers do. */
+/* The record that a prefix has had an instance. An instance writes it once, and `--forget` deletes it, so controllers write it too. */
 
 /** Writes the record if it is missing, and an instance is registered or has just stopped. */
 export async function rememberInstances(store: RolloutStore): Promise<void> {

@@ -37,7 +37,7 @@ export async function unreachableRegions(
     return await catchUpWithRegions(new RolloutStore(db, prefix, options));
   } catch (error) {
     // The plan fails for the same reason, and explains it.
-    if (error instanceof SkerryError && (error.code === 'FORBIDDEN' || error.code === 'UPGRADE_FIRST')) return [];
+    if (error instanceof SkerryError && error.code === 'FORBIDDEN') return [];
     throw error;
   }
 }

@@ -149,10 +149,10 @@ function fatesOf({ records, start, members, reachable }: Situation): Fate[] {
   const fateOf = ({ name, process, report: own }: Member): Fate => {
     const report = own ?? successors.get(process);
     if (report === undefined || !isReachable(report, reachable)) return { name, kind: 'unknown', isFinal: true };
-    const { state, rollout, declines, hasCheck } = report;
+    const { state, rollout, declines } = report;
     // A report proves a return only if it declines this rollout, or comes from a later registration. Any other report
-    // may predate the candidate, whose reload can hang or kill the process. Reports of 0.4 are taken as they are.
-    const isCurrent = hasCheck === undefined || declines === start.id || own === undefined;
+    // may predate the candidate, whose reload can hang or kill the process.
+    const isCurrent = declines === start.id || own === undefined;
     // A return that takes turns with other restarts can last for minutes.
     if (isCurrent && (rollout === start.id || state === 'baking') && isSwitching(report))
       return { name, kind: 'returning', isFinal: true };

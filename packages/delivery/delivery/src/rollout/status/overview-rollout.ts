@@ -1,11 +1,4 @@
-import { utf8Encode } from '@skerry/base';
-import {
-  isUnattended,
-  readCurrentRollout,
-  recordKey,
-  timeOfVersion,
-  type RolloutStart,
-} from '@skerry/delivery-records';
+import { isUnattended, readCurrentRollout, recordKey, timeOfVersion } from '@skerry/delivery-records';
 import { controllerKeys, readAbort, readSummary, type ControllerKeys } from '../records/formats.ts';
 import { listPage, outdated, type Source, type Versions } from './overview-sources.ts';
 
@@ -87,9 +80,10 @@ export async function readLastRollout(source: Source, prefix: string, context: R
   if (ending?.state === 'aborted') return { ...ending, reason: await readAbortReason(source, keys, id) };
   if (ending !== null) return ending;
   if (!versions.has(`events/${id}/start`)) return { state: 'none' };
+  // The value of the start is not read, because it holds up to 512 KiB.
   const recordOf = (key: string): { value: Uint8Array | null; version: string } | undefined => {
     const version = versions.get(key.slice(recordKey('rollout', prefix).length));
-    return version === undefined ? undefined : { value: key === keys.start(id) ? emptyStart(id) : null, version };
+    return version === undefined ? undefined : { value: null, version };
   };
   const unattended = isUnattended(id, {
     ...context,
@@ -135,13 +129,4 @@ async function get(
   const { value, version, timeout } = await db.get(key, { ...call, as: 'bytes' });
   if (timeout) throw outdated();
   return version === null ? undefined : { value, version };
-}
-
-/**
- * Returns a placeholder for the start record, which is not read because it holds up to 512 KiB of values. The
- * placeholder claims a heartbeat, which a controller of 0.4 does not have. This is safe, because `isUnattended` also
- * recognizes such a controller by the probe that it writes before each stage.
- */
-function emptyStart(id: string): Uint8Array {
-  return utf8Encode(JSON.stringify({ id, changes: [], bakeMs: 0, hasHeartbeat: true } satisfies RolloutStart));
 }

@@ -32,8 +32,6 @@ import { sleep, type RolloutCallOptions, type RolloutClient } from '../records/s
 export type { InstanceCounts, LastApply, UnhealthyInstance };
 
 export interface Overview {
-  /** False below cluster version 0.4, which has no prefixes. */
-  readonly isSupported: boolean;
   /** While it is false, prefixes may be missing, and the state of their rollouts may be `unknown`. */
   readonly isComplete: boolean;
   /** The prefixes that have an apply record, an instance, trouble or an open rollout, and that the token may read, in order. */
@@ -169,7 +167,6 @@ class Follower {
   #scanEndTick = 0;
   /** A scan has ended since the token's rights last may have changed. */
   #hasScanned = false;
-  #isSupported = true;
   #reachable: ReadonlySet<string> = new Set();
   /** Resolves when both watches have delivered their first state, or one has failed. */
   #loaded: Promise<unknown> | null = null;
@@ -207,7 +204,6 @@ class Follower {
     // One scan is cheaper than reading many new prefixes individually.
     if (this.#unlisted().filter((prefix) => !this.#queue.has(prefix)).length > perTick.prefixes) this.#due.scan = 0;
     await this.#continueScan();
-    if (!this.#isSupported) return { isSupported: false, isComplete: true, prefixes: [] };
     // This call also notices a lost connection, during which the watches are silent.
     if (this.#isDue('regions', every.regions)) {
       const regions = await this.#source.db.regions(this.#source.call);
@@ -278,8 +274,7 @@ class Follower {
     }
     const scan = this.#scan;
     for (let count = 0; scan !== null && scan === this.#scan && count < perTick.pages; count++) {
-      const page = (await scan.pages.next().catch(nullOn('UPGRADE_FIRST')))?.value;
-      this.#isSupported = page !== undefined;
+      const page = (await scan.pages.next()).value;
       if (page !== undefined) {
         await (this.#loaded ??= Promise.all(Object.values(this.#mirrors).map((mirror) => this.#watch(mirror))));
         if (scan !== this.#scan) return;
@@ -384,7 +379,7 @@ class Follower {
           : row,
       )
       .sort((a, b) => compareText(a.prefix, b.prefix));
-    return { isSupported: true, isComplete, prefixes };
+    return { isComplete, prefixes };
   }
 
   #rowOf(prefix: string, last: LastRollout | null): PrefixOverview {

@@ -121,9 +121,9 @@ export interface InstanceGroup {
   readonly behind?: true;
   /** The region that serves them while their home is unreachable, or null. */
   readonly via: string | null;
-  /** `hasCheck` tells whether an instance has a health check. It is null for release 0.4, which cannot confirm its health. */
+  /** `hasCheck` tells whether an instance has a health check. */
   readonly instances: readonly (Pick<InstanceReport, 'name' | 'process' | 'reason'> & {
-    readonly hasCheck: boolean | null;
+    readonly hasCheck: boolean;
   })[];
 }
 
@@ -325,7 +325,7 @@ function regionsOf(records: RolloutRecords, { regions: links, behind }: StatusIn
   const reachable = reachableOf(links);
   const regions = new Map<string, Map<string, Group>>(links?.map(({ region }) => [region, new Map()]));
   for (const report of records.instances.toSorted((a, b) => compareText(a.name, b.name))) {
-    const { region, version, state, rollout, name, process, reason, via = null, hasCheck = null } = report;
+    const { region, version, state, rollout, name, process, reason, via = null, hasCheck = false } = report;
     const groups = regions.get(region) ?? new Map<string, Group>();
     const isBehind = behind?.has(process) === true;
     const label = JSON.stringify([rollout, version, state, via, isBehind]);

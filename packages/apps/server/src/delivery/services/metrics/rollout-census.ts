@@ -184,7 +184,7 @@ async function readRolloutState(
   // Most rollouts have ended with a promotion, so this order needs the fewest reads.
   for (const ending of [keys.promotion(id), keys.abort(id)])
     if ((await get(sources, ending)) !== undefined) return null;
-  const needed = [keys.start(id), keys.held(id), keys.attendance(id), keys.legacyProbe];
+  const needed = [keys.start(id), keys.held(id), keys.attendance(id)];
   const records = new Map(await Promise.all(needed.map(async (key) => [key, await get(sources, key)] as const)));
   if (readRolloutStart(records.get(keys.start(id))?.value ?? null)?.id !== id) return null;
   if (reports?.failed.has(id) === true) return 'failed';
@@ -193,7 +193,7 @@ async function readRolloutState(
   const isReachable = (region: string): boolean => reachable.has(region);
   if (isUnattended(id, { keys, get: (key) => records.get(key), hasHeartbeat, isReachable, nowMs: Date.now() }))
     return 'unattended';
-  // A controller of 0.4 has no heartbeat, and a heartbeat in an unreachable region does not expire here.
+  // A heartbeat in an unreachable region does not expire here.
   const region = readAttendance(records.get(keys.attendance(id))?.value ?? null)?.region;
   return hasHeartbeat && (region === undefined || isReachable(region)) ? 'running' : 'unknown';
 }
