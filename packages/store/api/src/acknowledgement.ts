@@ -23,7 +23,7 @@ export function isLargeResult(answer: Answer): boolean {
   return sizes.reduce((sum, size) => sum + size, 0) > largeResultBytes;
 }
 
-/** The request that discards a session's results below the unused sequence number of `next`. A 0.2 node rejects it. */
+/** The request that discards a session's results below the unused sequence number of `next`. */
 export function acknowledgement(next: Ticket): { readonly operation: ControlOperation; readonly timeoutMs: number } {
   const ticket = ticketText({ ...next, acknowledges: true });
   return { operation: { kind: 'resolve', ticket }, timeoutMs: acknowledgementTimeoutMs };

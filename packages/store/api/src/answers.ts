@@ -252,7 +252,6 @@ export interface RegionStatus {
   readonly state: 'self' | 'up' | 'down' | 'evicted';
   /**
    * Present if the region is `up` but its direct link is broken. It lists the regions that relay its traffic, starting with the nearest.
-   * Absent before version 0.5.
    */
   readonly indirect?: { readonly via: readonly RegionId[] };
   /** Set if the region should not vote. It can remain a voter until the set of voters has been updated. */
@@ -280,10 +279,10 @@ export interface RegionStatus {
   readonly clockOffsetMs: number | null;
   /**
    * The writes of the responding region that this region has not confirmed, over all partitions, and the age of the oldest in
-   * milliseconds. An outage of the responding region would lose them. Null means unknown. Absent for `self`, and on version 0.2.
+   * milliseconds. An outage of the responding region would lose them. Null means unknown. Absent for `self`.
    */
   readonly unconfirmed?: { readonly writes: number | null; readonly oldestMs: number | null };
-  /** Only for `self`: false while the region has started empty and has not yet caught up with another region. Absent on version 0.2. */
+  /** Only for `self`: false while the region has started empty and has not yet caught up with another region. */
   readonly synchronized?: boolean;
 }
 
@@ -321,7 +320,7 @@ export interface NodeStatus {
   readonly storageFull: boolean;
   /** The peers that the node is connected to. */
   readonly peers: readonly NodeId[];
-  /** The node's corrected wall clock, in milliseconds since the Unix epoch. A client of 0.6 or earlier does not get it. */
+  /** The node's corrected wall clock, in milliseconds since the Unix epoch. */
   readonly timeMs?: number;
   /** Set once the cluster version lets writes give a deadline. */
   readonly acceptsDeadlines?: true;

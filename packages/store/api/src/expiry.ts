@@ -2,7 +2,7 @@ import { durationMsOf } from '@skerry/base';
 import type { ConflictEntry } from './answers.ts';
 
 /**
- * The deadline that a write gives its value. It needs cluster version 0.7.
+ * The deadline that a write gives its value.
  * - `in`: a duration, which the node that receives the write adds to its corrected wall clock.
  * - `at`: a time in milliseconds since the Unix epoch. If it has passed, the value is hidden at once.
  * - `never`: no deadline. Unlike an update that says nothing, it wins over concurrent deadlines.

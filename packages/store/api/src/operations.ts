@@ -90,7 +90,7 @@ export type WriteOperation =
       readonly consistent: boolean;
       readonly w?: number;
       readonly message?: string;
-      /** Removes only the writes of other regions, from cluster version 0.4. Its ticket cannot be resolved. */
+      /** Removes only the writes of other regions. Its ticket cannot be resolved. */
       readonly remoteOnly?: boolean;
       readonly bypass?: string;
     }
@@ -202,7 +202,7 @@ export interface Idempotency {
    * `lookup` responds with `refused`, `mark` records a success, and `fail` records `failure`.
    */
   readonly mode: 'write' | 'lookup' | 'mark' | 'fail';
-  /** Present with the mode `fail`. Below cluster version 0.4, a node treats that mode as `lookup`. */
+  /** Present with the mode `fail`. */
   readonly failure?: FailedCondition | undefined;
 }
 
@@ -219,7 +219,7 @@ export interface ClientRequest {
   /** The approximate maximum time until the response, or null for a blocking request. */
   readonly timeoutMs: number | null;
   /**
-   * What the caller's session has seen (I13). A plain {@link Causality} is the form of 0.1 and 0.2: it applies only to `get` and
+   * What the caller's session has seen (I13). A plain {@link Causality} applies only to `get` and
    * `read`, refers to the key's partition, and is awaited until the deadline.
    */
   readonly after?: After | Causality;
@@ -251,8 +251,7 @@ export type VersionCondition = Pick<Extract<Compare, { readonly kind: 'version' 
 /**
  * The number of regions that a call waits for, including the serving region if it is eligible. For `'majority'` and for
  * numbers up to the number of voters, only voting regions are eligible. For `'all'` and larger numbers, non-voting
- * regions are too. `'reachable'` means every region that is up; it needs cluster version 0.5, and I19 does not cover
- * it.
+ * regions are too. `'reachable'` means every region that is up, and I19 does not cover it.
  */
 export type RegionCount = number | 'majority' | 'all' | 'reachable';
 
@@ -316,7 +315,7 @@ export type ControlOperation =
    * rejoins automatically.
    */
   | { readonly kind: 'evictRegion'; readonly region: RegionId }
-  /** Takes an evicted region out of the cluster, until `addRegion` uses its name again. It needs cluster version 0.5. */
+  /** Takes an evicted region out of the cluster, until `addRegion` uses its name again. */
   | { readonly kind: 'removeRegion'; readonly region: RegionId };
 
 /** Describes a node to add to a region. */

@@ -4,7 +4,7 @@ import type { Expiry } from './expiry.ts';
 import type { ValueChange } from './value-types.ts';
 
 /**
- * Applies several changes of one type to a key, all or none (I33). It needs cluster version 0.7. For a caller that may
+ * Applies several changes of one type to a key, all or none (I33). For a caller that may
  * operate, the limits of a value do not apply, so that it can write whatever merges have produced.
  *
  * Changes that exceed a frame travel in several requests with the same `upload`. All but the last have the mode `stage`.

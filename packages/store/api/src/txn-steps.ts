@@ -4,7 +4,7 @@ import type { ValueType } from './value-types.ts';
 /** A step of a transaction that changes nothing. */
 export type TxnReadStep = Extract<TxnOperation, { readonly kind: 'get' | 'read' }>;
 
-/** A step that names the type of its value. It needs cluster version 0.7. */
+/** A step that names the type of its value. */
 export type TypedStep = Extract<TxnOperation, { readonly kind: 'read' | 'update' }>;
 
 export function isReadStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, TxnReadStep> {

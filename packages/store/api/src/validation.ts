@@ -1,10 +1,7 @@
 export const encryptionFormats = ['age', 'sops'] as const;
 export type EncryptionFormat = (typeof encryptionFormats)[number];
 
-/**
- * How the value of a key with a schema is parsed. `age` and `sops` require an encrypted file, and cluster version 0.5. `dotenv` needs
- * cluster version 0.6.
- */
+/** How the value of a key with a schema is parsed. `age` and `sops` require an encrypted file. */
 export const valueFormats = ['json', 'yaml', 'toml', 'dotenv', 'text', 'age', 'sops'] as const;
 export type ValueFormat = (typeof valueFormats)[number];
 export type PlainFormat = Exclude<ValueFormat, EncryptionFormat>;

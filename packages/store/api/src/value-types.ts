@@ -139,10 +139,10 @@ export type ValueView = {
   [Type in ValueType]: Flat<{ readonly type: Type } & FieldsOf<Types[Type]['view']>>;
 }[ValueType];
 
-/** The value types that every client of protocol version 2 supports. */
+/** The value types of the client library's public `View`, which must not gain members. */
 export type EarlierView = Exclude<ValueView, { readonly type: 'boundedCounter' | 'map' }>;
 
-/** Converts a view for clients that lack the newer value types. A bounded counter appears as a plain counter, and a map as a register. */
+/** Converts a view to one of those types. A bounded counter appears as a plain counter, and a map as a register. */
 export function earlierView(view: ValueView): EarlierView {
   if (view.type === 'map') return { type: 'register', value: view.fields };
   return view.type === 'boundedCounter' ? { type: 'counter', total: view.total } : view;

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { isName, type NodeId, type RegionId } from '@skerry/base';
 import type { LinkRefusal as AdmissionRefusal } from '@skerry/replica';
 
-/** Both sides must use the same version. A reader skips unknown fields of the hello, but version 0.3 rejects them. */
+/** Both sides must use the same version. A reader skips unknown fields of the hello. */
 export const linkProtocolVersion = 5;
 
 /** The path at which a node's peer listener accepts region links. */
@@ -24,7 +24,7 @@ export const helloHeader = 'x-skerry-link';
 export const wantedHeader = 'x-skerry-link-wanted';
 /** Present if the wanted region has been part of the caller's cluster. */
 export const establishedHeader = 'x-skerry-link-established';
-/** The sender's introduction in base64, on a request and on its response. Releases before 0.6 send none. */
+/** The sender's introduction in base64, on a request and on its response. */
 export const introductionHeader = 'x-skerry-link-introduction';
 /** The response header of a rejected upgrade, in the form `CODE: detail`. */
 export const refusalHeader = 'x-skerry-link-refusal';

@@ -26,9 +26,6 @@ const duplicateKeepMs = 3_000;
 /** The accepting side cannot estimate the round trip, so it waits this many times `handshakeMs` longer for the first bytes. */
 const acceptGraceFactor = 3;
 
-/** A node of 0.5 or earlier accepts and logs every call, so its address rests for this long. */
-const oldNodeRestMs = 30_000;
-
 /** A node of the other region that this node has admitted. */
 export interface AcceptedNode {
   readonly hello: LinkHello;
@@ -62,9 +59,6 @@ export class RemoteRegion {
   readonly region: RegionId;
   readonly #options: RemoteRegionOptions;
   readonly #dialer: Dialer;
-  #urls: readonly string[] = [];
-  /** The addresses at which an unsupported node has responded within {@link oldNodeRestMs}. */
-  readonly #resting: Set<string> = new Set();
   #dialled: LinkConnection | null = null;
   /** The inbound connections, by node name. A node has one connection at a time, so a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
@@ -76,7 +70,6 @@ export class RemoteRegion {
   #roundTripMs = 0;
   #duplicateTimer: NodeJS.Timeout | undefined;
   #isEstablished = false;
-  #isRejected = false;
   #pairing: string | undefined;
   #cut = false;
   #stopped = false;
@@ -141,13 +134,9 @@ export class RemoteRegion {
     return this.#sender === null ? null : `${this.#sender.hello.region}/${this.#sender.hello.node}`;
   }
 
-  setContacts({ urls, isEstablished, isRejected, admits }: RegionContacts): void {
+  setContacts({ urls, isEstablished, admits }: RegionContacts): void {
     this.#isEstablished = isEstablished === true;
-    // The region was upgraded, and has called some node of this region.
-    if (this.#isRejected && isRejected !== true) this.#resting.clear();
-    this.#isRejected = isRejected === true;
-    this.#urls = urls;
-    this.#updateAddresses();
+    this.#dialer.setAddresses(urls);
     const { url } = this.#dialled ?? {};
     if (typeof url === 'string' && !urls.includes(url))
       this.#dialled?.close('MOVED', 'the address is no longer listed for the region');
@@ -253,10 +242,8 @@ export class RemoteRegion {
     const node = this.#judge(url, response);
     if ('code' in node) {
       this.#refused(url, node);
-      if (node.code === 'PROTOCOL_VERSION') {
-        closeWithReason(socket, node.code, node.detail);
-        this.#rest(url);
-      } else socket.terminate();
+      if (node.code === 'PROTOCOL_VERSION') closeWithReason(socket, node.code, node.detail);
+ else socket.terminate();
       return false;
     }
     const before = this.#dialled;
@@ -266,18 +253,7 @@ export class RemoteRegion {
     return true;
   }
 
-  #rest(url: string): void {
-    this.#resting.add(url);
-    this.#updateAddresses();
-    setTimeout(() => {
-      this.#resting.delete(url);
-      this.#updateAddresses();
-    }, oldNodeRestMs).unref();
-  }
 
-  #updateAddresses(): void {
-    this.#dialer.setAddresses(this.#urls.filter((url) => !this.#resting.has(url)));
-  }
 
   #connected(connection: LinkConnection): void {
     if (connection.wasEstablished) this.#noteEstablished(connection);

@@ -35,27 +35,24 @@ export {
   type WelcomeMessage,
 } from './messages.ts';
 export {
-  afterFeature,
-  expiryFeature,
-  fixedStagesFeature,
+  clientFeatures,
   globalFeature,
-  historyPrefixFeature,
-  mapsFeature,
-  historyFeature,
-  indirectFeature,
+  isOutdatedClient,
+  knowsAddedFields,
+  knowsLaterTypes,
   knowsRemovalHeader,
+  nodeFeatures,
   regionRemovedFeature,
-  regionsFeature,
   renewalField,
   renewalTimeIn,
-  rulesFeature,
   schemasFeature,
-  knowsAddedFields,
-  nodeFeatures,
-  withoutAddedFields,
-  withoutTypedResults,
-  withoutIndirect,
-} from './added-fields.ts';
+  indirectFeature,
+  detailsFeature,
+  rulesFeature,
+  expiryFeature,
+  mapsFeature,
+  historyPrefixFeature,
+} from './features.ts';
 export {
   isProtectedUrl,
   loginPath,
@@ -73,12 +70,8 @@ export {
   sendsSecretInHeader,
   standardResponse,
 } from './login-providers.ts';
-export { detailsFeature, withoutDetails } from './error-details.ts';
-export { withoutDeadlines } from './expiry-fields.ts';
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
-export { withMapsAsRegisters } from './map-fields.ts';
-export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
 export { creditDefault, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';
 export {

@@ -42,7 +42,7 @@ export interface RequestMessage {
   readonly timeoutMs: number | null;
   /** A plain {@link Causality} is allowed only on reads. */
   readonly after?: After | Causality;
-  /** Omitted on the wire when absent. A 0.2 node rejects a request that has it. */
+  /** Omitted on the wire when absent. */
   readonly regions?: RegionCount | 'global';
 }
 
@@ -109,7 +109,7 @@ export interface AckMessage {
 
 /**
  * What the sender supports: feature names, and fields of the form `name=value`. A reader skips those that it does not know. A node sends
- * it only to a client that asks (`added-fields.ts`), and a client only to a node that has announced its `release`.
+ * it only to a client that asks (`features.ts`).
  */
 export interface FeaturesMessage {
   readonly kind: 'features';
@@ -193,14 +193,14 @@ export interface MembersMessage {
   readonly regions: readonly RegionClients[];
 }
 
-/** The client may have `requests` open in this admission queue (see `queueOf`). Sent only to clients of 0.3 and later. */
+/** The client may have `requests` open in this admission queue (see `queueOf`). Sent only to a client that has asked for the node's features. */
 export interface CreditMessage {
   readonly kind: 'credit';
   readonly queue: number;
   readonly requests: number;
 }
 
-/** Replaces the response to a non-blocking request that admission control dropped. Earlier clients receive OVERLOADED. */
+/** Replaces the response to a non-blocking request that admission control dropped. A client that has not asked for the node's features receives OVERLOADED. */
 export interface RejectedMessage {
   readonly kind: 'rejected';
   readonly requestId: RequestId;

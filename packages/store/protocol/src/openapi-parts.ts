@@ -179,8 +179,8 @@ export const valueAnswer: JsonObject = {
 const region: JsonObject = { schema: text, description: 'The region that served the request.' };
 
 const idempotency: JsonObject = {
-  schema: { enum: ['honored', 'ignored'] },
-  description: 'Only a node of version 0.3 ignores the Idempotency-Key, while its region has a node of 0.2.',
+  schema: { enum: ['honored'] },
+  description: 'Present if the request has an Idempotency-Key.',
 };
 
 export const notModified: JsonObject = { description: 'The key still has the ETag in If-None-Match.' };

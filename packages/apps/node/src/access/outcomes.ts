@@ -1,4 +1,4 @@
-import { parseTicket, withoutDeadlines } from '@skerry/protocol';
+import { parseTicket } from '@skerry/protocol';
 import { orderNumberOf, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
 import { rightsOver } from '../delivery/checks/record-access/delivery-records.ts';
 import { visiblePartOf } from './programs.ts';
@@ -38,7 +38,8 @@ export function filterOutcome(unfiltered: NodeAnswer, rights: Rights): NodeAnswe
   const mayWrite = subject !== undefined && may('write', subject);
   switch (answer.kind) {
     case 'key': {
-      const shown = mayWrite ? answer : withoutDeadlines(answer);
+      const { expiresAtMs: _deadline, ...withoutDeadline } = answer;
+      const shown = mayWrite ? answer : withoutDeadline;
       // Without a value, the version is that of the ticket's own write.
       if (answer.value === null && answer.view === undefined && answer.outcome !== 'refused') return shown;
       const { view: _, ...outcome } = shown;

@@ -1,7 +1,8 @@
 import {
+  clientFeatures,
   encodeFrame,
-  expiryFeature,
-  shareList,
+  knowsAddedFields,
+  knowsLaterTypes,
   nodeFeatures,
   pacingFeature,
   protocolVersion,
@@ -99,32 +100,39 @@ test('the handshake timeout does not close a connection whose hello waits in the
   expect(socket.closes).toEqual([]);
 });
 
-test('old and new clients that watch the same change each receive the fields that they know', () => {
-  const deleted = { key: 'a', value: null, version: '1' };
-  const written = { key: 'b', value: Uint8Array.of(1), version: '2' };
-  const events = [
-    { ...deleted, expired: true as const },
-    { ...written, expiresAtMs: 5 },
-  ];
-  shareList(events);
-  for (const features of [[expiryFeature], [], [expiryFeature], []]) {
-    // This socket lets the connection send events immediately, past its queue.
-    socket = Object.assign(new SlowSocket(), {
-      sendShort: (frame: Uint8Array) => socket.send(frame, { fin: true }, () => {}),
-    });
-    connection = new ClientConnection(socket, host);
-    socket.emit('message', hello, true);
-    socket.emit('message', encodeFrame([{ kind: 'features', features }]), true);
+describe('the greeting of a client', () => {
+  const cancels = [knowsLaterTypes, knowsAddedFields];
+  const listing = (...features: string[]): ClientMessage[] => [...cancels, { kind: 'features', features }];
+  const greet = (messages: readonly ClientMessage[]): void => {
+    const request = { kind: 'request', requestId: 1, operation: { kind: 'status' }, timeoutMs: null } as const;
+    socket.emit('message', encodeFrame([...messages, request]), true);
+  };
+
+  test.for<[string, ClientMessage[]]>([
+    ['0.2', [knowsLaterTypes]],
+    ['0.4', listing('schemas')],
+    ['0.6', listing('schemas', 'indirect', 'details', 'rules')],
+  ])('of %s is refused with the remedy, and its request has no effect', ([, messages]) => {
+    const served: string[] = [];
+    host.countRequest = (kind) => served.push(kind);
+    greet(messages);
+    socket.pass();
+    const goodbye = { kind: 'goodbye', code: 'PROTOCOL_VERSION', detail: expect.stringContaining('upgrade the client') };
+    expect([socket.frames.flat().at(-1), served]).toEqual([goodbye, []]);
+  });
+
+  test.for<[string, ClientMessage[]]>([
+    ['of 0.8', listing(...clientFeatures)],
+    ['that only asks for the features of the node', cancels],
+    ['that announces nothing', []],
+  ])('%s is accepted, and responses have all their fields', ([, messages]) => {
+    greet(messages);
+    const answer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', expiresAtMs: 5 } as const;
+    connection.onAnswer(1, answer);
     connection.flush();
     socket.pass();
-    connection.onAnswer(1, { kind: 'watch', events, cursor: 'c' });
-    socket.pass();
-    expect(socket.frames.flat().at(-1)).toEqual({
-      kind: 'answer',
-      requestId: 1,
-      answer: { kind: 'watch', cursor: 'c', events: features.length > 0 ? events : [deleted, written] },
-    });
-  }
+    expect(socket.frames.flat().at(-1)).toEqual({ kind: 'answer', requestId: 1, answer });
+  });
 });
 
 describe('a paced connection closes', () => {

@@ -1,28 +1,16 @@
-import { isRuleRefusal } from '@skerry/delivery-records';
 import {
   decodeClientFrame,
-  detailsFeature,
-  expiryFeature,
-  indirectFeature,
+  isOutdatedClient,
   isPacingMessage,
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
-  mapsFeature,
   PacedReceiver,
   pacingFeature,
   ProtocolError,
   protocolVersion,
   renewalField,
-  rulesFeature,
-  schemasFeature,
   smallPiecesFeature,
-  withMapsAsRegisters,
-  withoutAddedFields,
-  withoutDeadlines,
-  withoutDetails,
-  withoutIndirect,
-  withoutTypedResults,
   type ClientMessage,
   type ErrorCode,
   type FeaturesMessage,
@@ -43,7 +31,6 @@ import { RequestSource, type RequestOwner } from '../requests/open-request.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
-import { MapReads } from './map-reads.ts';
 import { Outbox } from './outbox.ts';
 
 /**
@@ -58,6 +45,7 @@ const closeMsMax = 1_000;
 /** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
 const renewalSlack = 2;
 const immediateOpenMax = 4;
+const outdatedClient = 'this client is older than Skerry 0.8: upgrade the client library, CLI or agent';
 
 /** The part of the gateway that a connection uses. */
 export interface ConnectionHost extends InboxHost {
@@ -108,15 +96,10 @@ export class ClientConnection implements RequestOwner {
   /** The version of the applied positions that the client last received. */
   #seenVersion = -1;
   #isHandshakeDone = false;
-  /** True once the client has announced that it can read the response fields that were added after 0.2. */
-  #knowsAddedFields = false;
-  #knowsSchemas = false;
-  #knowsRules = false;
-  #knowsIndirect = false;
-  #knowsDetails = false;
-  #knowsExpiry = false;
-  /** Null once the client has announced that it can read maps. */
-  #mapReads: MapReads | null = new MapReads();
+  /** True once the client has asked for the node's features. It then also receives `credit` and `rejected`. */
+  #wantsFeatures = false;
+  /** True if the client has cancelled the first reserved request ID. A client of 0.2 announces nothing else. */
+  #hasReservedCancel = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -164,16 +147,12 @@ export class ClientConnection implements RequestOwner {
   }
 
   onCredit(queue: number, requests: number): void {
-    if (!this.#knowsAddedFields) return;
+    if (!this.#wantsFeatures) return;
     this.#outbox.push({ kind: 'credit', queue, requests: Math.min(requests, this.#host.limits.requestsOpenMax) });
     this.#host.scheduleFlush(this);
   }
 
-  onAnswer(requestId: RequestId, full: NodeAnswer): void {
-    const mapRead = this.#mapReads?.onAnswer(requestId, full) ?? null;
-    if (mapRead !== null) return this.#host.requests.submit(this.#source, mapRead, this.#host.nowMs());
-    const known = this.#mapReads === null ? full : withMapsAsRegisters(full);
-    const answer = this.#knowsExpiry ? known : withoutTypedResults(withoutDeadlines(known));
+  onAnswer(requestId: RequestId, answer: NodeAnswer): void {
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
     // Live events have no such flow control, so a client that falls too far behind is disconnected.
@@ -188,21 +167,10 @@ export class ClientConnection implements RequestOwner {
     if (answer.kind === 'error') this.#host.countError(answer.code);
     this.#sendAppliedPositions();
     const isUrgent = this.#renewals.size > 0 && this.#renewals.delete(requestId);
-    if (answer === overloadError && this.#knowsAddedFields) this.#outbox.push({ kind: 'rejected', requestId });
-    else if (isUrgent) this.#outbox.pushUrgent({ kind: 'answer', requestId, answer: this.#forClientVersion(answer) });
-    else this.#outbox.push({ kind: 'answer', requestId, answer: this.#forClientVersion(answer) });
+    if (answer === overloadError && this.#wantsFeatures) this.#outbox.push({ kind: 'rejected', requestId });
+    else if (isUrgent) this.#outbox.pushUrgent({ kind: 'answer', requestId, answer });
+    else this.#outbox.push({ kind: 'answer', requestId, answer });
     this.#host.scheduleFlush(this);
-  }
-
-  /** The response in a form that the client's version can decode. */
-  #forClientVersion(full: NodeAnswer): NodeAnswer {
-    const answer = this.#knowsDetails ? full : withoutDetails(full);
-    if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && !this.#knowsSchemas)
-      return { ...answer, code: 'BAD_REQUEST', detail: `${answer.code}: ${answer.detail}` };
-    if (answer.kind === 'error' && isRuleRefusal(answer.code) && !this.#knowsRules)
-      return { ...answer, code: 'FORBIDDEN', detail: `${answer.code}: ${answer.detail}` };
-    const known = this.#knowsIndirect ? answer : withoutIndirect(answer);
-    return this.#knowsAddedFields ? known : withoutAddedFields(known);
   }
 
   /**
@@ -211,7 +179,7 @@ export class ClientConnection implements RequestOwner {
    */
   #trySendImmediately(requestId: RequestId, answer: WatchPage): boolean {
     if (answer.reset !== undefined || answer.more === true || answer.events.length === 0) return false;
-    if (!this.#knowsAddedFields || this.#source.open.size > immediateOpenMax) return false;
+    if (this.#source.open.size > immediateOpenMax) return false;
     const version = this.#host.seenVersion();
     const seen = version === this.#seenVersion ? null : this.#host.seenSince(this.#seenVersion);
     if (!this.#outbox.trySendImmediately(seen, { kind: 'answer', requestId, answer })) return false;
@@ -229,7 +197,7 @@ export class ClientConnection implements RequestOwner {
   /** Sends the node's features if the client can read them and has older ones. */
   updateFeatures(): void {
     const features = this.#host.features();
-    if (!this.#knowsAddedFields || this.#ended || features === this.#sentFeatures) return;
+    if (!this.#wantsFeatures || this.#ended || features === this.#sentFeatures) return;
     this.#sentFeatures = features;
     if (this.#caller instanceof RenewableCaller)
       this.#outbox.push({ ...features, features: [...features.features, renewalField(this.#host.wallMs())] });
@@ -364,20 +332,12 @@ export class ClientConnection implements RequestOwner {
         this.#refuse(message.requestId, message.code, message.detail);
         return;
       case 'cancel':
-        if (message.requestId === knowsLaterTypes.requestId) this.#outbox.isLegacyClient = false;
+        if (message.requestId === knowsLaterTypes.requestId) this.#hasReservedCancel = true;
         else if (message.requestId === knowsAddedFields.requestId) this.#announceFeatures();
         else this.#cancel(message.requestId);
         return;
       case 'features':
-        // This message replaces the two special `cancel` messages above, with which earlier clients announce their
-        // capabilities.
-        this.#knowsSchemas = message.features.includes(schemasFeature);
-        this.#knowsRules = message.features.includes(rulesFeature);
-        this.#knowsIndirect = message.features.includes(indirectFeature);
-        this.#knowsExpiry = message.features.includes(expiryFeature);
-        if (message.features.includes(mapsFeature)) this.#mapReads = null;
-        this.#knowsDetails = message.features.includes(detailsFeature);
-        this.#outbox.isLegacyClient = false;
+        if (isOutdatedClient(message.features)) return this.goodbye('PROTOCOL_VERSION', outdatedClient);
         if (message.features.includes(pacingFeature))
           this.#outbox.startPacing(message.features.includes(smallPiecesFeature));
         this.#announceFeatures();
@@ -431,7 +391,7 @@ export class ClientConnection implements RequestOwner {
   }
 
   #announceFeatures(): void {
-    this.#knowsAddedFields = true;
+    this.#wantsFeatures = true;
     this.updateFeatures();
   }
 
@@ -440,7 +400,9 @@ export class ClientConnection implements RequestOwner {
     const { requestId } = message;
     const isWatch = message.operation.kind === 'watch' || message.operation.kind === 'changes';
     const openMax = (isRenewal(message.operation) ? renewalSlack : 1) * limits.requestsOpenMax;
-    if (this.#source.find(requestId) !== null) {
+    if (this.#hasReservedCancel && !this.#wantsFeatures) {
+      this.goodbye('PROTOCOL_VERSION', outdatedClient);
+    } else if (this.#source.find(requestId) !== null) {
       this.goodbye('MALFORMED_FRAME', `request ID ${requestId} is already in use`);
     } else if (this.#stopping) {
       this.#refuse(requestId, 'STOPPING', 'the node is shutting down');
@@ -461,7 +423,6 @@ export class ClientConnection implements RequestOwner {
       this.#host.countRequest(message.operation.kind);
       if (isWatch) this.#watches.add(requestId);
       else if (isRenewal(message.operation)) this.#renewals.add(requestId);
-      this.#mapReads?.add(message);
       requests.submit(this.#source, message, nowMs);
     }
   }
@@ -484,7 +445,6 @@ export class ClientConnection implements RequestOwner {
   }
 
   #cancel(requestId: RequestId): void {
-    this.#mapReads?.delete(requestId);
     const handle = this.#source.find(requestId)?.handle;
     if (handle === undefined) return;
     this.#forgetWatch(requestId);

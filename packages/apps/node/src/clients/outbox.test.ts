@@ -95,25 +95,6 @@ describe('the outbox of a client on a slow connection', () => {
     expect(order().slice(-2)).toEqual(['piece', 'second']);
   });
 
-  test('sends a bounded counter as a plain counter to a client that has not announced support for it', () => {
-    const view = { type: 'boundedCounter', total: '7', regions: [] } as const;
-    const told: ServerMessage = {
-      kind: 'answer',
-      requestId: 1,
-      answer: { kind: 'list', entries: [{ key: 'k', value: null, view, version: '1' }], next: null, timeout: false },
-    };
-    for (const isEarlier of [true, false]) {
-      outbox.isLegacyClient = isEarlier;
-      outbox.push(told);
-      outbox.flush();
-    }
-    passAll();
-    const views = socket.frames
-      .flat()
-      .flatMap((message) => (message.kind === 'answer' && message.answer.kind === 'list' ? message.answer.entries : []))
-      .map((entry) => entry.view);
-    expect(views).toEqual([{ type: 'counter', total: '7' }, view]);
-  });
 
   test('sends the goodbye after all responses', () => {
     outbox.push(answer(1, 500_000));

@@ -1,6 +1,5 @@
 import {
   encodeFrame,
-  forEarlierClient,
   PacedSender,
   smallPieceBytes,
   type AckMessage,
@@ -51,11 +50,6 @@ export interface OutboxOptions {
 export class Outbox {
   readonly #socket: ClientSocket;
   readonly #options: OutboxOptions;
-  /**
-   * True until the client announces that it supports all value types. Until then, messages are converted with
-   * `forEarlierClient`.
-   */
-  isLegacyClient = true;
   #small: ServerMessage[] = [];
   #large: ServerMessage[] = [];
   /** The messages of a paced client that need no room in the window. */
@@ -147,7 +141,7 @@ export class Outbox {
   trySendImmediately(seen: ServerMessage | null, response: AnswerMessage): boolean {
     const socket = this.#socket;
     if (this.#hasBacklog) return false;
-    if (this.isLegacyClient || socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
+    if (socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
     const bytes = answerBytes(response.answer);
     if (bytes >= largeBytes || socket.bufferedAmount > 0) return false;
     const frame = encodeFrame(seen === null ? [response] : [seen, response], bytes);
@@ -269,7 +263,7 @@ export class Outbox {
     const hasSmall = this.#small.length + this.#encodedFrames.length > 0;
     // A goodbye is last in `#large`, so it never overtakes the rest of a frame.
     if (hasRoom && hasSmall) sender.sendWhole(this.#nextFrame(Math.min(frameBytes, sender.wholeBytesMax)), nowMs);
-    else if (this.#urgent.length > 0) this.#write(this.#encode(this.#urgent.splice(0), 0));
+    else if (this.#urgent.length > 0) this.#write(encodeFrame(this.#urgent.splice(0), 0));
     else if (!hasRoom) return false;
     else if (sender.unsentBytes > 0) sender.sendNextPiece(nowMs);
     else sender.send(this.#nextFrame(frameBytes), nowMs);
@@ -301,12 +295,9 @@ export class Outbox {
     const queuedBytesBefore = this.#queuedBytes;
     let messages = this.#takeMessages(bytesMax);
     if (this.#urgent.length > 0) messages = this.#urgent.splice(0).concat(messages);
-    return this.#encode(messages, queuedBytesBefore - this.#queuedBytes);
+    return encodeFrame(messages, queuedBytesBefore - this.#queuedBytes);
   }
 
-  #encode(messages: readonly ServerMessage[], bytes: number): Uint8Array {
-    return encodeFrame(this.isLegacyClient ? messages.map(forEarlierClient) : messages, bytes);
-  }
 
   #takeMessages(bytesMax: number): ServerMessage[] {
     if (this.#large.length === 0 && this.#queuedBytes <= bytesMax) {

@@ -58,7 +58,7 @@ it('a change of one schema writes no other record to the disk', () => {
   expect(node.written).toEqual(['server/schema/b']);
 });
 
-it('a node caches only the active schemas of prefixes, under one storage key per prefix, separately from the rules that version 0.4 reads', () => {
+it('a node caches only the active schemas of prefixes, under one storage key per prefix, separately from the access rules', () => {
   const [disk, shop, bank] = [new Map<string, Uint8Array>(), schemaKeys('shop/'), schemaKeys('bank/')];
   start(disk).receive({ [role]: 'role' }, 'last');
   const node = start(disk, PrefixSchemasCache);

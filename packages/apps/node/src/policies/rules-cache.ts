@@ -6,7 +6,7 @@ import { accessPrefix, isSchemaKey, schemaPrefix } from '../callers/records.ts';
 const accessKey = 'server/access';
 /** Schemas can be large, so each has a storage key of its own. */
 const schemaRange = { from: 'server/schema/', to: 'server/schema0' };
-/** A node of 0.4 never reads this range, and so cannot take one of these records for an operator's schema. */
+/** The schemas of prefixes are cached in a range of their own, apart from an operator's schemas. */
 const prefixSchemaRange = { from: 'server/prefix-schemas/', to: 'server/prefix-schemas0' };
 
 export type CacheStorage = Pick<Storage, 'get' | 'scan' | 'submit'>;

@@ -61,7 +61,7 @@ export class Node {
   }
 }
 
-/** A connection that ignores its credit, as clients of 0.1 and 0.2 do. */
+/** A connection that ignores its credit. */
 export class Client {
   readonly source: RequestSource = new RequestSource(this, anyone);
   readonly latenciesMs: number[] = [];

@@ -103,7 +103,7 @@ export class Metrics {
     this.#set('storage_free_bytes', stats.space?.freeBytes ?? Number.NaN);
     this.#set('storage_capacity_bytes', stats.space?.capacityBytes ?? Number.NaN);
     this.#set('storage_journal_bytes', stats.journalBytes);
-    // Dashboards written for version 0.1 use this name.
+    // Existing dashboards may use this former name.
     this.#set('storage_runs_bytes', stats.journalBytes);
     this.#set('storage_syncs_total', stats.syncCount);
     this.#set('storage_last_sync_seconds', stats.lastSyncMs / 1_000);

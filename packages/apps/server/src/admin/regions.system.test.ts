@@ -1,16 +1,7 @@
 import { nodeId, regionId } from '@skerry/base';
-import {
-  type ClientMessage,
-  indirectFeature,
-  knowsAddedFields,
-  protocolVersion,
-  schemasFeature,
-} from '@skerry/protocol';
 import type { RegionStatus } from '@skerry/replica';
 import { afterEach, expect, test } from 'vitest';
-import { TestClient } from '../testing/test-client.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
-import { until } from '../testing/until.ts';
 
 const servers: TestServer[] = [];
 afterEach(async () => {
@@ -130,7 +121,7 @@ test('no metric of an evicted region can fire an alert, and a removed region has
   expect(await scrape()).toEqual([]);
 });
 
-test('a region that is reachable only through another is shown as up in every API, and the `indirect` field is sent only to clients that support it', async () => {
+test('a region that is reachable only through another is shown as up in every API', async () => {
   const indirect = { via: [regionId('region-2')] };
   const regions = [own, region('region-2'), region('region-3', { indirect })];
   const server = await start(...regions);
@@ -147,21 +138,6 @@ test('a region that is reachable only through another is shown as up in every AP
   expect(metrics).toMatch(/^skerry_region_up\{.*"region-3".* 1$/m);
   expect(metrics).toMatch(/^skerry_region_indirect\{.*"region-3".* 1$/m);
   expect(metrics).toMatch(/^skerry_region_indirect\{.*"region-2".* 0$/m);
-  // These are the announcements of 0.2, 0.3, 0.4 and 0.5.
-  const announcements: ClientMessage[][] = [
-    [],
-    [knowsAddedFields],
-    [{ kind: 'features', features: [schemasFeature] }],
-    [{ kind: 'features', features: [schemasFeature, indirectFeature] }],
-  ];
-  for (const announcement of announcements) {
-    const client = await TestClient.open(server.clientUrl);
-    client.send({ kind: 'hello', protocolVersion, cluster: null }, ...announcement);
-    client.request(1, { kind: 'regions' });
-    await until('the regions', () => client.of('answer').length === 1);
-    const third = announcement === announcements.at(-1) ? regions[2] : region('region-3');
-    expect(client.of('answer')[0]?.answer).toEqual({ kind: 'regions', regions: [own, regions[1], third] });
-  }
 });
 
 test('commands to add, evict and remove a region reach the replica, and the response lists the regions', async () => {

@@ -116,17 +116,13 @@ describe('a client', () => {
     expect(server.core.of('request')[0]?.request).toMatchObject({ operation, timeoutMs: 50, after });
   });
 
-  test('gets the feature list, and the behind flag of a listing, only if it has announced support', async () => {
+  test('gets the feature list with the welcome, and only if it has asked for it', async () => {
     const server = await start();
-    server.core.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false, behind: true });
-    const [old, current] = [await TestClient.greeted(server.clientUrl), await TestClient.open(server.clientUrl)];
+    const [plain, current] = [await TestClient.greeted(server.clientUrl), await TestClient.open(server.clientUrl)];
     current.send({ kind: 'hello', protocolVersion, cluster: null }, knowsAddedFields);
-    for (const client of [old, current]) {
+    for (const client of [plain, current]) {
       await until('a welcome', () => client.of('welcome').length === 1);
       expect(client.of('features')).toHaveLength(client === current ? 1 : 0);
-      client.request(1, { kind: 'list', prefix: '', after: '', limit: 1, consistent: false, keysOnly: false });
-      await until('the page', () => client.of('answer').length === 1);
-      expect('behind' in client.of('answer')[0]!.answer).toBe(client === current);
     }
     const firstFrame = current.messages.slice(0, current.frameSizes[0]).map(({ kind }) => kind);
     expect(firstFrame).toEqual(expect.arrayContaining(['welcome', 'features']));

@@ -43,7 +43,6 @@ test.each<[string, ValueView, ValueView]>([
   const url = `/v1/${path}/k`;
   store({ view: before });
   const tag = await tagAt(url);
-  // This is the pattern for If-Match in the OpenAPI description of earlier releases.
   expect(tag).toMatch(new RegExp(`^"${version}(-[a-z]+)?"$`));
   expect([await statusOf('GET', url, tag), await statusOf('DELETE', '/v1/kv/k', tag)]).toEqual([304, 200]);
   store({ view: after });

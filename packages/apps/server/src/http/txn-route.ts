@@ -83,7 +83,7 @@ function operationOf(dispatcher: HttpDispatcher, operation: HttpTxnOperation): T
   if (!('set' in operation)) return { ...updateOf({ context: null, ...operation }), ...(expiry && { expiry }) };
   const { set: key, value, encoding, lease } = operation;
   const attached = lease === undefined ? {} : { lease: leaseFor(dispatcher, key, lease) };
-  // A set replaces the deadline anyway, and cluster version 0.6 accepts it only without the field.
+  // A set replaces the deadline anyway.
   const deadline = expiry?.kind !== 'never' && expiry && { expiry };
   return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached, ...deadline };
 }

@@ -187,6 +187,5 @@ export function contactsOf({ region, nodes, urls, isEstablished, rejection }: Re
     region,
     urls: [...new Set([...nodes.map(({ peerUrl }) => peerUrl), ...urls])],
     ...(isEstablished && { isEstablished }),
-    ...(rejection !== undefined && { isRejected: true }),
   };
 }

@@ -50,7 +50,7 @@ test('frames and log entries from a region are held until it announces its versi
   expect(delivered).toEqual([announcement, heartbeat(), batch, pull(7)]);
 });
 
-test('the features of a region at cluster version 0.3 release its heartbeats, which have its addresses', () => {
+test('the features of a new region of 0.8 release its heartbeats, which have its addresses', () => {
   const { gate, delivered } = start();
   const featuresPull = pull(1, features.length + 1);
   gate.receive(south, heartbeat());

@@ -84,7 +84,7 @@ function hold(remote: RemoteRegion, bytes: number, deliver: () => void): void {
 
 /*
  * A frame of link protocol 5 starts with that number, two bytes for the partition and one byte for the kind of message.
- * At cluster version 0.3, a region sends its features before its announcement, as a log pull with origin 1. Only these
+ * Until it has settled its cluster version, a new region of 0.8 sends its features before its announcement, as a log pull with origin 1. Only these
  * bytes are read here, because the core decodes every frame anyway.
  */
 const frameVersion = 5;

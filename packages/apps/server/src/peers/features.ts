@@ -2,8 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 
 /**
  * A header of the WebSocket upgrade request and response. It is a comma-separated list of the features that its sender
- * supports beyond the protocol version. Every version since 0.2 sends it. Version 0.1 has the same protocol version,
- * and does not send it.
+ * supports beyond the protocol version.
  */
 export const featuresHeader = 'Skerry-Features';
 
@@ -11,7 +10,7 @@ export function formatFeatures(features: Iterable<string>): string {
   return [...features].join(',');
 }
 
-/** The features that a peer has announced; null if it sent no header, which means that it runs version 0.1. */
+/** The features that a peer has announced; null if it sent no header, as only an unsupported release does. */
 export type PeerFeatures = ReadonlySet<string> | null;
 
 export function readFeatures(headers: IncomingHttpHeaders): PeerFeatures {

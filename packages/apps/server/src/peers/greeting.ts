@@ -1,5 +1,5 @@
 import type { NodeId, Random } from '@skerry/base';
-import { previousRelease, releaseOf, releaseText } from '@skerry/replica';
+import { currentRelease, previousRelease, releaseOf, releaseText } from '@skerry/replica';
 import {
   closeWithReason,
   handshakeMsMax,
@@ -120,8 +120,7 @@ export async function runHandshake(
 
 /** The other side receives the text as a WebSocket close reason, which leaves 105 bytes after the code. */
 function unsupportedVersion(version: string): string {
-  const steps = version === '0.6' ? 'do a rolling upgrade to 0.7 first' : 'upgrade one release at a time';
-  return `the node runs version ${version}: ${steps}, or stop all nodes and start them on 0.8`;
+  return `the node runs version ${version}: upgrade one release at a time, or stop all nodes and start them on ${releaseText(currentRelease)}`;
 }
 
 function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {

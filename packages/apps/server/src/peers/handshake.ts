@@ -45,7 +45,7 @@ export interface PeerRefusal {
   readonly isTheirs?: true;
 }
 
-/** Unknown fields are skipped. Version 0.3 rejects them, and would then not learn why it is refused. */
+/** Unknown fields are skipped, because a later release can add some. */
 const helloSchema = z.object({
   peerProtocolVersion: z.int(),
   cluster: z.string(),

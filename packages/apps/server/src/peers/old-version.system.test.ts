@@ -10,7 +10,7 @@ import { until } from '../testing/until.ts';
 import type { PeerHello } from './handshake.ts';
 import { BootstrapCheck } from './bootstrap-check.ts';
 
-const detail = 'the node runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.8';
+const detail = 'the node runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.9';
 const limits = { redialMsMin: 5, redialMsMax: 10 };
 
 async function start() {
@@ -21,7 +21,7 @@ async function start() {
   return { node, lines, oldHello };
 }
 
-/** Listens as a 0.1 node does, without the features header. `reasons` collects the close reasons that it receives. */
+/** Listens as the oldest release does, without the features header. `reasons` collects the close reasons that it receives. */
 async function listenAsOldNode(hello: PeerHello): Promise<{ url: string; reasons: string[] }> {
   const reasons: string[] = [];
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
@@ -34,7 +34,7 @@ async function listenAsOldNode(hello: PeerHello): Promise<{ url: string; reasons
   return { url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}`, reasons };
 }
 
-test('a 0.1 node that dials in receives the full reason for its rejection each time, and is logged once', async () => {
+test('an outdated node that dials in receives the full reason for its rejection each time, and is logged once', async () => {
   const { node, lines, oldHello } = await start();
   for (let attempt = 0; attempt < 3; attempt++) {
     const socket = new WebSocket(node.url);
@@ -47,7 +47,7 @@ test('a 0.1 node that dials in receives the full reason for its rejection each t
   expect([node.events, lines]).toEqual([[], [expect.stringContaining(detail)]]);
 });
 
-test('a 0.1 node that is dialed receives the full reason for its rejection each time, and is logged once', async () => {
+test('an outdated node that is dialed receives the full reason for its rejection each time, and is logged once', async () => {
   const { node, lines, oldHello } = await start();
   const { url, reasons } = await listenAsOldNode(oldHello);
   introduce(node, { node: oldHello.node, url });
@@ -57,7 +57,7 @@ test('a 0.1 node that is dialed receives the full reason for its rejection each 
   expect(node.mesh.versionRefusals()).toEqual([{ node: 'b', detail }]);
 });
 
-test('a node with an empty data directory does not form a region with a 0.1 node', async () => {
+test('a node with an empty data directory does not form a region with an outdated node', async () => {
   const { node, oldHello } = await start();
   const { url } = await listenAsOldNode(oldHello);
   const told: string[] = [];

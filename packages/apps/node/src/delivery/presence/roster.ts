@@ -37,7 +37,7 @@ interface Member {
   writtenMs: number;
   /** When its report was deleted; null while the report exists. */
   goneMs: number | null;
-  /** It has stored a stop notice, or runs 0.4, whose stops cannot be told from crashes. */
+  /** It has stored a stop notice. */
   isExcused: boolean;
   /** When it stopped cleanly without a successor. It cannot replace an instance that outlived it. */
   retiredMs?: number;
@@ -107,7 +107,7 @@ export class Roster {
       known.writtenMs = writtenMs;
       return;
     }
-    const isExcused = this.#earlyNotices.delete(process) || report.hasCheck === undefined;
+    const isExcused = this.#earlyNotices.delete(process);
     const member = { name, process, region: servingRegion(report), sinceMs, writtenMs, goneMs: null, isExcused };
     const isRegistered = this.#registrations.has(identityOf(member));
     this.#members.set(process, member);

@@ -34,7 +34,6 @@ export function reportProblem(operation: Operation): string | null {
     const record = parseRecordKey(key);
     if (record?.kind !== 'report') continue;
     if (value.length > reportBytesMax) return `the report has ${value.length} bytes, the limit is ${reportBytesMax}`;
-    // Controllers of 0.5 and earlier would take such a report for their own record.
     if (isControllerName(record.name))
       return `the name ${JSON.stringify(record.name)} belongs to a controller's record, so a report cannot have it`;
     if (lease === undefined && isLeasedReport(key))

@@ -130,7 +130,7 @@ export class SchemaStage {
     if (found.length === 0) return null;
     const direct = found.filter(({ at }) => at < written.length);
     if (direct.length > 0) return { kind: 'error', code: 'SCHEMA_VIOLATION', detail: detailOf(direct) };
-    // A controller of 0.4 never marks a start with `skipSchema`, so the caller's rights alone decide.
+    // The caller's rights alone decide whether a rollout's candidate may violate a schema.
     if (context.mayViolate([...new Set(found.map(({ key }) => key))].slice(0, candidateLimits.keysMax))) return null;
     const detail = `${detailOf(found)}. A rollout of such a value requires a role that allows "operate"`;
     return { kind: 'error', code: 'SCHEMA_VIOLATION', detail };

@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { utf8Encode } from '@skerry/base';
 import { consulRoutes } from '@skerry/consul';
-import { httpValueRoutes, isWrite, rulesFeature, type ProgramStep, type RequestMessage } from '@skerry/protocol';
+import { httpValueRoutes, isWrite, type ProgramStep, type RequestMessage } from '@skerry/protocol';
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { methods } from '../../../../../../store/etcd/src/generated/rpc.ts';
@@ -204,7 +204,6 @@ beforeAll(async () => {
   unsubscribe('fastify.initialization', noteRoutes);
   await region.untilReady('c');
   socket = new TokenClient(await TestClient.greeted(server.clientUrl));
-  socket.socket.send({ kind: 'features', features: [rulesFeature] });
   expect(await socket.ask({ kind: 'leaseGrant', lease, key: 'open', ttlMs: 600_000 })).toMatchObject({ kind: 'lease' });
   grpc = new GrpcClient(server.etcdUrl ?? '');
   const grant = async () => (await grpc.call('LeaseGrant', { ID: etcdLease, TTL: 600 })).code;
@@ -255,11 +254,6 @@ test('the tables cover every route and method that can change a key', () => {
   expect(exempt).toEqual(['leaseGrant', 'leaseKeepAlive', 'leaseRevoke', 'purge', 'compact']);
 });
 
-test('a released client gets FORBIDDEN, with the code in the text', async () => {
-  const released = new TokenClient(await TestClient.greeted(server.clientUrl));
-  const detail = expect.stringMatching(/^FROZEN: "frozen\/key" is frozen until .* by the rule "rule"/);
-  expect(await released.ask(setOf('frozen/key', 'x'))).toEqual({ kind: 'error', code: 'FORBIDDEN', detail });
-});
 
 test('exceptions, purges and the end of a lease pass, and a bypass needs no token', async () => {
   const accepted: Operation[] = [

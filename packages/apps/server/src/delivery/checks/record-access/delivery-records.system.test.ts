@@ -8,7 +8,7 @@ import {
   rolloutKeys,
   type InstanceReport,
 } from '@skerry/delivery-records';
-import { detailsFeature, partitionOf, ticketText, type Answer } from '@skerry/protocol';
+import { partitionOf, ticketText, type Answer } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../../../testing/secure-region.ts';
 import { until } from '../../../testing/until.ts';
@@ -176,12 +176,9 @@ describe('the records of a rollout', () => {
     ]);
   });
 
-  it('only a client that has announced the feature receives the details of an error', async () => {
+  it('a refusal names the missing action in its details', async () => {
     const client = await clientWith('detailed', 'shop/', ['read']);
-    const refusal = await client.ask(setOf(report, '{}', 'mine'));
-    expect(refusal).toEqual({ kind: 'error', code: 'FORBIDDEN', detail: expect.any(String) as string });
-    client.socket.send({ kind: 'features', features: [detailsFeature] });
-    expect(await client.ask(setOf(report, '{}', 'mine'))).toEqual({ ...refusal, details: { action: 'report' } });
+    expect(await client.ask(setOf(report, '{}', 'mine'))).toMatchObject({ code: 'FORBIDDEN', details: { action: 'report' } });
   });
 
   it('a token without "report" or "write" changes nothing', async () => {

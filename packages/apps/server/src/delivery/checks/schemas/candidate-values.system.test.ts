@@ -60,11 +60,12 @@ describe('the start of a rollout whose candidate violates a schema', () => {
     ['a key that occurs twice', set(startOf([{ value: '{}' }, { value: invalid }, { value: '{}' }]))],
     ['escaped names', set(bad.replace('changes', '\\u0063hanges').replace('app', '\\u0061pp'))],
     ['a repeated field', set(bad.replace('{', '{"changes":[],'))],
-    ['a field that only instances of 0.5 reject', set(startOf([{ value: invalid }], { hasHeartbeat: 1 }))],
+    ['a field of the wrong type', set(startOf([{ value: invalid }], { hasHeartbeat: 1 }))],
   ])('is refused without "operate", in %s', async (_, operation) => {
     const answer = await writer.ask(operation);
     expect(answer).toMatchObject({
-      detail: expect.stringMatching(/^SCHEMA_VIOLATION: shop\/app.json.+\/port .+"app".+"operate"$/),
+      code: 'SCHEMA_VIOLATION',
+      detail: expect.stringMatching(/^shop\/app.json.+\/port .+"app".+"operate"$/),
     });
     expect(JSON.stringify(answer)).not.toContain('hunter2');
     expect(await writer.value(keys.start('r1'))).toBeNull();

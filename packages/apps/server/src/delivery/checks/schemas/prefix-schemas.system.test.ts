@@ -51,7 +51,7 @@ let pipelineToken: string;
 /** Has `read` and `write` on all keys. */
 let writer: TokenClient;
 
-/** The response's kind, or the error's code and detail. These clients get a violation as `BAD_REQUEST`, with its code in the detail. */
+/** The response's kind, or the error's code and detail. */
 async function outcome(client: TokenClient, operation: Operation): Promise<string> {
   const answer = await client.ask(operation);
   return answer.kind === 'error' ? `${answer.code}: ${answer.detail}` : answer.kind;

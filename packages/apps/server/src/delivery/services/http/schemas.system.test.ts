@@ -97,13 +97,6 @@ it('changing a schema and skipping it are audited', async () => {
   expect(lines).toContain('the bootstrap token: set without schemas');
 });
 
-it('a client that has not announced support for SCHEMA_VIOLATION gets BAD_REQUEST instead', async () => {
-  const earlier = await secure.connect(bootstrapToken);
-  expect(await earlier.ask(setOf('app/a', '['))).toMatchObject({
-    code: 'BAD_REQUEST',
-    detail: expect.stringMatching(/^SCHEMA_VIOLATION: app\/a/),
-  });
-});
 
 it('a retry of a write that was applied before a schema was set gets the original result, although the value violates the schema', async () => {
   const client = await secure.connect(bootstrapToken);
@@ -118,7 +111,7 @@ it('a retry of a write that was applied before a schema was set gets the origina
   expect(await client.ask(setOf('late/native', '['), { sequence: 1, retry: true })).toEqual(first);
   expect(await client.ask(setOf('late/native', '['), { retry: true })).toEqual({
     kind: 'error',
-    code: 'BAD_REQUEST',
+    code: 'SCHEMA_VIOLATION',
     detail: expect.any(String),
   });
   expect(await send('one')).toMatchObject({ outcome: 'applied', version });
