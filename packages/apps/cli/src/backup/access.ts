@@ -3,8 +3,6 @@ import { callAccess, type AccessRules, type Binding, type Token } from '../acces
 import { visible } from '../output/format.ts';
 import type { CliContext } from '../session/command.ts';
 import { ApiError, type Api } from '../session/http-api.ts';
-import { needsUpgrade, onceFinalized, type Finalized } from './finalization.ts';
-import { olderFormsOf } from './older-forms.ts';
 import type { BackupAccess } from './read.ts';
 
 type Kind = BackupAccess['kind'];
@@ -62,13 +60,13 @@ async function presentRules(api: Api, context: CliContext): Promise<AccessRules>
   }
 }
 
-/** Restores as much of each record as the cluster accepts, and warns of the rest. Rules only allow, so leaving one out is safe. */
+/** Restores the records that the cluster accepts, and names the others. Rules only allow, so leaving one out is safe. */
 export async function restoreAccess(
   missing: readonly BackupAccess[],
-  { api, isNew }: { readonly api: Api; readonly isNew: boolean },
+  api: Api,
   context: CliContext,
 ): Promise<RestoredAccess> {
-  const restore = new AccessRestore(api, context, onceFinalized(isNew, context.terminal.interrupted));
+  const restore = new AccessRestore(api, context);
   for (const saved of missing) await restore.add(saved);
   return restore;
 }
@@ -78,30 +76,18 @@ class AccessRestore implements RestoredAccess {
   isComplete = true;
   readonly #api: Api;
   readonly #context: CliContext;
-  readonly #finalized: Finalized;
   readonly #leftOut: BackupAccess[] = [];
 
-  constructor(api: Api, context: CliContext, finalized: Finalized) {
+  constructor(api: Api, context: CliContext) {
     this.#api = api;
     this.#context = context;
-    this.#finalized = finalized;
   }
 
   async add(saved: BackupAccess): Promise<void> {
     if (saved.kind === 'binding') return this.#addBinding(saved);
-    let refusal = await this.#put(saved, saved.record);
-    if (refusal === null) return saved.kind === 'token' ? this.#warnOfLostRoles(saved) : undefined;
-    for (const { record, omitted, needs } of olderFormsOf(saved)) {
-      const reason = `${omitted.length === 1 ? 'which needs' : 'which need'} cluster version ${needs}`;
-      if (record === null) return this.#leaveOut(saved, `it has only ${omitted.join(' and ')}, ${reason}`);
-      refusal = await this.#put(saved, record);
-      if (refusal === null)
-        return this.#warn(
-          saved,
-          `was restored without ${omitted.join(' and ')}, ${reason}. Set it again after the upgrade`,
-        );
-    }
-    this.#leaveOut(saved, refusal);
+    const refusal = await this.#put(saved, saved.record);
+    if (refusal !== null) this.#leaveOut(saved, refusal);
+    else if (saved.kind === 'token') this.#warnOfLostRoles(saved);
   }
 
   /** A binding keeps all of its conditions. The node requires that its issuer and its roles exist. */
@@ -115,7 +101,7 @@ class AccessRestore implements RestoredAccess {
     const refusal = await this.#put(saved, { ...binding, roles });
     if (refusal !== null) return this.#leaveOut(saved, refusal);
     const lost = binding.roles.filter((role) => !roles.includes(role));
-    if (lost.length > 0) this.#warn(saved, `was restored without ${rolesText(lost)}. Set it again after the upgrade`);
+    if (lost.length > 0) this.#warn(saved, `was restored without ${rolesText(lost)}`);
   }
 
   /** A token cannot be edited, so it keeps the names of all its roles. A role that does not exist grants nothing. */
@@ -128,10 +114,9 @@ class AccessRestore implements RestoredAccess {
   async #put(saved: BackupAccess, body: object): Promise<string | null> {
     const path = `${saved.kind}s/${encodeURIComponent(saved.id)}`;
     try {
-      await this.#finalized(() => callAccess(this.#api, this.#context, { method: 'PUT', path, body }));
+      await callAccess(this.#api, this.#context, { method: 'PUT', path, body });
     } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      if (error.status === 400 || needsUpgrade(error)) return error.message;
+      if (error instanceof ApiError && error.status === 400) return error.message;
       throw error;
     }
     this.restored.push(saved);

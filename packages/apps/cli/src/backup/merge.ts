@@ -81,7 +81,7 @@ async function* readNamed(input: BackupInput): ReturnType<typeof readBackup> {
 
 function requireMergeable(name: string, head: BackupHeader, first: BackupHeader): void {
   if (head.nodes === undefined)
-    throw new CliError(`${name} cannot be merged. Save it with --local, from a node of release 0.7 or later`);
+    throw new CliError(`${name} cannot be merged. Save it with --local`);
   if (head.cluster !== first.cluster)
     throw new CliError(
       visible(`${name} is a backup of cluster ${head.cluster}, but the first one is of ${first.cluster}`),

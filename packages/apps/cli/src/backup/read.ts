@@ -162,7 +162,7 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
     case 'role':
     case 'schemaRole':
     case 'bypassRole': {
-      // For earlier releases, `withSchema` lacks the action "bypass", and `record` also lacks "schema".
+      // In a backup of 0.8 or earlier, `withSchema` lacks the action "bypass", and `record` also lacks "schema".
       const record = (fields['withBypass'] ?? fields['withSchema'] ?? fields['record']) as object;
       return { kind: 'role', id: String(fields['id']), record };
     }
@@ -222,7 +222,7 @@ function headOf(fields: Record<string, unknown>): BackupHeader | string {
 function keyOf({ key, version, lease, expiresAtMs, ...entry }: KeyLine, bytes: number): BackupKey | null {
   const stored = entry.view === undefined ? registerOrMapOf(entry) : storedOf(entry.view);
   if (stored === null) return null;
-  // A value with a deadline has no lease. Its line names one only so that earlier releases skip it.
+  // A value with a deadline has no lease. In a backup of 0.7 or 0.8, its line names a placeholder.
   return { key, stored, expiresAtMs, version, lease: expiresAtMs === undefined ? (lease ?? null) : null, bytes };
 }
 

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { forEachLimited } from '@skerry/base';
 import type { Page } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
@@ -11,12 +10,11 @@ import { withExpiresAt } from '../cluster/deadline-writes.ts';
 import { applyStored, type Applied, type ApplyContext, type ApplyOptions } from '../files/apply-record.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
 import { ValueWriter } from '../files/value-writer.ts';
-import { countOf, visible } from '../output/format.ts';
+import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import type { ExportedKey } from '../types/records.ts';
 import { batchesOf, writeTogether } from './batches.ts';
 import { Failures } from './failures.ts';
-import { onceFinalized } from './finalization.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';
 import { requireUncovered } from './rules.ts';
 import { requireValid } from './violations.ts';
@@ -59,11 +57,6 @@ type Fate = Exclude<keyof RestoreCounts, 'deleted' | 'failed'>;
 /** The {@link stateText} of each stored key, or null if its value is hidden. */
 type Present = Map<string, string | null>;
 
-/**
- * After an interrupt, writes in progress get this long to finish. Below cluster version 0.7, the next merge would mistake
- * a partly restored set for a complete one.
- */
-const graceMs = 5_000;
 /** The limits on keys in flight and on their total size. */
 const keysMax = 256;
 const bytesMax = 16 * 1_024 * 1_024;
@@ -82,9 +75,7 @@ export async function restore(
   const restored: RestoreCounts = { written: 0, kept: 0, held: 0, expired: 0, deleted: 0 };
   const spinner = new Spinner(terminal);
   const signal = terminal.interrupted;
-  const late = abortedAfter(signal, graceMs);
-  const lateCall = { ...call, signal: late };
-  const context = { call: lateCall, writer: new ValueWriter(session, lateCall, onceFinalized(isNew, signal)) };
+  const context = { call, writer: new ValueWriter(session, call) };
   const failures = new Failures(terminal, spinner);
   const clock = await readClusterClock(db, call);
   let present: Present = new Map();
@@ -187,16 +178,6 @@ async function* keysOf(input: BackupInput, prefix: string): AsyncGenerator<Backu
     if (item.kind === 'key' && item.key.key.startsWith(prefix)) yield item.key;
 }
 
-/** Returns a signal that aborts `ms` after `signal` does. */
-function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
-  const late = new AbortController();
-  // Each call in flight adds a listener.
-  setMaxListeners(0, late.signal);
-  const wait = (): void => void setTimeout(() => late.abort(signal.reason), ms).unref();
-  signal.addEventListener('abort', wait, { once: true });
-  return late.signal;
-}
-
 /** Creates a key if it is missing. Keeps it if it exists, with any type. */
 async function addMissing(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
   const { key, stored, expiresAtMs } = record;
@@ -204,13 +185,6 @@ async function addMissing(session: ClientSession, record: ExportedKey, context: 
     if (stored.type !== 'register') {
       const result = await applyStored(session, record, { ...context, existing: 'keep' });
       if (result !== 'timeout') return result;
-      // Below cluster version 0.7, a value takes several writes.
-      if (context.writer.isStepwise)
-        throw new CliError(
-          `timeout: ${visible(key)} may be only partly restored. To complete it, restore with --mode rewind and ` +
-            'that key as --prefix',
-          exitCode.timeout,
-        );
       throw timedOut();
     }
     if (stored.flags !== undefined) {

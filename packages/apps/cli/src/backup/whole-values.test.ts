@@ -45,19 +45,8 @@ test('an import names a key that the cluster refuses', async () => {
   expect([code, err, await cli.keys()]).toEqual([4, expect.stringContaining('not imported: large\n'), ['set']]);
 });
 
-test('below cluster version 0.7, nothing is written of a value beyond the limits', async () => {
-  const cli = await startCli({ limits, release: 6 });
-  const { counts, err } = await errorsOfRestore(cli, [
-    ...oversized,
-    lineOf('small', { type: 'set', elements: ['a', 'b'] }),
-  ]);
-  expect([counts, await cli.keys()]).toMatchObject([{ written: 1, failed: 2 }, ['small']]);
-  expect(err).toMatch(/cannot restore set: UPGRADE_FIRST.*skerry upgrade finalize/);
-});
 
-test.for([7, 6] as const)(
-  'empty values are restored and imported as existing keys in release 0.%i',
-  async (release) => {
+test('empty values are restored and imported as existing keys', async () => {
     const source = await startCli();
     await source.db.document('document').save({});
     const { view } = (await source.entry('document')) ?? {};
@@ -73,16 +62,13 @@ test.for([7, 6] as const)(
     await source.db.delete('document');
     await restored(lines, { cli: source });
     expect(await source.keys()).toEqual(keys);
-    if (release === 7) await source.db.map('map').update({});
+    await source.db.map('map').update({});
     const { out: input } = await source.line('kv export -');
 
-    const cli = await startCli(release === 6 ? { release } : {});
-    const { code, err } = await cli.line('kv import -', { input });
-    if (release === 7) return expect([code, (await cli.line('kv export -')).out]).toEqual([0, input]);
-    expect([code, err, await cli.keys()]).toEqual([4, expect.stringContaining('bounded'), keys.slice(1)]);
-    expect((await errorsOfRestore(cli, lines)).counts).toMatchObject({ written: 0, kept: 4, failed: 1 });
-  },
-);
+    const cli = await startCli();
+    const { code } = await cli.line('kv import -', { input });
+    expect([code, (await cli.line('kv export -')).out]).toEqual([0, input]);
+});
 
 test('a merge changes no key that another client creates just before its write', async () => {
   const cli = await startCli({ limits });

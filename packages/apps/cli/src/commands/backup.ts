@@ -14,7 +14,6 @@ import {
 import { findAllNodes } from '../backup/all-nodes.ts';
 import { collectionPaths, saveAllNodes } from '../backup/collect.ts';
 import { isEmpty, requireEmptyCluster } from '../backup/empty-cluster.ts';
-import { requireVersion7 } from '../backup/finalization.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
 import { mergeBackups } from '../backup/merge.ts';
@@ -399,8 +398,8 @@ that cannot be restored is named, and the command exits with code 4 after all ot
 Keys keep their deadlines. A saved value whose deadline has passed is skipped and counted, and a rewind deletes its key.
 
 A restore that would violate the cluster's schemas, protections or freezes changes nothing. Missing apply records, schemas,
-protections and freezes are restored last, and existing ones are kept in every mode. A cluster of an older version gets
-everything that it supports. The command names each record, action and setting that it leaves out, and then exits with code 4.
+protections and freezes are restored last, and existing ones are kept in every mode. The command names each record that
+the cluster refuses, and then exits with code 4.
 
 If all regions are lost, start them empty, and restore with --as new. If any region survives, you need no backup: an empty
 region that joins it receives all data. See docs/backup.md.`,
@@ -431,11 +430,8 @@ async function restoreFrom(
   const { terminal, output } = session;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
-  let latestDeadlineMs = 0;
-  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key, stored, expiresAtMs }) => {
-    if (!key.startsWith(prefix)) return;
-    keys++;
-    latestDeadlineMs = Math.max(latestDeadlineMs, expiresAtMs ?? (stored.type === 'map' ? Infinity : 0));
+  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key }) => {
+    if (key.startsWith(prefix)) keys++;
   });
   // Reading a large backup takes long enough for the connection to move.
   requireHome(session);
@@ -457,8 +453,6 @@ async function restoreFrom(
       `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed. Omit that flag`,
     );
   const isNew = flags.as === 'new';
-  if (latestDeadlineMs > 0)
-    await requireVersion7(session.db, latestDeadlineMs, { isNew, signal: terminal.interrupted });
   const endpoint = session.db.connection?.url ?? null;
   const api = { endpoints: endpoint === null ? [] : [endpoint], credentials: context.credentials ?? {} };
   const missing = withAccess ? await missingAccess(access, api, context) : [];
@@ -474,9 +468,9 @@ async function restoreFrom(
   const restored = await restore(input, session, { mode, prefix, isNew, keys, ...writes });
   const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
   const lockRegions = await restoreLockRegions(rules, session, call);
-  const accessResult = await restoreAccess(missing, { api, isNew }, context);
+  const accessResult = await restoreAccess(missing, api, context);
   const wanted = deliveryUnder(saved, prefix);
-  const { failed, ...delivery } = await restoreDelivery(wanted, { ...session, schemaApi, call, isNew });
+  const { failed, ...delivery } = await restoreDelivery(wanted, { ...session, schemaApi, call });
   const others = {
     ...(rules.length > 0 && { lockRegions }),
     ...(withAccess && accessCounts(accessResult.restored)),

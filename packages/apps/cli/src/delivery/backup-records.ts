@@ -9,7 +9,6 @@ import { Spinner } from '../output/spinner.ts';
 import type { SchemaApi } from './schemas/schema-api.ts';
 import type { Session } from '../session/command.ts';
 import { ApiError } from '../session/http-api.ts';
-import { needsUpgrade, onceFinalized } from '../backup/finalization.ts';
 import type { BackupRecord, BackupSchema } from '../backup/read.ts';
 import { readRules } from '../backup/rules.ts';
 
@@ -35,7 +34,6 @@ export interface RestoredDelivery {
 interface Target extends Session {
   readonly schemaApi: SchemaApi;
   readonly call: ApplyOptions;
-  readonly isNew: boolean;
 }
 
 /** Selects the records, schemas and rules that concern only keys with this prefix. It leaves out the freezes that have ended. */
@@ -59,12 +57,11 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
   const restored = { applyRecords: 0, schemas: 0, failed: 0 };
   let schemaRecords = 0;
   const rules: ChangeRule[] = [];
-  const finalized = onceFinalized(target.isNew, terminal.interrupted);
   const spinner = new Spinner(terminal);
   const attempt = async (what: string, write: () => Promise<boolean>): Promise<number> => {
     spinner.show(`Restoring ${what}`);
     try {
-      return Number(await finalized(write));
+      return Number(await write());
     } catch (error) {
       if (terminal.interrupted.aborted || !(error instanceof ApiError || isTypedError(error))) throw error;
       restored.failed++;
@@ -148,12 +145,11 @@ function contentOf({ keys, format, schema, secret }: BackupSchema['record']): st
   return JSON.stringify([keys, format, schema, secret]);
 }
 
-/** False if the cluster has no schema that the token can see, as below cluster version 0.4. */
+/** False if the cluster has no schema that the token can see. */
 export async function hasSchemas(schemaApi: SchemaApi): Promise<boolean> {
   try {
     return (await schemaApi.list()).length > 0;
   } catch (error) {
-    if (needsUpgrade(error)) return false;
     // The HTTP API may be closed to this client. Validating needs only the connection.
     if (error instanceof CliError) return true;
     throw error;

@@ -1,5 +1,4 @@
 import { bytesIn, type ValueChange } from '@skerry/protocol';
-import { isTypedError } from '../base/typed-error.ts';
 import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
 import type { Change } from '../types/change.ts';
@@ -7,9 +6,6 @@ import { StepwiseWriter, type ValueWrite, type WriteEnd } from './stepwise-write
 
 /** The options shared by all calls of one import or restore. */
 export type ApplyOptions = ReadOptions & WriteOptions;
-
-/** Runs a write that needs cluster version 0.7. It may repeat the write while a new region finalizes. */
-type Attempt = <Result>(write: () => Promise<Result>) => Promise<Result>;
 
 /** What a node adds to the size of each element of a set, and its fixed limits of other types. */
 const elementOverheadBytes = 16;
@@ -20,36 +16,20 @@ const documentOperationsMax = 100_000;
 export class ValueWriter {
   readonly #session: ClientSession;
   readonly #call: ApplyOptions;
-  readonly #attempt: Attempt;
   readonly #stepwise: StepwiseWriter;
-  /** True without a quorum, and once the cluster has turned out to be below version 0.7. */
-  #prefersSteps: boolean;
 
-  constructor(session: ClientSession, call: ApplyOptions, attempt: Attempt = (write) => write()) {
+  constructor(session: ClientSession, call: ApplyOptions) {
     this.#session = session;
     this.#call = call;
-    this.#attempt = attempt;
     this.#stepwise = new StepwiseWriter(session, call);
-    this.#prefersSteps = !call.consistent;
-  }
-
-  /** True if values within the limits are written as single updates. */
-  get isStepwise(): boolean {
-    return this.#prefersSteps;
   }
 
   async write(write: ValueWrite): Promise<WriteEnd> {
     const converted = await Promise.all(write.changes.map((change) => valueChangeOf(write, change)));
     const changes = converted.filter((change) => change !== null);
-    const fitsSteps = this.#fitsSteps(write, changes);
-    if (this.#prefersSteps && fitsSteps) return this.#stepwise.write(write);
-    try {
-      return await this.#attempt(() => this.#writeWhole(write, changes));
-    } catch (error) {
-      if (!fitsSteps || !isTypedError(error) || error.code !== 'UPGRADE_FIRST') throw error;
-      this.#prefersSteps = true;
-      return this.#stepwise.write(write);
-    }
+    // A whole value needs a quorum, and single updates do not.
+    if (!this.#call.consistent && this.#fitsSteps(write, changes)) return this.#stepwise.write(write);
+    return this.#writeWhole(write, changes);
   }
 
   async #writeWhole({ key, mode, expiresAtMs }: ValueWrite, changes: readonly ValueChange[]): Promise<WriteEnd> {

@@ -5,7 +5,6 @@ import {
   parseRecordKey,
   recordsUnder,
   schemaPrefixOf,
-  type ChangeRule,
 } from '@skerry/delivery-records';
 import {
   storedConflicts,
@@ -15,7 +14,7 @@ import {
   type StoredPartition,
 } from '@skerry/replica';
 import { isSystemKey, type ListEntry } from '@skerry/protocol';
-import { accessPrefix, readRecord, schemaPrefix, type RoleRecord, type AccessAction } from '@skerry/node';
+import { accessPrefix, readRecord, schemaPrefix } from '@skerry/node';
 import { readSchema } from '@skerry/node/delivery';
 import { conflictBody, entryBody } from '../http/bodies.ts';
 
@@ -62,12 +61,6 @@ const pieceLength = 128 * 1_024;
 const checksumEveryLength = 1_024 * 1_024;
 
 /**
- * The `lease` of a value with a deadline. Releases up to 0.6 ignore `expiresAtMs`, and would restore the value for good.
- * They skip and count a leased key instead. A new format would also keep them from saving a backup.
- */
-const deadlineLease = 'deadline';
-
-/**
  * Generates a backup as JSON Lines, in pieces. Each key has the same form as in HTTP responses, with its version, flags,
  * lease and deadline. Hidden values are included. A partition's conflict ledger follows its keys. Each `{"skerry":"sum"}`
  * line, and the last line, has the SHA-256 of all bytes before it.
@@ -103,11 +96,7 @@ export function* backupPieces(
     add({ skerry: 'partition', partition: partition.partition, applied: partition.applied });
     for (const { lease, flags, ...entry } of storedEntries(view, partition, header.prefix)) {
       if (isSystemKey(entry.key)) continue;
-      add({
-        ...keyLine(entry),
-        flags,
-        lease: entry.expiresAtMs === undefined ? (lease ?? undefined) : deadlineLease,
-      });
+      add({ ...keyLine(entry), flags, lease: lease ?? undefined });
       counts.keys++;
       yield* flushIfFull();
     }
@@ -131,13 +120,13 @@ export function* backupPieces(
   yield text;
 }
 
-/** Releases up to 0.6 refuse a backup with a view that they do not know, so a map is a register with a `type` that they ignore. */
+/** A map has the line of a register that holds its JSON, and a `type`. */
 function keyLine(entry: ListEntry): object {
   const { view, ...rest } = entry;
   return view?.type === 'map' ? { ...entryBody({ ...rest, value: view.fields }), type: view.type } : entryBody(entry);
 }
 
-/** Earlier versions skip lines of kinds that they do not know, so a new kind needs no new format. */
+/** Readers skip lines of kinds that they do not know, so a new kind needs no new format. */
 function* systemLines(
   view: StorageReader,
   partition: StoredPartition,
@@ -148,9 +137,7 @@ function* systemLines(
   for (const entry of access === true ? storedEntries(view, partition, accessPrefix) : []) {
     const found = readRecord(entry.key, entry.value);
     if (found === null || found.record === null) continue;
-    yield found.kind === 'role'
-      ? roleLine(found.name, found.record)
-      : { skerry: found.kind, id: found.name, record: found.record };
+    yield { skerry: found.kind, id: found.name, record: found.record };
   }
   for (const { key, value } of storedEntries(view, partition, recordsUnder('apply', prefix))) {
     const about = parseRecordKey(key);
@@ -164,41 +151,11 @@ function* systemLines(
     yield { skerry: 'schema', name, record };
   }
   for (const rule of changeRulesIn(storedEntries(view, partition, changeRulesPrefix)))
-    if (rule.keys.every((pattern) => pattern.startsWith(prefix))) yield ruleLine(rule);
+    if (rule.keys.every((pattern) => pattern.startsWith(prefix))) yield { skerry: 'changeRule', rule };
   // The other schema records belong to rollouts, which a backup omits.
   for (const { key, value } of storedEntries(view, partition, recordsUnder('schema', prefix))) {
     const about = schemaPrefixOf(key);
     if (about !== null && value !== null)
       yield { skerry: 'schemaRecord', prefix: about, valueBase64: Buffer.from(value).toString('base64') };
   }
-}
-
-/**
- * A restore by release 0.6 or 0.7 cannot write a global protection. It takes a rule of an unknown kind for a freeze that has ended, and
- * skips it silently, unless the rule has an end in the future. With such an end, it restores the rest and warns that this rule is missing.
- */
-function ruleLine(rule: ChangeRule): object {
-  return { skerry: 'changeRule', rule: rule.kind === 'global' ? { ...rule, untilMs: Number.MAX_SAFE_INTEGER } : rule };
-}
-
-/**
- * A node refuses a role with an action that it does not know, which would stop its restore before the tokens. So `record` has the actions
- * of 0.4, `withSchema` those of 0.5, and `withBypass` is the whole role. A role with no action of a release has a kind of line that this
- * release skips.
- */
-function roleLine(id: string, role: RoleRecord): object {
-  const withSchema = withoutAction(role, 'bypass');
-  const record = withoutAction(withSchema, 'schema');
-  const later = { ...(record !== withSchema && { withSchema }), ...(withSchema !== role && { withBypass: role }) };
-  if (record.rules.length > 0) return { skerry: 'role', id, record, ...later };
-  return { skerry: withSchema.rules.length > 0 ? 'schemaRole' : 'bypassRole', id, ...later };
-}
-
-/** Returns the same object if the role lacks the action. */
-function withoutAction(role: RoleRecord, action: AccessAction): RoleRecord {
-  if (!role.rules.some(({ allow }) => allow.includes(action))) return role;
-  const rules = role.rules
-    .map((rule) => ({ ...rule, allow: rule.allow.filter((one) => one !== action) }))
-    .filter(({ allow }) => allow.length > 0);
-  return { ...role, rules };
 }
