@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { BindingIndex } from '../../packages/apps/node/src/callers/jwt/bindings.ts';
 import type { BindingRecord } from '../../packages/apps/node/src/callers/jwt/records.ts';
-import { bindingWarnings } from '../../packages/apps/node/src/callers/warnings.ts';
+import { bindingRisks } from '../../packages/apps/node/src/callers/jwt/risks.ts';
 import { commandsOf } from './documents.ts';
 import { readSource } from './source.ts';
 
@@ -29,5 +29,7 @@ test.each([
   expect(rolesOf('push')).toEqual([role]);
   for (const event of ['pull_request_target', 'issue_comment', 'workflow_run']) expect(rolesOf(event)).toEqual([]);
   expect(rolesOf('push', 'refs/tags/main')).toEqual([]);
-  expect(bindings.flatMap(bindingWarnings)).toEqual([]);
+  expect(bindings.flatMap(({ claims }) => bindingRisks(claims, 'https://token.actions.githubusercontent.com'))).toEqual(
+    [],
+  );
 });

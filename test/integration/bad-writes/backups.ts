@@ -34,9 +34,13 @@ export async function backupsOf(cluster: VirtualCluster, initialPartitions: numb
   return backups;
 }
 
-export async function merged(backups: Record<string, string>, without: string[] = []): Promise<[string, string]> {
+export async function merged(
+  backups: Record<string, string>,
+  without: string[] = [],
+  allowIncomplete = true,
+): Promise<[string, string]> {
   const inputs = Object.entries(backups).map(([name, text]) => inputOf(name, text));
-  const { pieces, warnings } = await mergeBackups(inputs, { without, signal });
+  const { pieces, warnings } = await mergeBackups(inputs, { without, allowIncomplete, signal });
   return [[...pieces].join(''), warnings.join('')];
 }
 

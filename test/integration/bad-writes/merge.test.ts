@@ -162,10 +162,11 @@ test('the backup of a node that hosts some partitions names the others, which a 
   const [name = '', input = ''] = Object.entries(backups).find(([, text]) => text.includes('"missing"')) ?? [];
   const lacks = expect.stringMatching(/^Warning: the backup lacks \d of 4 partitions \([\d, ]+\)/);
   expect(await cli.line('backup verify -', { input })).toMatchObject({ code: 4, err: lacks });
+  await expect(merged({ [name]: input }, [], false)).rejects.toThrow(/there is no backup of .*--allow-incomplete/);
   const [partial, absent] = await merged({ [name]: input });
   expect(absent).toMatch(/^Warning: there is no backup of (region-1\/region-1-\d[,.] ){3}/);
   expect(await cli.line('backup verify -', { input: partial })).toMatchObject({ code: 4, err: lacks });
-  const [whole, warnings] = await merged(backups);
+  const [whole, warnings] = await merged(backups, [], false);
   expect([await restoredContents(whole), warnings]).toEqual([await contentsOf(cli.db), '']);
 });
 

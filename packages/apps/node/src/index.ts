@@ -10,6 +10,7 @@ export {
   type SigningKey,
   type IssuerRecord,
 } from './callers/jwt/records.ts';
+export { bindingRisks, clientSecretRisks } from './callers/jwt/risks.ts';
 export { keysNamedBy } from './callers/named-keys.ts';
 export {
   accessPrefix,

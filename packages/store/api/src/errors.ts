@@ -131,7 +131,7 @@ const replicaErrors = {
   MEMBER_EXISTS: { text: 'The node is already a member of the region.', httpStatus: 409, definite: true, retry: 'no' },
   NO_LEADER: { text: 'The partition has no leader. Retry later.', httpStatus: 503, definite: true, retry: 'later' },
   UPGRADE_FIRST: {
-    text: 'A node or region runs an earlier version, or the upgrade is not finalized. See skerry upgrade status.',
+    text: 'The cluster is not ready for the request, because a node or region is missing or runs an earlier version.',
     httpStatus: 503,
     definite: true,
     retry: 'no',

@@ -5,7 +5,7 @@ import { WebSocket } from 'ws';
 import { linkPath, refusalHeader } from './hello.ts';
 import { until } from './testing/events.ts';
 import { DirectHarness, type StartOptions } from './testing/harness.ts';
-import { connect, region1, region2, startNode, type TestNode } from './testing/node.ts';
+import { connect, region1, startNode, type TestNode } from './testing/node.ts';
 
 let harness: DirectHarness;
 beforeEach(() => {
@@ -56,20 +56,14 @@ describe('the handshake', () => {
     ]);
   });
 
-  test('gives an unsupported node that accepts a call the reason, and dials it again only when the rejection ends', async () => {
+  test('gives an unsupported node that accepts a call the reason, and connects once it is upgraded', async () => {
     const dialler = await startNode(harness, 1);
-    const [old, other] = [await startNode(harness, 2, { node: 'n1' }), await startNode(harness, 2, { node: 'n2' })];
+    const old = await startNode(harness, 2);
     dialler.events.admit = () => ({ code: 'PROTOCOL_VERSION', detail: 'upgrade the node' });
     old.know();
-    dialler.know(old, other);
-    const reasons = (): string[] => old.notes.filter((note) => note.includes('PROTOCOL_VERSION: upgrade the node'));
-    const rounds = (): number => other.link.refusals().get('UNKNOWN_REGION') ?? 0;
-    await until('several rounds of calls', () => reasons().length > 0 && rounds() >= 4);
-    expect(reasons()).toHaveLength(1);
-
-    dialler.events.admit = () => ({ pairing: 'any' });
-    dialler.link.setRegions([{ region: region2, urls: [old.url], isRejected: true }]);
     dialler.know(old);
+    await until('the reason', () => old.notes.some((note) => note.includes('PROTOCOL_VERSION: upgrade the node')));
+    dialler.events.admit = () => ({ pairing: 'any' });
     await until('the connection', () => dialler.up(), 15_000);
   });
 

@@ -243,7 +243,7 @@ export class RemoteRegion {
     if ('code' in node) {
       this.#refused(url, node);
       if (node.code === 'PROTOCOL_VERSION') closeWithReason(socket, node.code, node.detail);
- else socket.terminate();
+      else socket.terminate();
       return false;
     }
     const before = this.#dialled;
@@ -252,8 +252,6 @@ export class RemoteRegion {
     before?.terminate('it was silent, and a new connection has replaced it');
     return true;
   }
-
-
 
   #connected(connection: LinkConnection): void {
     if (connection.wasEstablished) this.#noteEstablished(connection);

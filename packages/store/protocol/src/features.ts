@@ -47,7 +47,21 @@ export function renewalTimeIn(features: readonly string[]): number | null {
 /** The features that every node lists. Clients of 0.8 test for them. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',
-  features: ['after', 'regions', 'history', 'whole', 'force', 'afterRevisions', 'rules', 'expiry', 'localWatch', 'maps', 'typedSteps', 'restore', globalFeature],
+  features: [
+    'after',
+    'regions',
+    'history',
+    'whole',
+    'force',
+    'afterRevisions',
+    'rules',
+    'expiry',
+    'localWatch',
+    'maps',
+    'typedSteps',
+    'restore',
+    globalFeature,
+  ],
 };
 
 export const schemasFeature = 'schemas';

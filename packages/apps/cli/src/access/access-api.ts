@@ -66,6 +66,11 @@ export interface Self {
   readonly login?: Login;
 }
 
+/** The path of one record. With `allowUnsafe`, a node stores it although it admits strangers or publishes a secret. */
+export function recordPath(kind: string, name: string, allowUnsafe = false): string {
+  return `${kind}s/${encodeURIComponent(name)}${allowUnsafe ? '?allowUnsafe=true' : ''}`;
+}
+
 /** Calls the access API. `path` is relative to `/v1/access`. */
 export function callAccess<Body>(api: Api, context: CliContext, order: ApiRequest): Promise<Body> {
   return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });

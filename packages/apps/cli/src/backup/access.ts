@@ -1,5 +1,5 @@
 import { CliError, exitCode } from '@skerry/processes';
-import { callAccess, type AccessRules, type Binding, type Token } from '../access/access-api.ts';
+import { callAccess, recordPath, type AccessRules, type Binding, type Token } from '../access/access-api.ts';
 import { visible } from '../output/format.ts';
 import type { CliContext } from '../session/command.ts';
 import { ApiError, type Api } from '../session/http-api.ts';
@@ -112,7 +112,8 @@ class AccessRestore implements RestoredAccess {
 
   /** Returns why the cluster refuses the record, or null if it has stored it. */
   async #put(saved: BackupAccess, body: object): Promise<string | null> {
-    const path = `${saved.kind}s/${encodeURIComponent(saved.id)}`;
+    // A saved record was in force, so it returns even if a node would refuse it as a new one.
+    const path = recordPath(saved.kind, saved.id, true);
     try {
       await callAccess(this.#api, this.#context, { method: 'PUT', path, body });
     } catch (error) {

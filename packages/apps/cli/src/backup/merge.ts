@@ -1,4 +1,4 @@
-import { CliError } from '@skerry/processes';
+import { CliError, exitCode } from '@skerry/processes';
 import type { BackupMerge, MergedBackup } from '@skerry/server';
 import { visible } from '../output/format.ts';
 import { keyLine } from '../output/key-text.ts';
@@ -12,18 +12,33 @@ export interface Merged {
   readonly lacksWrites: boolean;
 }
 
+interface MergeOptions {
+  /** The keys whose bad write is left out. */
+  readonly without: readonly string[];
+  /** Merges the backups although the writes of some nodes are missing. */
+  readonly allowIncomplete: boolean;
+  readonly signal: AbortSignal;
+}
+
 const keysNamedMax = 20;
 
-/** Merges the local backups of several nodes. `without` lists the keys whose bad write is left out. */
+/** Merges the local backups of several nodes. */
 export async function mergeBackups(
   inputs: readonly BackupInput[],
-  { without, signal }: { readonly without: readonly string[]; readonly signal: AbortSignal },
+  { without, allowIncomplete, signal }: MergeOptions,
 ): Promise<Merged> {
   // The other backup commands do not need the server's code, which is slow to load.
   const server = await import('@skerry/server');
   const merge = new server.BackupMerge();
   const heads: BackupHeader[] = [];
   for (const input of inputs) heads.push(await addBackup(merge, input, { first: heads[0], signal }));
+  const gaps = gapsIn(heads);
+  // The result has no trace of these gaps, so nothing would report them later.
+  if (gaps.length > 0 && !allowIncomplete)
+    throw new CliError(
+      `${visible(gaps.join('; '))}. Nothing was merged. Add complete backups of those nodes, or pass --allow-incomplete`,
+      exitCode.refused,
+    );
   const unknown = without.find((key) => !merge.has(key));
   const { cluster = '', prefix = '', access } = heads[0] ?? {};
   const region = [...new Set(heads.map((head) => head.region))].join('+');
@@ -45,7 +60,7 @@ export async function mergeBackups(
     );
   // After an endless loop, a halt names all keys of its entry. Those that no backup has, such as reports, cannot return.
   const haltedKeys = merged.haltedKeys.filter((key) => merge.has(key));
-  const warnings = [...inputWarnings(heads, merge), ...keyWarnings({ ...merged, haltedKeys }, without)];
+  const warnings = [...gaps, ...replicaWarnings(merge), ...keyWarnings({ ...merged, haltedKeys }, without)];
   const lacksWrites = heads.some(({ isUnsaved }) => isUnsaved === true);
   return { pieces: merged.pieces, lacksWrites, warnings: warnings.map((text) => `Warning: ${visible(text)}\n`) };
 }
@@ -80,8 +95,7 @@ async function* readNamed(input: BackupInput): ReturnType<typeof readBackup> {
 }
 
 function requireMergeable(name: string, head: BackupHeader, first: BackupHeader): void {
-  if (head.nodes === undefined)
-    throw new CliError(`${name} cannot be merged. Save it with --local`);
+  if (head.nodes === undefined) throw new CliError(`${name} cannot be merged. Save it with --local`);
   if (head.cluster !== first.cluster)
     throw new CliError(
       visible(`${name} is a backup of cluster ${head.cluster}, but the first one is of ${first.cluster}`),
@@ -93,7 +107,7 @@ function requireMergeable(name: string, head: BackupHeader, first: BackupHeader)
     );
 }
 
-function inputWarnings(heads: readonly BackupHeader[], { distrusted }: BackupMerge): string[] {
+function gapsIn(heads: readonly BackupHeader[]): string[] {
   const saved = new Set(heads.map(({ region, node }) => `${region}/${node}`));
   const absent = [...new Set(heads.flatMap(({ nodes = [] }) => nodes))].filter((node) => !saved.has(node));
   return [
@@ -103,11 +117,14 @@ function inputWarnings(heads: readonly BackupHeader[], { distrusted }: BackupMer
     ...heads.flatMap(({ region, node, isUnsaved }) =>
       isUnsaved === true ? `the backup of ${region}/${node} lacks its recent writes` : [],
     ),
-    ...distrusted.map(
-      ({ node, partition, kind }) =>
-        `the ${kind} replica of partition ${partition} on ${node} was left out, except for its pending writes`,
-    ),
   ];
+}
+
+function replicaWarnings({ distrusted }: BackupMerge): string[] {
+  return distrusted.map(
+    ({ node, partition, kind }) =>
+      `the ${kind} replica of partition ${partition} on ${node} was left out, except for its pending writes`,
+  );
 }
 
 function keyWarnings(

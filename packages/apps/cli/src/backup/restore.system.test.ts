@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { restored } from '../testing/backups.ts';
+import { backupOf, restored } from '../testing/backups.ts';
 import { startCli } from '../testing/test-cli.ts';
 
 const counter = { key: 'k', value: null, view: { type: 'counter', total: '3' }, version: '1' };
@@ -59,3 +59,23 @@ test.each([{ mode: 'merge' }, { mode: 'rewind' }, { isNew: true }] as const)(
   },
 );
 
+test.each([
+  ['--mode merge', { diverged: [0] }, 'may be wrong'],
+  ['--mode rewind --yes', { isUnsaved: true }, 'lacks recent writes'],
+  ['--as new', { failedKeys: ['a'] }, 'cannot be applied'],
+  ['--as new', { of: 2, partitions: [0], missing: [1] }, 'lacks 1 of 2 partitions'],
+])('a restore with %s of a backup with %j needs --allow-incomplete', async (flags, header, reason) => {
+  const cli = await startCli();
+  const input = backupOf([counter], header);
+  const { code, err } = await cli.line(`backup restore - ${flags}`, { input });
+  expect([code, err, await cli.keys()]).toEqual([2, expect.stringMatching(`${reason}.*--allow-incomplete`), []]);
+  await cli.line(`backup restore - ${flags} --allow-incomplete`, { input });
+  expect(await cli.keys()).toEqual(['k']);
+});
+
+test('a merge restore adds the keys of a backup that lacks partitions, and names the gap', async () => {
+  const cli = await startCli();
+  const input = backupOf([counter], { of: 2, partitions: [0], missing: [1] });
+  const { code, err } = await cli.line('backup restore - --mode merge', { input });
+  expect([code, err, await cli.keys()]).toEqual([0, expect.stringContaining('lacks 1 of 2 partitions'), ['k']]);
+});

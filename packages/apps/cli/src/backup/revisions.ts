@@ -1,7 +1,15 @@
-import { type AdminConnection } from '../cluster/admin.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { AdminRefusal, type AdminConnection } from '../cluster/admin.ts';
 import { visible } from '../output/format.ts';
 import { requestRegion } from '../regions/own-region.ts';
 import type { Session } from '../session/command.ts';
+
+interface SkipOptions {
+  readonly savedAtMs: number;
+  readonly isNew: boolean;
+  /** Continues although a region refuses to skip. */
+  readonly reuseRevisions: boolean;
+}
 
 /**
  * Makes an empty region skip the revisions from before the backup, from which etcd and Consul clients would otherwise
@@ -9,7 +17,7 @@ import type { Session } from '../session/command.ts';
  */
 export async function skipEarlierRevisions(
   { db, terminal }: Session,
-  { savedAtMs, isNew }: { readonly savedAtMs: number; readonly isNew: boolean },
+  { savedAtMs, isNew, reuseRevisions }: SkipOptions,
   credentials: AdminConnection['credentials'],
 ): Promise<void> {
   const signal = terminal.interrupted;
@@ -19,13 +27,17 @@ export async function skipEarlierRevisions(
   );
   await Promise.all(
     regions.map((one) =>
-      requestRegion(one, request, { db, signal, credentials }).catch((error: Error) => {
+      requestRegion(one, request, { db, signal, credentials }).catch(async (error: Error) => {
         signal.throwIfAborted();
-        // A merge does not need the right to operate.
-        terminal.err(
-          `Warning: ${one.state === 'self' ? 'the region' : one.region} may reuse revisions from before the backup ` +
-            `(${visible(error.message)}). Restart its etcd and Consul clients\n`,
-        );
+        // Only a region with one partition serves watches by revision.
+        if ((await db.status({ signal })).partitions.length > 1) return;
+        const risk = `${one.state === 'self' ? 'the region' : one.region} may reuse revisions from before the backup (${visible(error.message)})`;
+        if (error instanceof AdminRefusal && !reuseRevisions)
+          throw new CliError(
+            `${risk}, so its etcd and Consul clients could miss changes. Nothing was restored. Fix that cause, or pass --reuse-revisions and restart those clients`,
+            exitCode.refused,
+          );
+        terminal.err(`Warning: ${risk}. Restart its etcd and Consul clients\n`);
       }),
     ),
   );

@@ -95,5 +95,5 @@ export function gapsOf({ node, missing, of, isUnsaved, diverged = [], failedKeys
     ...failedKeys.map(
       (key) => `a pending write of ${JSON.stringify(key)} cannot be applied, so the key is saved without it`,
     ),
-  ].map((text) => `Warning: ${visible(text)}\n`);
+  ].map((text) => visible(text));
 }

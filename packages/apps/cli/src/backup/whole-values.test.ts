@@ -45,29 +45,28 @@ test('an import names a key that the cluster refuses', async () => {
   expect([code, err, await cli.keys()]).toEqual([4, expect.stringContaining('not imported: large\n'), ['set']]);
 });
 
-
 test('empty values are restored and imported as existing keys', async () => {
-    const source = await startCli();
-    await source.db.document('document').save({});
-    const { view } = (await source.entry('document')) ?? {};
-    const chunks = view?.type === 'document' ? view.chunks.map((chunk) => Buffer.from(chunk).toString('base64')) : [];
-    const lines = [
-      lineOf('bounded', { type: 'boundedCounter', total: '0', regions: [] }),
-      lineOf('counter', { type: 'counter', total: '0' }),
-      lineOf('document', { type: 'document', chunks, operations: 0 }),
-      lineOf('flag', { type: 'flag', enabled: false }),
-      lineOf('set', { type: 'set', elements: [] }),
-    ];
-    const keys = ['bounded', 'counter', 'document', 'flag', 'set'];
-    await source.db.delete('document');
-    await restored(lines, { cli: source });
-    expect(await source.keys()).toEqual(keys);
-    await source.db.map('map').update({});
-    const { out: input } = await source.line('kv export -');
+  const source = await startCli();
+  await source.db.document('document').save({});
+  const { view } = (await source.entry('document')) ?? {};
+  const chunks = view?.type === 'document' ? view.chunks.map((chunk) => Buffer.from(chunk).toString('base64')) : [];
+  const lines = [
+    lineOf('bounded', { type: 'boundedCounter', total: '0', regions: [] }),
+    lineOf('counter', { type: 'counter', total: '0' }),
+    lineOf('document', { type: 'document', chunks, operations: 0 }),
+    lineOf('flag', { type: 'flag', enabled: false }),
+    lineOf('set', { type: 'set', elements: [] }),
+  ];
+  const keys = ['bounded', 'counter', 'document', 'flag', 'set'];
+  await source.db.delete('document');
+  await restored(lines, { cli: source });
+  expect(await source.keys()).toEqual(keys);
+  await source.db.map('map').update({});
+  const { out: input } = await source.line('kv export -');
 
-    const cli = await startCli();
-    const { code } = await cli.line('kv import -', { input });
-    expect([code, (await cli.line('kv export -')).out]).toEqual([0, input]);
+  const cli = await startCli();
+  const { code } = await cli.line('kv import -', { input });
+  expect([code, (await cli.line('kv export -')).out]).toEqual([0, input]);
 });
 
 test('a merge changes no key that another client creates just before its write', async () => {

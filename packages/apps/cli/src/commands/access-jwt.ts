@@ -2,7 +2,7 @@ import { readText } from '@skerry/base';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { checkAssignedName } from '../base/assignment.ts';
-import { callAccess, type Binding, type Issuer, type Login, type Rule } from '../access/access-api.ts';
+import { callAccess, recordPath, type Binding, type Issuer, type Login, type Rule } from '../access/access-api.ts';
 import { bindingTable, issuerTable, loginLine, ruleTable } from '../access/access-text.ts';
 import { readKeySetFile } from '../access/key-set-file.ts';
 import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
@@ -22,12 +22,14 @@ interface IssuerFlags extends ConnectionFlags {
   readonly caFile?: string;
   readonly jwksFile?: string;
   readonly keepKeys?: number;
+  readonly allowUnsafe?: boolean;
 }
 
 interface BindingFlags extends ConnectionFlags {
   readonly issuer: string;
   readonly claim: readonly string[];
   readonly role: readonly string[];
+  readonly allowUnsafe?: boolean;
 }
 
 interface Explanation {
@@ -68,11 +70,13 @@ export function setIssuerCommand(context: CliContext): Command {
       new Option('--keep-keys <duration>', 'how long nodes use the last keys while fetching fails (default: 7d)')
         .argParser(parseDuration)
         .conflicts('jwksFile'),
-    );
+    )
+    .option('--allow-unsafe', 'accept a client secret that becomes public, or the identity rules of a deleted issuer');
   groupOptions(command, {
     'Accept tokens:': ['--url', '--audience', '--name-claim'],
     'Let people sign in:': ['--client-id', '--client-secret', '--scope', '--prompt-consent'],
     'Get the signing keys:': ['--ca-file', '--jwks-file', '--keep-keys'],
+    'Override a safety check:': ['--allow-unsafe'],
   });
   return onRun<IssuerFlags>(context, withConnection(command), async (flags, [name = '']) => {
     const settings = settingsOf(context, flags);
@@ -83,7 +87,7 @@ export function setIssuerCommand(context: CliContext): Command {
     const promptConsent = flags.promptConsent === undefined ? undefined : flags.promptConsent === 'always';
     const client = { clientId, clientSecret, promptConsent, scopes };
     const body = { url, audience, ...client, nameClaim, ca, jwks, keepKeysMs: flags.keepKeys };
-    const path = `issuers/${encodeURIComponent(name)}`;
+    const path = recordPath('issuer', name, flags.allowUnsafe);
     const issuer = await callAccess<Issuer>(settings, context, { method: 'PUT', path, body });
     context.terminal.out(settings.output === 'json' ? formatJson(issuer) : issuerTable([issuer]));
     return exitCode.valid;
@@ -110,11 +114,12 @@ export function setBindingCommand(context: CliContext): Command {
       'claim that must equal the value, or contain it if it is a list; a.b names a nested claim; repeatable',
       collect,
     )
-    .requiredOption('--role <name>', 'role to grant; repeatable', collect);
+    .requiredOption('--role <name>', 'role to grant; repeatable', collect)
+    .option('--allow-unsafe', 'accept a rule that admits strangers, such as the pull_request_target jobs of GitHub');
   return onRun<BindingFlags>(context, withConnection(command), async (flags, [name = '']) => {
     const settings = settingsOf(context, flags);
     const body = { issuer: flags.issuer, claims: flags.claim.map(claimOf), roles: flags.role };
-    const path = `bindings/${encodeURIComponent(name)}`;
+    const path = recordPath('binding', name, flags.allowUnsafe);
     const binding = await callAccess<Binding>(settings, context, { method: 'PUT', path, body });
     context.terminal.out(settings.output === 'json' ? formatJson(binding) : bindingTable([binding]));
     return exitCode.valid;

@@ -125,6 +125,7 @@ If the node hosts only some partitions, the command names the others, and exits 
 
 interface MergeFlags extends ConnectionFlags {
   readonly without?: readonly string[];
+  readonly allowIncomplete?: boolean;
   readonly overwrite?: boolean;
 }
 
@@ -134,6 +135,7 @@ function mergeCommand(context: CliContext): Command {
     .argument('<file>', 'output file, or - for standard output')
     .argument('<backups...>', 'files of skerry backup save --local, from any regions of one cluster')
     .option('--without <key>', withoutHelp, collect)
+    .option('--allow-incomplete', 'merge although the backup of a node is missing, or lacks its recent writes')
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
       'after',
@@ -144,20 +146,21 @@ does not return from another. The result has no conflict ledger. See docs/bad-wr
   return onRun<MergeFlags>(context, command, async (flags, [file = '', ...names]) => {
     const { terminal } = context;
     const destination = { file, overwrite: flags.overwrite, terminal, output: resolveOutput(flags, terminal.env) };
-    return (await mergeInto(destination, names, (flags.without ?? []).map(keyFromArgument))).code;
+    const without = (flags.without ?? []).map(keyFromArgument);
+    return (await mergeInto(destination, names, { without, allowIncomplete: flags.allowIncomplete === true })).code;
   });
 }
 
 async function mergeInto(
   destination: Destination,
   names: readonly string[],
-  without: readonly string[],
+  options: { readonly without: readonly string[]; readonly allowIncomplete: boolean },
 ): Promise<{ readonly code: ExitCode; readonly lacksWrites: boolean }> {
   const { terminal } = destination;
   let lacksWrites = false;
   async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
     const inputs = names.map((name) => backupInput(name, terminal));
-    const merged = await mergeBackups(inputs, { without, signal: terminal.interrupted });
+    const merged = await mergeBackups(inputs, { ...options, signal: terminal.interrupted });
     lacksWrites = merged.lacksWrites;
     for (const warning of merged.warnings) terminal.err(warning);
     for (const piece of merged.pieces) yield Buffer.from(piece);
@@ -196,17 +199,17 @@ Evicted regions are left out. See docs/bad-writes.md.`,
     if (output === 'table')
       terminal.out(`saved ${files.length} of ${countOf(nodes.nodes.length, 'node')} in ${visible(paths.nodes)}\n`);
     try {
-      const { code, lacksWrites } = await mergeInto(
-        { file: paths.merged, overwrite: false, terminal, output },
-        files,
+      const { code, lacksWrites } = await mergeInto({ file: paths.merged, overwrite: false, terminal, output }, files, {
         without,
-      );
+        allowIncomplete: true,
+      });
       return isComplete && !lacksWrites ? code : exitCode.incomplete;
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       const again = [
         `skerry backup merge ${shellWord(paths.merged)} ${shellWord(paths.nodes)}/*.jsonl`,
         ...(flags.without ?? []).map((key) => `--without ${shellWord(key)}`),
+        ...(isComplete ? [] : ['--allow-incomplete']),
       ];
       throw new CliError(
         `${error.message}\nThe nodes are saved, so correct and repeat only the merge: ${again.join(' ')}`,
@@ -254,7 +257,7 @@ async function writeBackup(
 
 function warnOfGaps(head: BackupHeader, terminal: Terminal): ExitCode {
   const gaps = gapsOf(head);
-  for (const gap of gaps) terminal.err(gap);
+  for (const gap of gaps) terminal.err(`Warning: ${gap}\n`);
   return gaps.length === 0 ? exitCode.valid : exitCode.incomplete;
 }
 
@@ -359,6 +362,8 @@ interface RestoreFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags, Bypa
   readonly as?: 'new';
   readonly prefix: string;
   readonly otherCluster?: boolean;
+  readonly allowIncomplete?: boolean;
+  readonly reuseRevisions?: boolean;
   readonly withAccess?: boolean;
   readonly yes?: boolean;
 }
@@ -384,6 +389,11 @@ function restoreCommand(context: CliContext): Command {
       'also restore missing roles, tokens, issuers and identity rules, including those deleted since the backup',
     )
     .option('--other-cluster', 'allow a backup from a different cluster')
+    .option('--allow-incomplete', 'allow a local backup that lacks writes or partitions, or may have wrong values')
+    .option(
+      '--reuse-revisions',
+      'restore into an empty region that refuses to skip its earlier etcd and Consul revisions',
+    )
     .option('-y, --yes', 'rewind without asking for confirmation')
     .addHelpText(
       'after',
@@ -406,7 +416,14 @@ region that joins it receives all data. See docs/backup.md.`,
     );
   groupOptions(withBypass(command), {
     'Select what to restore:': ['--mode', '--as', '--prefix', '--with-access'],
-    'Override a safety check:': ['--yes', '--other-cluster', '--skip-schema', '--bypass'],
+    'Override a safety check:': [
+      '--yes',
+      '--other-cluster',
+      '--allow-incomplete',
+      '--reuse-revisions',
+      '--skip-schema',
+      '--bypass',
+    ],
   });
   const run = directWrite<RestoreFlags>(async (session, flags, [file = '']) => {
     const mode = modeOf(flags);
@@ -442,11 +459,7 @@ async function restoreFrom(
       `${input.name} contains only keys that start with ${visible(head.prefix)}. ` +
         `Restore it with --prefix ${visible(head.prefix)}`,
     );
-  if (head.missing !== undefined && mode === 'rewind')
-    throw new CliError(
-      `${input.name} lacks the partitions ${head.missing.join(', ')}, so a rewind would delete their keys. Nothing was ` +
-        'changed. Complete it with skerry backup merge, or use --mode merge',
-    );
+  requireUsable(input.name, head, flags);
   warnOfGaps(head, terminal);
   if (withAccess && head.access !== true)
     throw new CliError(
@@ -459,7 +472,11 @@ async function restoreFrom(
   if (mode === 'rewind' && flags.yes !== true) await confirm(terminal, prefix, { head, keys });
   const call = { ...callOptions(flags, terminal), consistent: true };
   if (isNew || (await isEmpty(session, call)))
-    await skipEarlierRevisions(session, { savedAtMs: head.timeMs, isNew }, context.credentials);
+    await skipEarlierRevisions(
+      session,
+      { savedAtMs: head.timeMs, isNew, reuseRevisions: flags.reuseRevisions === true },
+      context.credentials,
+    );
   const schemaApi = new SchemaApi(api, terminal);
   const writes = {
     call: { ...call, ...schemaOption(flags), ...bypassOption(flags) },
@@ -499,6 +516,22 @@ function modeOf({ mode, as }: RestoreFlags): RestoreMode {
   if (mode === undefined && as === undefined)
     throw new CliError('choose how to restore: --mode merge, --mode rewind, or --as new for an empty region');
   return mode ?? 'merge';
+}
+
+/** A merge only adds missing keys, so it can use a backup that lacks some. The other modes take the backup for the whole truth. */
+function requireUsable(file: string, head: BackupHeader, { mode, as, allowIncomplete }: RestoreFlags): void {
+  if (head.missing !== undefined && mode === 'rewind')
+    throw new CliError(
+      `${file} lacks the partitions ${head.missing.join(', ')}, so a rewind would delete their keys. Nothing was ` +
+        'changed. Complete it with skerry backup merge, or use --mode merge',
+    );
+  const gaps = gapsOf(head);
+  const isHarmful = (head.diverged ?? []).length > 0 || (gaps.length > 0 && (mode === 'rewind' || as === 'new'));
+  if (isHarmful && allowIncomplete !== true)
+    throw new CliError(
+      `${gaps.join('. Also, ')}. Nothing was changed. To restore this backup anyway, pass --allow-incomplete`,
+      exitCode.refused,
+    );
 }
 
 /** Refuses a backup of another cluster, whose keys may have the same names. */

@@ -4,9 +4,9 @@ import type { TestCli } from './test-cli.ts';
 import { testTerminal } from './test-terminal.ts';
 
 /** A complete backup of the test cluster that consists of these lines. */
-export function backupOf(lines: readonly object[]): string {
+export function backupOf(lines: readonly object[], header: object = {}): string {
   const head = { skerry: 'backup', format: 1, cluster: 'test', region: 'r', node: 'n', prefix: '', timeMs: 0 };
-  const text = [head, ...lines].map((line) => `${JSON.stringify(line)}\n`).join('');
+  const text = [{ ...head, ...header }, ...lines].map((line) => `${JSON.stringify(line)}\n`).join('');
   return `${text}${JSON.stringify({ skerry: 'end', sha256: createHash('sha256').update(text).digest('hex') })}\n`;
 }
 

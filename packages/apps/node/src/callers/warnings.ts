@@ -5,7 +5,7 @@ import type { BindingRecord } from './jwt/records.ts';
 import type { RoleRecord, TokenRecord } from './records.ts';
 import { Rights, type AccessAction } from './rights.ts';
 
-/* Warnings about input that is valid, and so must keep working, but is almost certainly a mistake. */
+/* Warnings about input that is almost certainly a mistake, but grants no more than its author intends. */
 
 /** `what` names the rule or setting that has the prefix. */
 export function prefixWarnings(what: string, prefixes: readonly string[]): string[] {
@@ -18,33 +18,10 @@ export function prefixWarnings(what: string, prefixes: readonly string[]): strin
 }
 
 export function bindingWarnings({ claims }: BindingRecord): string[] {
-  const warnings = claims.flatMap(({ name, value }) => {
+  return claims.flatMap(({ name, value }) => {
     const why = isUnexpanded(value) ? 'variables are not expanded' : value.includes('*') && '* is not a wildcard';
     return why === false ? [] : `the claim ${name} must be exactly ${JSON.stringify(value)}, because ${why}`;
   });
-  if (claims.every(({ name }) => name === 'iss' || name === 'aud'))
-    warnings.push('the binding matches every token of its issuer; with a public issuer, anybody can get one');
-  return [...warnings, ...jobWarnings(claims)];
-}
-
-/** Warns if a binding for the CI jobs of GitHub or GitLab admits jobs that its author hardly expects. */
-function jobWarnings(conditions: BindingRecord['claims']): string[] {
-  const subject = conditions.find(({ name }) => name === 'sub')?.value ?? '';
-  const binds = (...names: readonly string[]): boolean =>
-    names.some((name) => subject.includes(`:${name}:`) || conditions.some((condition) => condition.name === name));
-  const isGitHub =
-    binds('repository', 'repository_id', 'repository_owner', 'repository_owner_id') || subject.startsWith('repo:');
-  const isGitLabRef = (binds('project_id', 'project_path') || subject.startsWith('project_path:')) && binds('ref');
-  const warnings: string[] = [];
-  if (isGitHub && !binds('event_name', 'environment'))
-    warnings.push(
-      "the binding can also match pull_request_target jobs, which a stranger can trigger and which have the main branch's ref; bind event_name or environment too",
-    );
-  if (isGitLabRef && !binds('ref_type', 'ref_path'))
-    warnings.push('the claim ref also matches a tag with that name; bind ref_type=branch too');
-  if (isGitLabRef && !binds('pipeline_source', 'environment'))
-    warnings.push('the claim ref also matches a merge request from a branch with that name; bind pipeline_source too');
-  return warnings;
 }
 
 /** One warning for each issuer whose keys the node cannot fetch. */

@@ -117,7 +117,11 @@ describe('the greeting of a client', () => {
     host.countRequest = (kind) => served.push(kind);
     greet(messages);
     socket.pass();
-    const goodbye = { kind: 'goodbye', code: 'PROTOCOL_VERSION', detail: expect.stringContaining('upgrade the client') };
+    const goodbye = {
+      kind: 'goodbye',
+      code: 'PROTOCOL_VERSION',
+      detail: expect.stringContaining('upgrade the client'),
+    };
     expect([socket.frames.flat().at(-1), served]).toEqual([goodbye, []]);
   });
 

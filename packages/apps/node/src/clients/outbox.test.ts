@@ -95,7 +95,6 @@ describe('the outbox of a client on a slow connection', () => {
     expect(order().slice(-2)).toEqual(['piece', 'second']);
   });
 
-
   test('sends the goodbye after all responses', () => {
     outbox.push(answer(1, 500_000));
     outbox.push(answer(2, 500_000));

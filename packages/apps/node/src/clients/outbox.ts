@@ -298,7 +298,6 @@ export class Outbox {
     return encodeFrame(messages, queuedBytesBefore - this.#queuedBytes);
   }
 
-
   #takeMessages(bytesMax: number): ServerMessage[] {
     if (this.#large.length === 0 && this.#queuedBytes <= bytesMax) {
       const all = this.#small;

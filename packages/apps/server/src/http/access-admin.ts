@@ -4,6 +4,7 @@ import { markAudited } from './audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from './callers.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { rejectExpiry } from './expiry.ts';
+import { readQuery } from './parameters.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';
 
@@ -33,6 +34,13 @@ export class AccessAdmin {
   requireRoles(roles: readonly string[]): void {
     const unknown = roles.find((role) => !this.access.table.roles.has(role));
     if (unknown !== undefined) throw new HttpError('BAD_REQUEST', `role ${unknown} does not exist: create it first`);
+  }
+
+  /** Throws if a change has risks, unless the request accepts them. */
+  refuseRisks({ url }: FastifyRequest, risks: readonly string[]): void {
+    if (risks.length === 0 || readQuery(url)['allowUnsafe'] === 'true') return;
+    const remedy = 'Nothing was changed. To accept the risk, pass --allow-unsafe, or ?allowUnsafe=true over HTTP';
+    throw new HttpError('BAD_REQUEST', `${risks.join(', and ')}. ${remedy}`);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { loginPath } from '@skerry/protocol';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
@@ -7,7 +8,9 @@ import {
   issuerSchema,
   bindingKey,
   issuerKey,
+  bindingRisks,
   bindingWarnings,
+  clientSecretRisks,
   type IssuerRecord,
   type NodeAccess,
 } from '@skerry/node';
@@ -40,6 +43,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     const { name, record } = readRecord(admin, request, { path: issuersPath, schema: issuerSchema });
     requireLoginSettings(record);
     requireDistinct(access, name, record);
+    admin.refuseRisks(request, issuerRisks(access, name, record));
     await admin.store(reply, issuerKey(name), record);
     const { jwks, ca, clientSecret, ...settings } = record;
     const keyIds = jwks?.keys.map(({ kid }) => kid ?? null);
@@ -60,19 +64,23 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     // Remaining bindings do not block the deletion, because deleting an issuer can be urgent.
     await admin.delete(reply, issuerKey(name));
     admin.audit(request, ['delete', 'an issuer'], { issuer: name });
-    const orphaned = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
-    const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${orphaned.join(', ')}`;
+    const orphaned = bindingsOf(access, name);
+    const warning = `these bindings remain, and have no effect without their issuer: ${orphaned.join(', ')}`;
     return { name, ...admin.warn(orphaned.length === 0 ? [] : [warning]) };
   });
 
   app.put(`${bindingsPath}*`, async (request, reply) => {
     const { name, record } = readRecord(admin, request, { path: bindingsPath, schema: bindingSchema });
-    if (!issuers.byName.has(record.issuer))
+    const issuer = issuers.byName.get(record.issuer);
+    if (issuer === undefined)
       throw new HttpError('BAD_REQUEST', `issuer ${record.issuer} does not exist: create it first`);
     admin.requireRoles(record.roles);
+    const risks = bindingRisks(record.claims, issuer.record.url);
+    // A script may set a stored binding again on every run.
+    if (!isDeepStrictEqual(issuers.bindings.get(name), record)) admin.refuseRisks(request, risks);
     await admin.store(reply, bindingKey(name), record);
     admin.audit(request, ['set', 'a binding'], { binding: name, ...record });
-    return { name, ...record, ...admin.warn(bindingWarnings(record)) };
+    return { name, ...record, ...admin.warn([...risks, ...bindingWarnings(record)]) };
   });
   app.delete(`${bindingsPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -98,6 +106,21 @@ function readRecord<Stored>(
   admin.authorize(request);
   const name = nameIn(request.url, path);
   return { name, record: readJson(request.headers['content-type'], request.body, schema) };
+}
+
+function bindingsOf(access: NodeAccess, issuer: string): string[] {
+  return access.bindings().flatMap((binding) => (binding.issuer === issuer ? binding.name : []));
+}
+
+/** The risks that the record adds to those of the stored issuer. */
+function issuerRisks(access: NodeAccess, name: string, record: IssuerRecord): string[] {
+  const stored = access.table.issuers.byName.get(name)?.record;
+  const orphaned = stored === undefined ? bindingsOf(access, name) : [];
+  const inherited = `the bindings of a deleted issuer with this name would admit the tokens of the new one; delete them first: ${orphaned.join(', ')}`;
+  return [
+    ...(stored?.clientSecret === record.clientSecret ? [] : clientSecretRisks(record)),
+    ...(orphaned.length === 0 ? [] : [inherited]),
+  ];
 }
 
 function requireLoginSettings({ clientId, clientSecret, promptConsent }: IssuerRecord): void {

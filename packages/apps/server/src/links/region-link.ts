@@ -182,7 +182,7 @@ export class LinkedRegions {
  * The addresses of a region: first those that the region announced, then the configured ones, in case all its nodes
  * have moved.
  */
-export function contactsOf({ region, nodes, urls, isEstablished, rejection }: RegionDirectoryEntry): RegionContacts {
+export function contactsOf({ region, nodes, urls, isEstablished }: RegionDirectoryEntry): RegionContacts {
   return {
     region,
     urls: [...new Set([...nodes.map(({ peerUrl }) => peerUrl), ...urls])],

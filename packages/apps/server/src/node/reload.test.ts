@@ -75,11 +75,4 @@ describe('a reload', () => {
     await reload(parts, () => Promise.reject(new ConfigError(['a.json: there is no such file'])));
     expect(lines[1]).toContain('a.json: there is no such file');
   });
-
-  test('that turns off access control on a non-loopback address logs a warning', async () => {
-    const open = { host: '10.0.0.1' };
-    Reflect.set(parts.config, 'host', open.host);
-    await reload(parts, async () => load({ ...open, bootstrapToken: null }));
-    expect(lines.at(-1)).toContain('INSECURE');
-  });
 });

@@ -254,7 +254,6 @@ test('the tables cover every route and method that can change a key', () => {
   expect(exempt).toEqual(['leaseGrant', 'leaseKeepAlive', 'leaseRevoke', 'purge', 'compact']);
 });
 
-
 test('exceptions, purges and the end of a lease pass, and a bypass needs no token', async () => {
   const accepted: Operation[] = [
     setOf('frozen/switch', 'on'),

@@ -178,7 +178,10 @@ describe('the records of a rollout', () => {
 
   it('a refusal names the missing action in its details', async () => {
     const client = await clientWith('detailed', 'shop/', ['read']);
-    expect(await client.ask(setOf(report, '{}', 'mine'))).toMatchObject({ code: 'FORBIDDEN', details: { action: 'report' } });
+    expect(await client.ask(setOf(report, '{}', 'mine'))).toMatchObject({
+      code: 'FORBIDDEN',
+      details: { action: 'report' },
+    });
   });
 
   it('a token without "report" or "write" changes nothing', async () => {

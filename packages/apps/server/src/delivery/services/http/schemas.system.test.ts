@@ -97,7 +97,6 @@ it('changing a schema and skipping it are audited', async () => {
   expect(lines).toContain('the bootstrap token: set without schemas');
 });
 
-
 it('a retry of a write that was applied before a schema was set gets the original result, although the value violates the schema', async () => {
   const client = await secure.connect(bootstrapToken);
   const first = await client.ask(setOf('late/native', '['));
