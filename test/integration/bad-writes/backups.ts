@@ -8,7 +8,7 @@ import { testTerminal } from '../../../packages/apps/cli/src/testing/test-termin
 import { BackupSnapshot } from '../../../packages/apps/server/src/admin/backup-snapshot.ts';
 import { localPieces } from '../../../packages/apps/server/src/admin/local-backup.ts';
 
-const { signal } = new AbortController();
+const { interrupted: signal } = testTerminal();
 
 function inputOf(name: string, text: string): BackupInput {
   return { name, bytes: () => testTerminal({ input: text }).input() };

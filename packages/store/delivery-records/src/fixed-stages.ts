@@ -1,4 +1,4 @@
-import { decodeChangeRule, type ChangeRule, type Protection } from './change-rules.ts';
+import type { ChangeRule, Protection } from './change-rules.ts';
 import { parseStage, stageText, type Stage } from './stages.ts';
 
 /* What a protection with `stages` or `minBakeMs` requires of a rollout (I31). Nodes enforce it, and `apply` refuses by the same rules. */
@@ -12,12 +12,6 @@ export interface Staging {
 /** True for a protection with stages or a minimum bake time. */
 export function fixesStages(rule: ChangeRule): boolean {
   return rule.kind === 'protection' && (rule.stages !== undefined || rule.minBakeMs !== undefined);
-}
-
-/** Like {@link fixesStages}, for the record of a rule. */
-export function recordFixesStages(key: string, value: Uint8Array): boolean {
-  const rule = decodeChangeRule(key, value);
-  return typeof rule !== 'string' && fixesStages(rule);
 }
 
 export function fixedStagesOf({ stages = [] }: Protection): Stage[] {

@@ -20,7 +20,7 @@ interface Options {
 /** Restores the keys of {@link backupOf} these lines. */
 export async function restored(
   lines: readonly object[],
-  { cli, mode = 'merge', isNew = false, signal = new AbortController().signal }: Options,
+  { cli, mode = 'merge', isNew = false, signal = testTerminal().interrupted }: Options,
 ): Promise<RestoreCounts> {
   const terminal = { ...testTerminal({ input: backupOf(lines) }), interrupted: signal };
   return restore({ name: 'the backup', bytes: () => terminal.input() }, await cli.session(terminal), {
