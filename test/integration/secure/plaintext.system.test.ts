@@ -106,7 +106,9 @@ test('behind a proxy that ends TLS, commands reach every node through their endp
   expect([out, countOf(err, 'Warning')]).toEqual(['equal: 1 key on 2 nodes of 1 region\n', 1]);
 
   for (const line of ['get k', 'access ls', 'check convergence', 'backup save --local -']) {
-    const plaintext = await skerry(endpointOf(region, 'a'), line.split(' '), { env });
-    expect([plaintext.code, countOf(plaintext.err, 'does not use TLS, although')], line).toEqual([0, 1]);
+    const refused = await skerry(endpointOf(region, 'a'), line.split(' '), { env });
+    expect([refused.code, refused.out, countOf(refused.err, '--allow-plaintext')], line).toEqual([1, '', 1]);
+    const accepted = await skerry(endpointOf(region, 'a'), ['--allow-plaintext', ...line.split(' ')], { env });
+    expect([accepted.code, countOf(accepted.err, 'does not use TLS')], line).toEqual([0, 0]);
   }
 });

@@ -15,19 +15,24 @@ interface TlsPolicyOptions {
   readonly warn: Warn;
   /** The caller's certificates. Having them suggests that it expects every endpoint to use TLS. */
   readonly tls?: { readonly ca?: string | undefined; readonly cert?: string | undefined } | undefined;
+  /** Accepts an endpoint without TLS although the caller has certificates. */
+  readonly allowPlaintext?: boolean | undefined;
 }
 
 export const anyAddress: TlsPolicy = { allows: () => true };
 
-/** The policy of a caller that was given these endpoints. By listing one plaintext endpoint, it accepts all others. */
-export function tlsPolicyOf(endpoints: readonly string[], { warn, tls }: TlsPolicyOptions): TlsPolicy {
-  const warnOnce = onceFor(warn, endpoints.join());
+/**
+ * The policy of a caller that was given these endpoints. By listing one plaintext endpoint, it accepts all others.
+ * Throws a `TypeError` for such an endpoint if the caller has certificates.
+ */
+export function tlsPolicyOf(endpoints: readonly string[], { warn, tls, allowPlaintext }: TlsPolicyOptions): TlsPolicy {
   const plaintext = endpoints.find((endpoint) => !usesTls(endpoint));
-  if (plaintext === undefined) return { ...tlsOnly(warnOnce), endpoints };
-  if (tls?.ca || tls?.cert)
-    warnOnce(
-      `The endpoint ${withoutCredentials(plaintext)} does not use TLS, although certificates are set (tls, --tls-ca or ` +
-        '--tls-cert), so tokens and data travel in clear text. Use a wss:// endpoint.',
+  if (plaintext === undefined) return { ...tlsOnly(onceFor(warn, endpoints.join())), endpoints };
+  if ((tls?.ca || tls?.cert) && allowPlaintext !== true)
+    throw new TypeError(
+      `the endpoint ${withoutCredentials(plaintext)} does not use TLS, although certificates are set, so tokens and data ` +
+        'would travel in clear text. Nothing was sent. Use a wss:// endpoint, or accept the risk with allowPlaintext ' +
+        '(--allow-plaintext in the CLI)',
     );
   return anyAddress;
 }

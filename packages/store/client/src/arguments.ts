@@ -126,6 +126,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     atomic: yesOrNo,
     enabled: yesOrNo,
     skipSchema: yesOrNo,
+    allowPlaintext: yesOrNo,
     bypass: orNull(text),
     revision: orNull(number),
     message: orNull(text),

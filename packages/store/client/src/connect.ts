@@ -48,7 +48,7 @@ export interface ConnectOptions {
   /** Called with the new region whenever the client fails over or returns to its home region. */
   readonly onMove?: (region: string) => void;
   /**
-   * Called once for each option that a call ignores, and once for an unexpected address without TLS. The default emits a process
+   * Called once for each option that a call ignores, and once if the client skips addresses without TLS. The default emits a process
    * warning, or writes to a browser's console. Pass `() => {}` to silence the warnings.
    */
   readonly onWarning?: (message: string) => void;
@@ -61,6 +61,11 @@ export interface ConnectOptions {
    * supply a renewed certificate. This option is available only in Node.js.
    */
   readonly tls?: ClientTls;
+  /**
+   * If `tls` has a CA or a certificate, `connect()` throws a `TypeError` for an endpoint without TLS. Set this option to
+   * accept that the access token and the data travel to such an endpoint in clear text.
+   */
+  readonly allowPlaintext?: boolean;
   /**
    * The access token to authenticate with. It is required if the cluster has access control enabled. To rotate tokens,
    * pass a function, which the client calls whenever it opens a connection, and before a JWT expires.
@@ -203,6 +208,7 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
       tlsPolicy: tlsPolicyOf(options.endpoints, {
         warn: warningListener(options.onWarning, warnOfPlaintext),
         tls: options.tls,
+        allowPlaintext: options.allowPlaintext,
       }),
       cluster: { name: options.cluster ?? token.cluster },
       failover: options.failover ?? true,

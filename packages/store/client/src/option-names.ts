@@ -23,6 +23,7 @@ export const connectNames: OptionNames = new Set([
   'discover',
   'cluster',
   'tls',
+  'allowPlaintext',
   'accessToken',
   'connectTimeoutMs',
   'signal',

@@ -10,6 +10,7 @@ export const commonFlags: Readonly<Record<string, boolean>> = {
   '--tls-ca': true,
   '--tls-cert': true,
   '--tls-key': true,
+  '--allow-plaintext': false,
   '--access-token': true,
   '--config': true,
 };

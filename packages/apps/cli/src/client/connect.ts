@@ -16,12 +16,12 @@ export const connectClient: CliContext['connect'] = async (given, signal, option
   // The client would report a login that has expired only as a failed connection.
   await currentToken(options.accessToken);
   const endpoints = node === undefined ? given : [await socketUrlOf(node, options, signal)];
-  const { home = null, failover = true, timeoutMs = Infinity } = options;
+  const { home = null, failover = true, timeoutMs = Infinity, allowPlaintext = false } = options;
   options.onSearch?.();
   const region = home === null ? {} : { region: home };
   const connectTimeoutMs = Math.min(timeoutMs, connectTimeoutMsMax);
   // A copy would lose the getters that read renewed certificates.
-  const tls = options.tls === undefined ? {} : { tls: options.tls as ClientTls };
+  const tls = options.tls === undefined ? {} : { tls: options.tls as ClientTls, allowPlaintext };
   const token = options.accessToken === undefined ? {} : { accessToken: options.accessToken };
   const named = options.cluster === undefined ? {} : { cluster: options.cluster };
   // The command's own connection has already warned about the endpoints.

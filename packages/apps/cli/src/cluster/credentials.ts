@@ -8,6 +8,8 @@ export interface Credentials {
   /** Nodes of a cluster with another name are rejected. If absent, any cluster is accepted. */
   readonly cluster?: string | undefined;
   readonly tls?: CallerTls | undefined;
+  /** Accepts an endpoint without TLS although `tls` is set. */
+  readonly allowPlaintext?: boolean | undefined;
   /** A function if the token can change while the command runs. */
   readonly accessToken?: AccessToken | undefined;
   /** The advertised addresses that may receive these credentials. If absent, the connected endpoint decides. */

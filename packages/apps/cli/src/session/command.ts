@@ -106,6 +106,11 @@ function addConnectionOptions(command: Command): void {
     .option('--tls-ca <file>', 'PEM file of CA certificates to trust for wss:// endpoints (environment: SKERRY_TLS_CA)')
     .option('--tls-cert <file>', 'client certificate for mutual TLS (environment: SKERRY_TLS_CERT)')
     .option('--tls-key <file>', 'private key of the client certificate (environment: SKERRY_TLS_KEY)')
+    .option(
+      '--allow-plaintext',
+      'accept a ws:// endpoint despite --tls-ca or --tls-cert; the token then travels in clear text (environment: ' +
+        'SKERRY_ALLOW_PLAINTEXT=true)',
+    )
     .option('--access-token <token>', 'access token to authenticate with (environment: SKERRY_ACCESS_TOKEN)')
     .option('--config <file>', 'JSON file of settings such as endpoints and tlsCa (environment: SKERRY_CONFIG)');
 }

@@ -17,12 +17,13 @@ export interface ConfigFile extends CredentialSettings {
   readonly endpoints?: readonly string[];
   /**
    * Replaces `endpoints`. The first region is the default home. Relative paths in a file with this field start at the
-   * file's directory. In other files they start at the working directory, as they did before 0.8.
+   * file's directory. In other files they start at the working directory.
    */
   readonly regions?: readonly RegionEndpoints[];
   readonly cluster?: string;
   readonly home?: string;
   readonly failover?: boolean;
+  readonly allowPlaintext?: boolean;
   readonly output?: OutputFormat;
 }
 
@@ -33,6 +34,7 @@ const fileFields: ReadonlySet<string> = new Set<keyof ConfigFile>([
   'home',
   'failover',
   'output',
+  'allowPlaintext',
   ...credentialFields,
 ]);
 
@@ -44,14 +46,15 @@ export function readConfigFile(path: string): ConfigFile {
         `${path}: unknown field ${shownName(field)}; the valid fields are ${[...fileFields].join(', ')}`,
       );
   }
-  const { endpoints, home, failover, output } = raw;
+  const { endpoints, home, output } = raw;
   if (endpoints !== undefined && !isTextList(endpoints))
     throw new CliError(`${path}: endpoints must be a list of addresses`);
   if (endpoints !== undefined && raw['regions'] !== undefined)
     throw new CliError(`${path}: endpoints and regions cannot be used together; remove one of them`);
   if (home !== undefined && typeof home !== 'string') throw new CliError(`${path}: home must be the name of a region`);
-  if (failover !== undefined && typeof failover !== 'boolean')
-    throw new CliError(`${path}: failover must be true or false`);
+  const switches = ['failover', 'allowPlaintext'].filter((field) => raw[field] !== undefined);
+  const notBoolean = switches.find((field) => typeof raw[field] !== 'boolean');
+  if (notBoolean !== undefined) throw new CliError(`${path}: ${notBoolean} must be true or false`);
   const format = parseOutput(output, `${path}: output`);
   const texts = [...credentialFields, 'cluster'].filter((field) => raw[field] !== undefined);
   const wrong = texts.find((field) => typeof raw[field] !== 'string');
@@ -59,7 +62,7 @@ export function readConfigFile(path: string): ConfigFile {
   const file: ConfigFile = {
     ...Object.fromEntries(texts.map((field) => [field, raw[field] as string])),
     ...(home === undefined ? {} : { home }),
-    ...(failover === undefined ? {} : { failover }),
+    ...Object.fromEntries(switches.map((field) => [field, raw[field] as boolean])),
     ...(endpoints === undefined ? {} : { endpoints }),
     ...(format === undefined ? {} : { output: format }),
   };

@@ -5,7 +5,7 @@ import { writeDevState, type DevState } from '../cluster/dev-state.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { localNodeEndpoint } from '../cluster/local-node.ts';
 import { routeOf } from './command.ts';
-import { resolveOutput, resolveSettings, type ConnectionFlags } from './settings.ts';
+import { resolveOutput, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 
 const flag = 'ws://flag:1';
 const environment = 'ws://env:1';
@@ -192,7 +192,7 @@ describe('a profile with regions', () => {
   test('finds its CA after a move and through a link, whereas a file with endpoints looks in the working directory', () => {
     using folder = temporaryFolder();
     const at = (path: string): string => join(folder.path, path);
-    const caOf = (path: string): unknown => resolveSettings({ config: at(path) }, {}).credentials.tls?.ca;
+    const caOf = (path: string): unknown => resolveSettings({ config: at(path), allowPlaintext: true }, {}).credentials.tls?.ca;
     mkdirSync(at('old'));
     writeFileSync(at('old/ca.pem'), '-----BEGIN beside');
     writeFileSync(at('old/regions.json'), JSON.stringify({ regions: [north], tlsCa: 'ca.pem' }));
@@ -201,5 +201,33 @@ describe('a profile with regions', () => {
     symlinkSync(at('new/regions.json'), at('link.json'));
     expect([caOf('new/regions.json'), caOf('link.json')]).toEqual(['-----BEGIN beside', '-----BEGIN beside']);
     expect(() => caOf('new/endpoints.json')).toThrow('cannot read ca.pem');
+  });
+});
+
+describe('an endpoint without TLS beside certificates', () => {
+  function resolveWithCa(content: object, flags: ConnectionFlags = {}, env = {}): Settings {
+    using folder = temporaryFolder();
+    const tlsCa = join(folder.path, 'ca.pem');
+    writeFileSync(tlsCa, '-----BEGIN CERTIFICATE-----');
+    return withConfig({ ...content, tlsCa }, (config) => resolveSettings({ ...flags, config }, env));
+  }
+
+  test.each([
+    { endpoints: [file] },
+    { endpoints: ['wss://file:2', file] },
+    { regions: [{ region: 'north', endpoints: ['wss://n:1'] }, south] },
+  ])('is refused in %j', (content) => {
+    expect(() => resolveWithCa(content)).toThrow(/ws:\/\/\w+:1 does not use TLS.*--allow-plaintext/);
+  });
+
+  test('is accepted by the flag, the environment or the config file', () => {
+    const endpoints = [file];
+    const accepted = [
+      resolveWithCa({ endpoints }, { allowPlaintext: true }),
+      resolveWithCa({ endpoints }, {}, { SKERRY_ALLOW_PLAINTEXT: 'true' }),
+      resolveWithCa({ endpoints, allowPlaintext: true }),
+    ];
+    expect(accepted.map(({ credentials }) => credentials.allowPlaintext)).toEqual([true, true, true]);
+    expect(() => resolveWithCa({ endpoints, allowPlaintext: 'false' })).toThrow('must be true or false');
   });
 });

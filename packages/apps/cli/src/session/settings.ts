@@ -17,6 +17,7 @@ export interface ConnectionFlags extends CredentialSettings {
   readonly cluster?: string;
   readonly home?: string;
   readonly failover?: boolean;
+  readonly allowPlaintext?: boolean;
 }
 
 export interface Settings {
@@ -37,7 +38,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 interface SettingsContext {
   readonly interrupted?: AbortSignal;
-  /** Receives the warning about an address without TLS. */
+  /** Receives the warning that advertised addresses without TLS are skipped. */
   readonly warn?: ((message: string) => void) | undefined;
 }
 
@@ -70,9 +71,14 @@ export function resolveSettings(
   const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
   const cluster = clusterOf(flags, env, file);
   const given = readCredentials(sources);
+  const allowPlaintext =
+    flags.allowPlaintext ?? parseSwitch(env['SKERRY_ALLOW_PLAINTEXT'], 'SKERRY_ALLOW_PLAINTEXT') ?? file.allowPlaintext;
+  // A command may turn to another region of the profile, so check the endpoints of all regions before it sends anything.
+  tlsPolicyOf(endpointsOf(regions), { warn, tls: given.tls, allowPlaintext });
   const credentials = {
     ...given,
-    tlsPolicy: tlsPolicyOf(endpoints, { warn, tls: given.tls }),
+    tlsPolicy: tlsPolicyOf(endpoints, { warn, tls: given.tls, allowPlaintext }),
+    ...(allowPlaintext === true && { allowPlaintext }),
     ...(cluster !== null && { cluster }),
   };
   return {

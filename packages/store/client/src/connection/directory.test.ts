@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Client } from '../client.ts';
-import type { ConnectOptions } from '../connect.ts';
+import { connectWith, type ConnectOptions } from '../connect.ts';
 import { applied, FakeCluster, track } from '../testing/fake-cluster.ts';
 import { ledRegion, sets } from '../testing/led-region.ts';
 
@@ -91,13 +91,21 @@ it('one plaintext endpoint accepts all advertised addresses', async () => {
   expect([db.connection?.region, warnings]).toEqual(['region-2', []]);
 });
 
-it.each(['ws://me:SECRET@a', 'http://a', 'WS://a', 'a:7110'])('certificates with %s cause a warning', async (url) => {
-  const { warnings } = await connectTo(new FakeCluster(), {
-    endpoints: ['wss://b', url],
-    tls: { ca: '-----BEGIN CERTIFICATE-----' },
-  });
-  expect(warnings).toEqual([expect.stringContaining('does not use TLS')]);
-  expect(warnings.join()).not.toContain('SECRET');
+const tls = { ca: '-----BEGIN CERTIFICATE-----' };
+
+it.each(['ws://me:SECRET@a', 'http://a', 'WS://a', 'a:7110'])('certificates with %s are refused', async (url) => {
+  const { host } = new FakeCluster();
+  const openSocket = vi.spyOn(host, 'openSocket');
+  const connecting = connectWith(host, { endpoints: ['wss://b', url], tls }).catch((error: unknown) => error);
+  await host.advance(100);
+  expect(openSocket).not.toHaveBeenCalled();
+  expect(String(await connecting)).toMatch(/^TypeError: .* does not use TLS.* allowPlaintext/);
+  expect(inspect(await connecting)).not.toContain('SECRET');
+});
+
+it('allowPlaintext accepts an endpoint without TLS despite certificates', async () => {
+  const { db, warnings } = await connectTo(new FakeCluster(), { endpoints: ['ws://a'], tls, allowPlaintext: true });
+  expect([db.connection?.url, warnings]).toEqual(['ws://a/', []]);
 });
 
 it.each(['ws://me:SECRET@a', 'ws://a/?token=SECRET', 'ftp://me:SECRET@a', 'ws://me:SECRET/@a'])(
