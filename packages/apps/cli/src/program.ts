@@ -16,6 +16,7 @@ import { visible } from './output/format.ts';
 import type { CliContext } from './session/command.ts';
 import { layOutHelp } from './session/help.ts';
 import { cliTypes } from './types/registry.ts';
+import { WaitMonitor } from './waiting/wait-monitor.ts';
 
 interface CommandEntry {
   readonly about: string;
@@ -254,17 +255,23 @@ function allCommands(command: Command): Command[] {
   return [command, ...command.commands.flatMap((child) => allCommands(child))];
 }
 
+/** These commands run until they are stopped, and report outages in their own logs. */
+const services: ReadonlySet<string> = new Set(['agent', 'dev', 'server']);
+
 /** Runs one command line, without the program's name, and resolves to the exit code. Never throws. */
 export async function runCli(
   args: readonly string[],
   terminal: Terminal,
   connect: CliContext['connect'] = connectToNodes,
 ): Promise<number> {
+  const waits = new WaitMonitor(terminal);
   const context: CliContext = {
     terminal,
     warn: (message) => terminal.err(`Warning: ${visible(message)}\n`),
-    connect: (endpoints, signal, options) =>
+    connect: waits.observing((endpoints, signal, options) =>
       connect(endpoints, signal, { onWarning: context.warn, ...context.credentials, ...options }),
+    ),
+    endWaitNotices: () => waits.stop(),
     credentials: {},
     exit: exitCode.valid,
   };
@@ -277,6 +284,7 @@ export async function runCli(
     const program = await buildProgram(context, commandNamed(words), args);
     program.hook('preAction', (_, command) => {
       ran = command;
+      if (!services.has(commandNamed(words))) waits.start();
     });
     await program.parseAsync(insertFlagsAfterCommand(program, words, settings), { from: 'user' });
     return context.exit;
@@ -285,6 +293,8 @@ export async function runCli(
     if (ran !== null && isTypedError(error) && error.code === 'WRONG_TYPE')
       terminal.err(wrongTypeHint(ran, error.details.type));
     return code;
+  } finally {
+    waits.stop();
   }
 }
 

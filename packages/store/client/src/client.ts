@@ -19,7 +19,7 @@ import type {
   ValueChange,
 } from '@skerry/protocol';
 import { answerOf, promised } from './answers.ts';
-import type { KnownRegion } from './connection-types.ts';
+import type { KnownRegion, OpenCall } from './connection-types.ts';
 import { DocumentEditors } from './crdts/document-editors.ts';
 import { DocumentOf, type DocumentOptions } from './crdts/document.ts';
 import { TypedValues } from './crdts/typed-values.ts';
@@ -701,6 +701,14 @@ export class Client extends TypedValues {
     let count = this.#regions.openCount;
     for (const client of this.#regionClients.values()) count += client.openCount;
     return count;
+  }
+
+  /**
+   * The calls that wait for a response, without watches and the calls of the clients from {@link inRegion}. A call is
+   * the same object each time.
+   */
+  get openCalls(): readonly OpenCall[] {
+    return this.#regions.requests;
   }
 
   /**

@@ -79,4 +79,4 @@ export type {
 } from '@skerry/protocol';
 export type { AccessTokenSource } from './connection/access-token.ts';
 export type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
-export type { KnownRegion } from './connection-types.ts';
+export type { KnownRegion, OpenCall } from './connection-types.ts';

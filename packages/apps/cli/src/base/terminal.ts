@@ -1,6 +1,7 @@
 import { once, setMaxListeners } from 'node:events';
 import { exitCode, inheritedDescriptors } from '@skerry/processes';
 import { restoreBlockingOutput, SharedLog } from './shared-log.ts';
+import { noticeAfterMs, printWait } from './wait-notice.ts';
 
 /** A command's access to its process: standard streams, environment and signals. Tests pass a fake. */
 export interface Terminal {
@@ -69,6 +70,10 @@ export function processTerminal(): Terminal & { close(): Promise<void> } {
     const { stdin } = process;
     // Close standard input on abort, because a pending read would keep the process alive.
     for (const each of [abort.signal, signal]) each?.addEventListener('abort', () => stdin.destroy(), { once: true });
+    setTimeout(() => {
+      if (!stdin.readableDidRead && !stdin.readableEnded && !stdin.destroyed)
+        printWait({ err: (text) => stderr.write(text), errIsTty: stderr.isTTY }, 'standard input has no data yet');
+    }, noticeAfterMs).unref();
     return stdin;
   };
   return {

@@ -13,6 +13,7 @@ import { nodeActions, type NodeAction } from '../dev/supervisor.ts';
 import { withLogin } from '../login/login-token.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { OutputFormat } from '../output/format.ts';
+import { explainingWait } from '../base/wait-notice.ts';
 import { Spinner } from '../output/spinner.ts';
 import { onRun, withOutput, type CliContext } from '../session/command.ts';
 import { credentialsFor, credentialsIn, dataDirOf, resolveCluster, resolveOutput } from '../session/settings.ts';
@@ -221,12 +222,14 @@ async function waitFor(names: readonly string[], { flags, context, then }: Waiti
   }
   const dataDir = dataDirOf(flags.data, terminal.env);
   const spinner = new Spinner(terminal);
-  const missing = await untilSettled(() => readRunningDevState(dataDir), names, {
+  let awaited = 'the nodes have not recovered yet';
+  const settling = untilSettled(() => readRunningDevState(dataDir), names, {
     timeoutMs: settledTimeoutMs,
     signal: terminal.interrupted,
     credentials: context.credentials,
-    onMissing: (what) => spinner.show(`Waiting: ${what}`),
-  }).finally(() => spinner.end());
+    onMissing: (what) => spinner.show(`Waiting: ${(awaited = what)}`),
+  });
+  const missing = await explainingWait(terminal, () => visible(awaited), settling).finally(() => spinner.end());
   then();
   if (missing === null) return exitCode.valid;
   terminal.err(`timeout after ${settledTimeoutMs / 1_000} s: ${visible(missing)}. Check the node's log\n`);

@@ -4,6 +4,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
 import { countOf, formatJson, formatTable, shorten, visible } from '../output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError } from '../output/shown.ts';
+import { explainingWait } from '../base/wait-notice.ts';
 import { Spinner } from '../output/spinner.ts';
 import {
   collectList,
@@ -46,9 +47,10 @@ Example:
   return onSession<ConvergenceFlags>(context, command, async (session, flags) => {
     const { db, terminal, output } = session;
     const spinner = new Spinner(terminal);
+    let progress = 'connecting to the nodes';
     let verdict: Verdict;
     try {
-      verdict = await checkConvergence(db, {
+      const checking = checkConvergence(db, {
         connect: context.connect,
         signal: terminal.interrupted,
         regions: flags.region ?? null,
@@ -56,9 +58,11 @@ Example:
         timeoutMs: flags.timeout,
         limit: flags.limit,
         onProgress: (text) => {
+          progress = text;
           spinner.show(text);
         },
       });
+      verdict = await explainingWait(terminal, () => visible(`the check has not finished: ${progress}`), checking);
     } catch (error) {
       if (terminal.interrupted.aborted) throw new CliError('interrupted before the check finished');
       throw error;

@@ -3,6 +3,7 @@ import type { LockRegionRule } from '@skerry/protocol';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { pause } from '../base/pause.ts';
+import { explainingWait } from '../base/wait-notice.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import type { CallFlags } from '../session/call-flags.ts';
@@ -134,10 +135,13 @@ async function change(
   reportIfHomeIsDown(session);
   await db.setLockRegion(prefix, region, { blocking: false, timeoutMs: timeout, signal });
   let rule = await read();
-  while (rule.region === region && rule.pending !== null && db.runtime.nowMs() < endMs) {
-    await pause(db.runtime, pollMs, signal);
-    rule = await read();
-  }
+  const poll = async (): Promise<void> => {
+    while (rule.region === region && rule.pending !== null && db.runtime.nowMs() < endMs) {
+      await pause(db.runtime, pollMs, signal);
+      rule = await read();
+    }
+  };
+  await explainingWait(terminal, () => `the change is not in effect yet: ${visible(rule.pending ?? '')}`, poll());
   if (output === 'json') terminal.out(formatJson(rule));
   const name = JSON.stringify(prefix);
   if (rule.region !== region)

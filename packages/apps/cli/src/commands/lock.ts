@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { runLockedCommand } from '../lock/locked-command.ts';
 import { visible } from '../output/format.ts';
+import { wayOut } from '../waiting/call-reason.ts';
 import {
   onSessionUntilTimeout,
   parseDuration,
@@ -67,7 +68,9 @@ Examples:
     terminal.trapAllSignals();
     if (flags.global !== true && session.home === null) await warnIfSeveralRegions(session, flags);
     if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
-    const hold = await take(session, name, flags);
+    const hold = await take(session, name, { ...flags, onReported: () => context.endWaitNotices?.() });
+    // The command's own output follows.
+    context.endWaitNotices?.();
     if (typeof hold === 'number') return hold;
     // Stop the command when the lease is about to expire without renewal. The next holder may start soon, and the
     // command needs time to exit.
@@ -138,15 +141,17 @@ function describe(waiting: Waiting, name: string): string {
 async function take(
   { db, terminal }: Session,
   name: string,
-  { global, wait, timeout, ttl }: LockFlags,
+  { global, wait, timeout, ttl, onReported }: LockFlags & { readonly onReported: () => void },
 ): Promise<Hold | number> {
   const deadline = new AbortController();
   const cancelTimer = timeout === undefined ? undefined : db.runtime.setTimer(timeout, () => deadline.abort());
   const signal = AbortSignal.any([terminal.interrupted, deadline.signal]);
   let obstacle = describe({ reason: 'held', holder: null }, name);
   const onWait = (waiting: Waiting): void => {
+    onReported();
     if (waiting.reason === 'held') obstacle = describe(waiting, name);
-    if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}\n`);
+    const remedy = global === true && waiting.reason === 'unavailable' ? `. ${visible(wayOut(waiting.regions, true))}` : '';
+    if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}${remedy}\n`);
     if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
   };
   const scope = global === true ? 'global' : 'region';

@@ -301,9 +301,9 @@ function waitCommand(context: CliContext): Command {
     try {
       for (; ; await delay(pollMs, undefined, { signal })) {
         const regions = await db.regions({ signal }).catch(nullOnTimeout);
-        if (regions === null) continue;
-        down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
-        const problems = await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
+        if (regions !== null)
+          down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
+        const problems = regions === null ? [`${db.connection?.node ?? db.home} does not respond`] : await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
         if (problems.length === 0) return done(session);
         signal.throwIfAborted();
         const now = visible(problems.join('; '));

@@ -13,7 +13,6 @@ import { keyFromArgument } from '../output/key-text.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import { localTimeNotices } from './local-times.ts';
 import { originWarnings } from './origin-warnings.ts';
-import { warnWithoutQuorum } from './quorum-warning.ts';
 import { allEndpointsOf, homeRegionOf, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 
 export interface ConnectOptions extends Credentials {
@@ -45,6 +44,8 @@ export interface CliContext {
    * Connects to the cluster. Rejects if no node can be reached. Once connected, calls retry the nodes that are down.
    */
   readonly connect: (endpoints: readonly string[], signal: AbortSignal, options?: ConnectOptions) => Promise<Client>;
+  /** Ends the notices about long waits, for a command that reports its own waits from then on. */
+  readonly endWaitNotices?: () => void;
   /** The exit code, set by the command that ran. */
   exit: number;
 }
@@ -273,7 +274,7 @@ export function settingsOf(context: CliContext, flags: ConnectionFlags): Setting
 /** Connects, runs `body`, and closes the connection. Connecting gets the full `--timeout`. */
 export async function runSession(
   context: CliContext,
-  flags: TimedFlags & { readonly local?: boolean; readonly consistent?: boolean },
+  flags: TimedFlags,
   body: (session: Session, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
@@ -291,13 +292,9 @@ export async function runSession(
     ...bound,
   });
   const checkOrigin = originWarnings(db, terminal, { isGlobal: flags.waitRegions === 'global' });
-  const isConsistent = flags.local !== true && flags.consistent !== false;
-  const waitsIndefinitely = flags.wait === true && flags.timeout === undefined;
-  const stopWarning = isConsistent && waitsIndefinitely ? warnWithoutQuorum(db, terminal) : null;
   try {
     return await body({ db, checkOrigin, terminal, output, home }, performance.now() - startedMs);
   } finally {
-    stopWarning?.();
     await db.close();
   }
 }

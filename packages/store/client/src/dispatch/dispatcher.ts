@@ -161,6 +161,10 @@ export class Dispatcher {
     return this.isUp && this.welcome?.leaders.every((leader) => leader !== null) === true;
   }
 
+  get requests(): CallRequest[] {
+    return this.#calls.all().map(({ request }) => request);
+  }
+
   /** True if any call or watch could fail over to another region. */
   get hasMovableCalls(): boolean {
     for (const { request } of this.#calls.all()) if (request.region === null) return true;

@@ -176,6 +176,11 @@ export class Regions {
     return this.#callCount + this.#streams.size;
   }
 
+  /** The requests of the open calls. */
+  get requests(): CallRequest[] {
+    return [...this.#all()].flatMap(({ requests }) => requests);
+  }
+
   get token(): SessionToken {
     return this.#token;
   }
