@@ -20,6 +20,7 @@ const dataOptions: Readonly<Record<string, readonly string[]>> = {
     'kv set --message',
     'counter add --expires-in',
     'counter add --expires-at',
+    'counter add --allow-expired',
     'kv set --skip-schema',
     'kv set --bypass',
   ],

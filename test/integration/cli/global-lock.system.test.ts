@@ -26,7 +26,7 @@ async function connectTo(region: number, options: Partial<ConnectOptions> = {}):
   return db;
 }
 
-test('skerry lock --global is refused while a client in another region holds the lock, and skerry lock without --global warns', async () => {
+test('skerry lock --global is refused while a client in another region holds the lock, and skerry lock without --global needs --home', async () => {
   const hold = await lock(await connectTo(1), 'job', { scope: 'global', holder: 'web-1' });
   const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> =>
     dev.skerry('lock', 'job', '--endpoint', urlOf(2), ...words, '--', 'printenv', 'SKERRY_LOCK_TOKEN');
@@ -45,7 +45,7 @@ test('skerry lock --global is refused while a client in another region holds the
     out: '',
     err: expect.stringContaining('no region named region-9 is known') as string,
   });
-  expect((await skerry()).err).toMatch(/^Warning: this lock excludes only clients of region-2/);
+  expect(await skerry()).toMatchObject({ code: 2, out: '', err: expect.stringContaining('--home region-2') as string });
   expect(await skerry('--home', 'region-2')).toMatchObject({ code: 0, err: '' });
 });
 

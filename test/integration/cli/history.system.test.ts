@@ -134,8 +134,9 @@ describe('the command line', () => {
       skerry(region.secure.server.clientUrl, [...words, ...more], { env: { SKERRY_ACCESS_TOKEN: alice }, reply });
     const why = 'deletes doomed in all regions, because it did not exist at revision \\d+ of region-1';
     expect(await answering('')).toMatchObject({ code: 2, err: expect.stringMatching(`${why}.*\\[y/N\\]`) as string });
+    expect(await answering(null)).toMatchObject({ code: 2, err: expect.stringMatching(`${why}.*--yes`) as string });
     expect((await run('kv get doomed')).out).toBe('1\n');
-    for (const [reply, ...flags] of [['y'], ['n', '--yes'], [null]] as const) {
+    for (const [reply, ...flags] of [['y'], ['n', '--yes'], [null, '--yes']] as const) {
       expect(await answering(reply, ...flags)).toMatchObject({ code: 0, err: expect.stringMatching(why) as string });
       expect((await run('kv get doomed')).code).toBe(2);
       await run('kv set doomed 1');

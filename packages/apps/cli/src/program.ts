@@ -7,7 +7,7 @@ import { commandNamed, splitSettings } from './arguments/command-named.ts';
 import { inputEncodingProblem } from './arguments/input-encoding.ts';
 import { shownArguments, shownOption, withoutSecretArguments } from './arguments/secret-arguments.ts';
 import { expandShortcut } from './arguments/shortcuts.ts';
-import { suggestionLine, setWarning, wrongTypeHint } from './arguments/suggestions.ts';
+import { suggestionLine, setMistake, wrongTypeHint } from './arguments/suggestions.ts';
 import { cloneRunner } from './base/clone.ts';
 import { isTypedError } from './base/typed-error.ts';
 import { hasTerminal, watchCtrlC } from './base/ctrl-c.ts';
@@ -279,8 +279,8 @@ export async function runCli(
   try {
     const { settings, rest } = splitSettings(args);
     const words = expandShortcut(rest);
-    const warning = words[0] === 'kv' ? setWarning(shownArguments(rest)) : '';
-    if (warning !== '') terminal.err(`${visible(warning)}\n`);
+    const mistake = words[0] === 'kv' ? setMistake(shownArguments(rest)) : null;
+    if (mistake !== null) throw new CliError(mistake);
     const program = await buildProgram(context, commandNamed(words), args);
     program.hook('preAction', (_, command) => {
       ran = command;

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { listCommands } from '../testing/command-tree.ts';
 import { runOnce, startCli } from '../testing/test-cli.ts';
-import { expandShortcut } from './shortcuts.ts';
 
 const commands = await listCommands();
 
@@ -39,26 +38,8 @@ describe('skerry set rm', () => {
     expect((await cli.line('set values tags')).out).toBe('blue\n');
   });
 
-  test('with one value writes the key "rm" as in earlier releases, and warns', async () => {
+  test('without an element is a usage error, and does not write the key "rm"', async () => {
     const cli = await startCli();
-    const { code, err } = await cli.line('set rm tags');
-    expect([code, await cli.text('rm')]).toEqual([0, 'tags']);
-    expect(err).toContain('Warning: this writes the key "rm"');
-  });
-
-  test.each(['red', '-', '-3', '-- --red'])('counts "%s" as one operand', (operand) => {
-    expect(expandShortcut(`set rm ${operand}`.split(' '))[0]).toBe('kv');
-    expect(expandShortcut(`set rm tags ${operand}`.split(' '))[0]).toBe('set');
-  });
-
-  test('does not count the flags of kv set, or their values, as operands', () => {
-    const options = commands.find(({ path }) => path === 'kv set')?.command.options ?? [];
-    expect(options.length).toBeGreaterThan(10);
-    for (const { short, long, required } of options) {
-      for (const flag of [short, long].filter((name) => name !== undefined)) {
-        const words = ['set', 'rm', flag, ...(required ? ['1'] : []), 'tags'];
-        expect([expandShortcut(words)[0], expandShortcut([...words, 'red'])[0]], flag).toEqual(['kv', 'set']);
-      }
-    }
+    expect([(await cli.line('set rm tags')).code, await cli.keys()]).toEqual([1, []]);
   });
 });

@@ -30,12 +30,13 @@ test.each([
   ['get', 'values'],
   ['ls', 'values'],
   ['del', 'remove'],
-])('set %s KEY still writes that key, and warns', async (word, meant) => {
+])('set %s KEY is refused, and only kv set writes that key', async (word, meant) => {
   const cli = await startCli();
-  const warning = `Warning: this writes the key "${word}". For a set, use: skerry set ${meant} tags`;
-  expect(await skerry(cli, `set ${word} tags`)).toEqual([0, expect.stringContaining(warning)]);
+  const advice = `For a set, use: skerry set ${meant} tags. To write that key, use skerry kv set`;
+  expect(await skerry(cli, `set ${word} tags`)).toEqual([1, expect.stringContaining(advice)]);
+  expect(await cli.keys()).toEqual([]);
+  await skerry(cli, `kv set ${word} tags`);
   expect(await cli.text(word)).toBe('tags');
-  expect((await skerry(cli, `kv set ${word} tags`))[1]).not.toContain('Warning');
 });
 
 test('del of a missing key that ends in a slash points to --prefix', async () => {

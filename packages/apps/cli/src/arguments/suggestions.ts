@@ -66,16 +66,15 @@ const setSynonyms: Readonly<Record<string, string>> = {
   members: 'values',
   del: 'remove',
   delete: 'remove',
-  rm: 'remove',
   contains: 'has',
 };
 
-/** A warning if `skerry set WORD …` writes a key named WORD although a set was probably meant; otherwise empty. */
-export function setWarning([first, key = '', ...rest]: readonly string[]): string {
-  if (first !== 'set' || rest.length === 0 || !Object.hasOwn(setSynonyms, key)) return '';
+/** The refusal of `skerry set WORD …` if it would write a key named WORD although a set was probably meant; otherwise null. */
+export function setMistake([first, key = '', ...rest]: readonly string[]): string | null {
+  if (first !== 'set' || rest.length === 0 || !Object.hasOwn(setSynonyms, key)) return null;
   return (
-    `Warning: this writes the key "${key}". For a set, use: skerry set ${setSynonyms[key]} ${rest.map(quoted).join(' ')}. ` +
-    'To write the key without this warning, use skerry kv set'
+    `this would write the key "${key}", so nothing was sent. For a set, use: skerry set ${setSynonyms[key]} ${rest.map(quoted).join(' ')}. ` +
+    'To write that key, use skerry kv set'
   );
 }
 

@@ -63,7 +63,7 @@ test('kv del removes expired values, and counts them in its confirmation', async
   expect((await cli.db.list('s/', { withExpired: true })).entries).toEqual([]);
 });
 
-test('every write warns of a deadline that has passed, and of no other', async () => {
+test('every write refuses a deadline that has passed, unless --allow-expired is given', async () => {
   const cli = await startCli({ wallMs: Date.UTC(2030, 0) });
   const writesAt = (ms: number): string[] => [
     ...[
@@ -83,8 +83,17 @@ test('every write warns of a deadline that has passed, and of no other', async (
   ];
   await cli.db.document('source').save({ a: 1 });
   for (const write of writesAt(laterMs)) expect(await cli.line(write), write).toMatchObject({ code: 0, err: '' });
-  for (const write of writesAt(Date.UTC(2029, 0)))
-    expect(await cli.line(write), write).toMatchObject({ code: 0, err: expect.stringContaining('already expired') });
+  const expired = writesAt(Date.UTC(2029, 0));
+  const versions = async (): Promise<string[]> =>
+    (await cli.db.list('', { withExpired: true, keysOnly: true })).entries.map(
+      ({ key, version, expiresAtMs }) => `${key} ${version} ${expiresAtMs}`,
+    );
+  const before = await versions();
+  for (const write of expired)
+    expect(await cli.line(write), write).toMatchObject({ code: 2, err: expect.stringContaining('--allow-expired') });
+  expect(await versions()).toEqual(before);
+  for (const write of expired)
+    expect(await cli.line(`${write} --allow-expired`), write).toMatchObject({ code: 0, err: '' });
 });
 
 test.each([

@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { fileOutput, terminalOutput } from '../base/output-file.ts';
 import { ExportFolder } from '../files/export-folder.ts';
-import { joinChecker } from '../files/prefix-join.ts';
+import { exactPrefixHelp, requireSeparator } from '../files/prefix-join.ts';
 import { TransferReport } from '../files/report.ts';
 import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -25,8 +25,13 @@ const pageLimit = 100;
 /** Lines are written in chunks of about this length. */
 const pieceLength = 256 * 1_024;
 
+const deadlineLoss =
+  'a file cannot hold a deadline, so an import would make the key permanent; use --format jsonl, or --without-deadlines';
+
 interface ExportFlags extends ConnectionFlags, DeadlineFlags, LocalFlags {
   readonly prefix: string;
+  readonly exactPrefix?: boolean;
+  readonly withoutDeadlines?: boolean;
   readonly overwrite?: boolean;
   readonly sync?: boolean;
   readonly verbose?: boolean;
@@ -51,6 +56,8 @@ export function exportCommand(context: CliContext): Command {
       'export only keys with this prefix; a directory export strips it from the file names',
       '',
     )
+    .option('--exact-prefix', exactPrefixHelp)
+    .option('--without-deadlines', 'write keys with a deadline to a directory, although their files have none')
     .option('--overwrite', 'overwrite existing files')
     .option('--sync', 'update the files that an earlier --sync wrote, and remove those of deleted keys')
     .option('-v, --verbose', 'list the skipped keys')
@@ -63,6 +70,7 @@ Load the file with skerry kv import.
 A directory export writes registers unchanged, counters and flags as a line of text, and other types as JSON. Importing
 those files creates registers without a deadline. The export skips a key, and exits with code 4, if the key is not a
 valid relative path, if its path conflicts with another key, or if its file already exists with different content.
+It also skips a key with a deadline, unless --without-deadlines or --sync is given.
 
 --sync lists the files that it wrote in .skerry-sync, in the directory. It never removes any other file, or a file that
 was edited since, and replaces such a file only with --overwrite.
@@ -96,19 +104,15 @@ async function exportToFolder(session: Session, flags: ExportFlags, target: stri
     if (wanted !== null) await folder.removeStale(wanted);
     else copy.skip({ name: target, reason: 'no files were removed, because the node is behind and may lack keys' });
   }
-  const checkJoin = joinChecker(flags.prefix, terminal);
-  let expiring = 0;
-  await eachKey(session, flags, copy, (entry) => {
-    if (entry.expiresAtMs !== undefined) expiring++;
+  await eachKey(session, flags, copy, async (entry) => {
     const path = entry.key.slice(flags.prefix.length);
-    if (path !== '') checkJoin(path);
-    return folder.write(path, entry);
+    requireSeparator(flags, path);
+    // A later --sync removes the file of an expired key.
+    if (entry.expiresAtMs === undefined || flags.withoutDeadlines === true || syncPrefix !== null)
+      await folder.write(path, entry);
+    else copy.skip({ name: entry.key, reason: deadlineLoss });
   });
   folder.finish();
-  if (expiring > 0)
-    copy.warn(
-      `files cannot hold deadlines, so an import would make ${countOf(expiring, 'key')} permanent; use --format jsonl to preserve deadlines`,
-    );
   const code = copy.print(terminal, { output, verbose: flags.verbose === true });
   if (flags.format === undefined && /\.(jsonl|ndjson)$/.test(target))
     terminal.err(

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { forEachLimited, readProblem, pathProblem } from '@skerry/base';
 import { proxyOf } from '@skerry/testing/internal';
@@ -66,7 +66,7 @@ describe('kv import', () => {
     expect(await importFolder(await startCli(), folder.path)).toMatchObject({ code: 4, imported: 1 });
   });
 
-  test('warns if the prefix is joined to the file names without a separator, as does kv export', async () => {
+  test('joins a prefix to the file names without a separator only with --exact-prefix, as does kv export', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'app.yaml'), 'x');
     const cli = await startCli();
@@ -74,9 +74,11 @@ describe('kv import', () => {
       ['import', folder.path],
       ['export', join(folder.path, 'copy')],
     ]) {
-      const terminal = testTerminal();
-      expect(await runCli(['kv', ...words, '--prefix', 'cfg/tmp'], terminal, cli.connect)).toBe(0);
-      expect(terminal.errors()).toMatch(/^Warning: .* cfg\/tmpapp.yaml\. .* use --prefix cfg\/tmp\/\n$/);
+      const line = ['kv', ...words, '--prefix', 'cfg/tmp'];
+      const refused = await cli.run(line);
+      expect(refused.code).toBe(1);
+      expect(refused.errors()).toMatch(/ cfg\/tmpapp.yaml\. .* use --prefix cfg\/tmp\/.*--exact-prefix/);
+      expect((await cli.run([...line, '--exact-prefix'])).code).toBe(0);
     }
     expect(await cli.keys()).toEqual(['cfg/tmpapp.yaml']);
   });
@@ -172,4 +174,15 @@ test('forEachLimited stops starting work after a failure, and rejects with that 
   const run = forEachLimited([1, 2, 3, 4, 5, 6, 7, 8], { limit: 2, signal: new AbortController().signal }, work);
   await expect(run).rejects.toThrow('two');
   expect(started.length).toBeLessThan(6);
+});
+
+test('a directory export skips a key with a deadline, unless --without-deadlines is given', async () => {
+  using folder = temporaryFolder();
+  const cli = await startCli();
+  await cli.db.set('session', 'v', { expiresInMs: 3_600_000 });
+  const refused = await cli.run(['kv', 'export', folder.path]);
+  expect([refused.code, readdirSync(folder.path)]).toEqual([4, []]);
+  expect(refused.errors()).toContain('--without-deadlines');
+  const accepted = await cli.run(['kv', 'export', folder.path, '--without-deadlines']);
+  expect([accepted.code, readdirSync(folder.path)]).toEqual([0, ['session']]);
 });

@@ -7,6 +7,7 @@ import type { EntryEncoding } from '../files/entry-encoding.ts';
 import { excludeOption } from '../files/exclude.ts';
 import { importFile } from '../files/import-file.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
+import { exactPrefixHelp } from '../files/prefix-join.ts';
 import { TransferReport } from '../files/report.ts';
 import {
   bypassOption,
@@ -35,6 +36,7 @@ import type { ConnectionFlags } from '../session/settings.ts';
 
 interface ImportFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags, BypassFlags {
   readonly prefix: string;
+  readonly exactPrefix?: boolean;
   readonly bytes?: boolean;
   readonly local?: boolean;
   readonly maxBytes?: number;
@@ -58,6 +60,7 @@ export function importCommand(context: CliContext): Command {
     .description('import keys from a directory (one key per file) or from an export of Skerry, Consul or etcd')
     .argument('<source>', 'directory, export file, or - for standard input')
     .option('--prefix <prefix>', 'prepend this prefix to each key; it usually ends with a slash', '')
+    .option('--exact-prefix', exactPrefixHelp)
     .addOption(excludeOption())
     .option(
       '--with-history',
@@ -103,7 +106,7 @@ Examples:
   etcdctl get --prefix '' -w json | skerry kv import -`,
     );
   groupOptions(withBypass(command), {
-    'Write the keys:': ['--prefix', '--concurrency', '--skip-schema', '--bypass', '--verbose'],
+    'Write the keys:': ['--prefix', '--exact-prefix', '--concurrency', '--skip-schema', '--bypass', '--verbose'],
     'Import a directory:': ['--exclude', '--with-history', '--bytes', '--max-bytes'],
     'Import from etcd or Consul:': ['--with-leased', '--base64', '--base64-values', '--plain', '--empty-values'],
     [sharedGroups.consistency]: ['--local'],
@@ -142,7 +145,7 @@ async function importFrom(
     ...bypassOption(flags),
     consistent: !isLocal(flags),
   };
-  const { prefix, maxBytes, concurrency } = flags;
+  const { prefix, exactPrefix, maxBytes, concurrency } = flags;
   const encoding = encodingOf(flags);
   const kind = source === '-' ? null : statOf(source);
   if (kind === null || !kind.isDirectory()) {
@@ -155,6 +158,7 @@ async function importFrom(
     return importFile(input, parts, {
       call,
       prefix,
+      exactPrefix,
       concurrency: concurrency ?? linesMax,
       totalBytes,
       withLeased,
@@ -168,6 +172,7 @@ async function importFrom(
   return importFolder(source, parts, {
     call,
     prefix,
+    exactPrefix,
     maxBytes,
     bytes: flags.bytes === true,
     concurrency: concurrency ?? filesMax,

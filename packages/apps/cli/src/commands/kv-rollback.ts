@@ -82,7 +82,7 @@ export function rollbackCommand(context: CliContext): Command {
       `
 A rollback is a conditional write. It replicates and appears in the history, so a second rollback without --to undoes the
 first. A timestamp without a zone is local time. With --prefix, it skips and lists locks, elections, leased values and keys
-that now hold another type. On a terminal, a rollback that would delete its one key asks first.
+that now hold another type. A rollback that would delete its one key needs a confirmation or --yes.
 A value returns with the deadline that it had. If that deadline has passed, the key is skipped and listed.
 
 Examples:
@@ -150,11 +150,9 @@ function whyAbsent(point: Point | undefined, region: string): string {
   return `it did not exist at ${pointText(point)} of ${region}. Each region has its own revision numbers; see skerry kv history`;
 }
 
-/** A script without a terminal only gets the warning, so that it keeps working. */
 async function confirmDeletion(terminal: Terminal, problem: string): Promise<void> {
   const reply = await terminal.ask(`Warning: ${problem}. Delete it? [y/N] `);
-  if (reply === null && !terminal.errIsTty) terminal.err(`Warning: ${problem}\n`);
-  else if (!isYes(reply))
+  if (!isYes(reply))
     throw new CliError(
       `refused: ${reply === null ? `${problem}. Use --yes to delete it` : 'the deletion was not confirmed'}. Nothing was changed`,
       exitCode.refused,

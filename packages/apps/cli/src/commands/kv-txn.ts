@@ -23,7 +23,8 @@ import {
   withWaitRegions,
   type CliContext,
 } from '../session/command.ts';
-import { directWrite, warnIfExpired } from '../session/direct-write.ts';
+import { directWrite, refuseIfExpired } from '../session/direct-write.ts';
+import { withAllowExpired, type ExpiryFlags } from '../session/expiry-flags.ts';
 import { describeFailure } from '../session/print-responses.ts';
 
 export function txnCommand(context: CliContext): Command {
@@ -39,13 +40,19 @@ Examples:
   skerry kv txn '{"then": [{"boundedCounter": "stock/tea", "take": 2}, {"counter": "sold/tea", "add": 2}]}'
   cat sale.json | skerry kv txn -`,
     );
-  return onSession<CallFlags & MessageFlags & SchemaFlags & BypassFlags>(
+  return onSession<CallFlags & MessageFlags & SchemaFlags & BypassFlags & ExpiryFlags>(
     context,
-    command,
+    withAllowExpired(command),
     directWrite(async (session, flags, [json = '']) => {
       const { terminal, output } = session;
       const { parseTxn, printable } = await import('./kv-txn-json.ts');
       const { message, ...txn } = parseTxn(readText(await bytesOf(json, session)));
+      const deadlines = [...(txn.then ?? []), ...(txn.else ?? [])].flatMap((step) =>
+        'expiresAtMs' in step && typeof step.expiresAtMs === 'number'
+          ? { option: 'the expiresAtMs of a step', expiresAtMs: step.expiresAtMs }
+          : [],
+      );
+      if (flags.allowExpired !== true) await refuseIfExpired(session, deadlines);
       const response = session.checkOrigin(
         await session.db.txn(txn, {
           ...callOptions(flags, terminal),
@@ -65,13 +72,6 @@ Examples:
         short.length > 0 ? `this region's share of ${short.join(', ')} is too small` : 'a condition failed';
       if (output !== 'json' && (failure !== null || !succeeded))
         terminal.err(`${failure?.text ?? `else ran, because ${visible(reason)}`}\n`);
-      const written = (failure !== null ? [] : succeeded ? txn.then : txn.else) ?? [];
-      const deadlines = written.flatMap((step, at) =>
-        'expiresAtMs' in step && typeof step.expiresAtMs === 'number'
-          ? { what: visible(results[at]?.key ?? ''), option: 'its expiresAtMs', expiresAtMs: step.expiresAtMs }
-          : [],
-      );
-      await warnIfExpired(session, deadlines);
       return failure?.code ?? (succeeded ? exitCode.valid : exitCode.refused);
     }),
   );

@@ -158,3 +158,12 @@ test.each([[['backup']], [['backup', '--ttl', '0', '--', 'true']]])('skerry lock
   const run = await runOnce(['lock', ...args]);
   expect(run.code).toBe(1);
 });
+
+test('in a cluster of several regions, skerry lock runs nothing without --home or --global', async () => {
+  const cli = await startCli({ nodes: [1, 1] });
+  expect(await cli.line('lock job -- false')).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/another region at the same time.*--global.*--home region-1/),
+  });
+  expect(await cli.line('lock job --home region-1 -- true')).toEqual({ code: 0, out: '', err: '' });
+});

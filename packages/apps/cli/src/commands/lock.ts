@@ -45,8 +45,9 @@ With --global, the lock has one holder across all regions, and stays available w
 --ttl can be at most timing.globalLockTtlMsMax (default 15000). It does not protect Skerry's own keys, because the next
 holder can miss a write of the previous one. Each name of a global lock leaves a permanent key.
 
-Without --global, the lock provides mutual exclusion only within one region, and waits while that region is down. Run
-every contender with the same --home region. A global and a regional lock with the same name do not exclude each other.
+Without --global, the lock provides mutual exclusion only within one region, and waits while that region is down. If the
+cluster has several regions, it needs --home, which must be the same for every contender. A global and a regional lock
+with the same name do not exclude each other.
 
 The command receives a fencing token in SKERRY_LOCK_TOKEN. Each later holder's token is greater, compared as a string.
 Pass the token to the protected resource, and have the resource reject lower tokens.
@@ -60,13 +61,13 @@ run. The exit code is 1 if the lock was lost while the command was running. Afte
 signal, so that a calling script stops too.
 
 Examples:
-  skerry lock backup --no-wait -- tar czf /var/backups/etc.tgz /etc
+  skerry lock backup --home region-1 --no-wait -- tar czf /var/backups/etc.tgz /etc
   skerry lock --global migrate -- ./migrate.sh`,
     );
   return onSessionUntilTimeout<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
     const { terminal } = session;
     terminal.trapAllSignals();
-    if (flags.global !== true && session.home === null) await warnIfSeveralRegions(session, flags);
+    if (flags.global !== true && session.home === null && session.isDevCluster !== true) await requireOneRegion(session, flags);
     if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
     const hold = await take(session, name, { ...flags, onReported: () => context.endWaitNotices?.() });
     // The command's own output follows.
@@ -116,13 +117,17 @@ async function requireKnownHome(session: Session, flags: LockFlags): Promise<voi
     );
 }
 
-async function warnIfSeveralRegions(session: Session, flags: LockFlags): Promise<void> {
+/** Without a named home, the lock's region depends on the endpoints, which differ between the machines of the contenders. */
+async function requireOneRegion(session: Session, flags: LockFlags): Promise<void> {
+  const { db } = session;
   const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 1_000));
-  if (regions.every(({ state }) => state === 'self' || state === 'evicted')) return;
-  session.terminal.err(
-    `Warning: this lock excludes only clients of ${session.db.home}, so the command can run in another region at the same time. ` +
-      'Use --global, or give every contender the same --home.\n',
-  );
+  const count = regions.length > 0 ? regions.filter(({ state }) => state !== 'evicted').length : db.knownRegions.length;
+  if (count > 1)
+    throw new CliError(
+      `refused: this lock would exclude only clients of ${db.home}, so the command could run in another region at the same time. ` +
+        `Use --global, or accept a regional lock with --home ${db.home}, and give every contender the same --home`,
+      exitCode.refused,
+    );
 }
 
 function describe(waiting: Waiting, name: string): string {

@@ -12,14 +12,13 @@ import type { EntryOptions } from './entry-encoding.ts';
 import { keysIn } from './import-source.ts';
 import { LineError } from './lines.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
-import { joinChecker } from './prefix-join.ts';
+import { requireSeparator, type PrefixOptions } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { type TransferReport } from './report.ts';
 import { ValueWriter } from './value-writer.ts';
 
-export interface FileImport extends EntryOptions {
+export interface FileImport extends EntryOptions, PrefixOptions {
   readonly call: ApplyOptions;
-  readonly prefix: string;
   readonly concurrency: number;
   readonly withLeased: boolean;
   /** The file's size, for progress output, or null if it is unknown. */
@@ -37,7 +36,7 @@ interface Sized extends ExportedKey {
 export async function importFile(
   input: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
   { terminal, copy, ...session }: ClientSession & { readonly terminal: Terminal; readonly copy: TransferReport },
-  { call, prefix, concurrency, totalBytes, ...source }: FileImport,
+  { call, prefix, exactPrefix, concurrency, totalBytes, ...source }: FileImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
   /** Stops reading after a failure, because the writer of a pipe may be slow. */
@@ -72,7 +71,6 @@ export async function importFile(
       copy.skipKey({ name: key, ...refusal });
     }
   };
-  const checkJoin = joinChecker(prefix, terminal);
   let readBytes = 0;
   async function* counted(): AsyncGenerator<Uint8Array> {
     for await (const chunk of input(over.signal)) {
@@ -82,7 +80,7 @@ export async function importFile(
   }
   async function* records(): AsyncGenerator<Sized> {
     for await (const { key, stored, expiresAtMs } of keysIn(counted(), { copy, ...source })) {
-      checkJoin(key);
+      requireSeparator({ prefix, exactPrefix }, key);
       yield { key: `${prefix}${key}`, stored, expiresAtMs, bytes: storedBytes(stored) };
     }
   }

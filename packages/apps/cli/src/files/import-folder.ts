@@ -9,11 +9,11 @@ import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
-import { joinChecker } from './prefix-join.ts';
+import { requireSeparator, type PrefixOptions } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { executableWarning, type TransferReport, type Skipped } from './report.ts';
 
-export interface FolderImport extends WalkOptions {
+export interface FolderImport extends WalkOptions, PrefixOptions {
   readonly call: WriteOptions;
   /** Includes files that are not UTF-8. */
   readonly bytes: boolean;
@@ -61,11 +61,10 @@ export async function importFolder(
       copy.skip({ name: file.name, ...refusal });
     }
   };
-  const checkJoin = joinChecker(options.prefix, terminal);
   const pool = { limit: options.concurrency, signal: terminal.interrupted };
   try {
     await forEachLimited(filesOf(folder, options, copy), pool, async (file) => {
-      checkJoin(file.key.slice(options.prefix.length));
+      requireSeparator(options, file.key.slice(options.prefix.length));
       await setFile(file);
       spinner.show(`Importing: ${countOf(copy.keys, 'key')}, ${copy.bytes} bytes`);
     });

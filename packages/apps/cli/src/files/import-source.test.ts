@@ -151,7 +151,11 @@ describe('kv import', () => {
   test.each([
     [etcdOf(etcdEntries(port), '"more":true,'), 4, 'run etcdctl without --limit'],
     [etcdOf([...etcdEntries(port), { key: '/w==', value: '' }]), 4, 'its key is not UTF-8'],
-    [`{"key":"app/port","value":"8080"}\n${etcd(port)}`, 1, 'line 2: a Consul or etcd export starts here'],
+    [
+      `{"key":"app/port","type":"register","value":"8080"}\n${etcd(port)}`,
+      1,
+      'line 2: a Consul or etcd export starts here',
+    ],
   ])('reports the entries that it could not import from %s', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, ['app/port=8080'], expect.stringContaining(message)]);
   });
@@ -190,10 +194,10 @@ describe('a dump that a filter such as jq has reduced', () => {
   test.each([
     ['--base64', ofEtcd],
     ['--base64-values', ofConsul],
-  ])('to lines is stored as it is, with a warning that names %s', async (flag, entries) => {
+  ])('to lines is refused, with an error that names %s', async (flag, entries) => {
     const input = oneByOne(entries);
     const literal = entries.map((entry) => Object.values(entry).join('='));
-    expect(await imported(input)).toEqual([0, literal, expect.stringMatching(`^Warning: .*base64.* Use ${flag} to`)]);
+    expect(await imported(input)).toEqual([1, [], expect.stringMatching(`base64.* Use ${flag} to`)]);
     expect(await imported(input, flag)).toEqual([0, stored, '']);
     expect(await imported(input, '--plain')).toEqual([0, literal, '']);
   });
@@ -253,9 +257,9 @@ describe('a dump whose values are all empty', () => {
     expect(await imported(input, ...flags, '--empty-values')).toEqual([0, stored, '']);
   });
 
-  test("causes a warning after it passed through jq -c '.kvs[]', unless --empty-values is given", async () => {
+  test("is refused after it passed through jq -c '.kvs[]', unless --empty-values is given", async () => {
     const input = oneByOne(etcdEntries(members));
-    expect(await imported(input)).toEqual([0, stored, expect.stringContaining('--keys-only')]);
+    expect(await imported(input)).toEqual([1, [], expect.stringContaining('--empty-values')]);
     expect(await imported(input, '--empty-values')).toEqual([0, stored, '']);
   });
 
@@ -268,16 +272,18 @@ describe('a dump whose values are all empty', () => {
   });
 });
 
+test('a prefix that no separator divides from a key is refused', async () => {
+  const advice = expect.stringMatching(/For old\/app, use --prefix old\/.*--exact-prefix/);
+  expect(await imported('{"key":"app","value":"1"}', '--prefix', 'old')).toEqual([1, [], advice]);
+});
+
 test.each([
-  ['old', 'app', expect.stringContaining('For old/app, use --prefix old/')],
-  ['old', '/app', ''],
-  ['old:', 'app', ''],
-])('--prefix %s with the key %s warns only if they are joined without a separator', async (prefix, key, errors) => {
-  expect(await imported(`{"key":"${key}","value":"1"}`, '--prefix', prefix)).toEqual([
-    0,
-    [`${prefix}${key}=1`],
-    errors,
-  ]);
+  ['old', '/app', []],
+  ['old:', 'app', []],
+  ['old', 'app', ['--exact-prefix']],
+])('--prefix %s is joined to the key %s with the flags %j', async (prefix, key, flags) => {
+  const input = `{"key":"${key}","value":"1"}`;
+  expect(await imported(input, '--prefix', prefix, ...flags)).toEqual([0, [`${prefix}${key}=1`], '']);
 });
 
 test.each([

@@ -70,7 +70,9 @@ function* foreignKeys({ keys, isPartial, lacksValues }: ForeignExport, options: 
   const { copy } = options;
   if (keys.length === 0) copy.warn('the export has no keys; check its prefix and the permissions of its token');
   if (lacksValues && options.allowsEmpty !== true)
-    copy.warn('every value is empty; if that is wrong, run etcdctl get again without --keys-only');
+    throw new CliError(
+      `the entries have no values. ${emptyValuesAdvice}; otherwise, run etcdctl get again without --keys-only. Nothing was imported`,
+    );
   for (const key of keys) yield* ifWanted(key, options);
   if (isPartial)
     copy.skip({ name: '(remaining keys)', reason: 'etcd has more keys than the export; run etcdctl without --limit' });
@@ -86,34 +88,40 @@ function* ifWanted(foreign: ForeignKey, { copy, withLeased }: SourceOptions): Ge
   else yield { key, stored: storedRegister(value, flags) };
 }
 
-/** Lines are imported as they arrive, so an ambiguous encoding can only produce a warning. */
+/** Lines are imported as they arrive, except that they are held back while all of them could be base64. */
 async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerator<ExportedKey> {
-  const { copy, encoding, allowsEmpty = false } = options;
+  const { encoding, allowsEmpty = false } = options;
   const evidence = new EncodingEvidence();
+  const held: ExportedKey[] = [];
+  let heldBytes = 0;
+  const ambiguity = (): CliError => new CliError(`the lines do not show their encoding, and ${evidence.advice}`);
   /** True between an export's begin and end markers. */
   let isOpen = false;
   let last = 0;
-  try {
     for await (const source of linesOf(input)) {
       last = source.number;
       const parsed = inLine(source, () => parseLine(source.text));
       const json = allowsEmpty && isBareEntry(parsed) ? { ...parsed, value: parsed.value ?? '' } : parsed;
-      if (isBareEntry(json) && encoding === undefined) evidence.add(json);
+      const isUnmarked = isBareEntry(json) && encoding === undefined;
+      if (isUnmarked) evidence.add(json);
       if (isBareEntry(json) && lacksValue(json, options))
-        throw new LineError(last, `"value" is missing. ${emptyValuesAdvice}`);
+        throw new LineError(last, `"value" is missing. ${evidence.likely === 'plain' ? emptyValuesAdvice : `It may be empty, because ${evidence.advice}`}`);
       if (isBareEntry(json) && encoding !== undefined) {
         const decoded = inLine(source, () => decodeEntry(json, encoding));
         yield* ifWanted({ ...decoded, isLeased: false, flags: '0' }, options);
         continue;
       }
       const line = inLine(source, () => lineOf(json));
-      if (line.kind === 'key') yield line;
-      else if (isOpen && line.kind === 'begin') break;
+      if (line.kind === 'key') {
+        // A later line of the same key must win, so every line waits behind a held one.
+        held.push(line);
+        if (evidence.isCertainlyPlain || (!isUnmarked && held.length === 1)) yield* held.splice(0);
+        else if ((heldBytes += source.text.length) > foreignBytesMax) throw ambiguity();
+      } else if (isOpen && line.kind === 'begin') break;
       else isOpen = line.kind === 'begin';
     }
-  } finally {
-    if (evidence.likely !== 'plain') copy.warn(`the lines were read as plain text, but ${evidence.advice}`);
-  }
+  if (held.length > 0 && evidence.likely !== 'plain') throw ambiguity();
+  yield* held;
   if (last === 0) throw new CliError('nothing to import: the input is empty. Check that the export succeeded');
   if (isOpen) throw new LineError(last, 'the export is truncated here: its end marker is missing');
 }

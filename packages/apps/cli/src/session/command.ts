@@ -184,6 +184,8 @@ export interface Session extends ClientSession {
   readonly output: OutputFormat;
   /** The home region that a flag, the environment or the configuration file names. */
   readonly home: string | null;
+  /** See {@link Settings.isDevCluster}. */
+  readonly isDevCluster?: boolean;
 }
 
 const connectAgainMs = 250;
@@ -279,7 +281,7 @@ export async function runSession(
 ): Promise<number> {
   const { terminal } = context;
   const settings = settingsOf(context, flags);
-  const { home, output } = settings;
+  const { home, output, isDevCluster } = settings;
   let startedMs = performance.now();
   const onSearch = (): void => {
     startedMs = performance.now();
@@ -293,7 +295,7 @@ export async function runSession(
   });
   const checkOrigin = originWarnings(db, terminal, { isGlobal: flags.waitRegions === 'global' });
   try {
-    return await body({ db, checkOrigin, terminal, output, home }, performance.now() - startedMs);
+    return await body({ db, checkOrigin, terminal, output, home, isDevCluster }, performance.now() - startedMs);
   } finally {
     await db.close();
   }

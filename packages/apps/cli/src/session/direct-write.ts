@@ -29,22 +29,22 @@ const regionsFreshMs = 2_000;
 type Body<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
 
 /**
- * Wraps the body of a command that writes keys without a rollout. It prints a refusal by a rule as JSON, and warns of a deadline that has
- * passed, and of the regions that get the change only later. Warnings go to standard error and change no exit code. The request for the
+ * Wraps the body of a command that writes keys without a rollout. It prints a refusal by a rule as JSON, refuses a deadline that has
+ * passed, and warns of the regions that get the change only later. Warnings go to standard error and change no exit code. The request for the
  * regions runs concurrently with the write.
  */
 export function directWrite<
   Flags extends Partial<DeadlineFlags<Regions>> & ExpiryFlags & { readonly dryRun?: boolean },
 >(body: Body<Flags>): Body<Flags> {
   return async (session, flags, args) => {
+    if (flags.expiresAt !== undefined && flags.allowExpired !== true)
+      await refuseIfExpired(session, [{ option: '--expires-at', expiresAtMs: flags.expiresAt }]);
     const startMs = performance.now();
     const writing = body(session, flags, args);
     const early = readRegions(session);
     try {
       const code = await writing;
       const hasWritten = (code === exitCode.valid || code === exitCode.incomplete) && flags.dryRun !== true;
-      if (hasWritten && flags.expiresAt !== undefined)
-        await warnIfExpired(session, [{ what: 'the key', option: '--expires-at', expiresAtMs: flags.expiresAt }]);
       if (!hasWritten || flags.waitRegions === 'all') return code;
       const isFresh = performance.now() - startMs < regionsFreshMs;
       await warnOfLateRegions(session, [], isFresh ? early : readRegions(session));
@@ -59,20 +59,24 @@ export function directWrite<
   };
 }
 
-/** A deadline that a command has written. The warning names the key as `what`, and the deadline's source as `option`. */
-interface WrittenDeadline {
-  readonly what: string;
+/** A deadline that a command is about to write. `option` names its source. */
+interface Deadline {
   readonly option: string;
   readonly expiresAtMs: number;
 }
 
-/** Never rejects, because the write has succeeded regardless. */
-export async function warnIfExpired({ db, terminal }: Session, deadlines: readonly WrittenDeadline[]): Promise<void> {
+/** A mistyped year or time zone would otherwise destroy the key's value, and report success. */
+export async function refuseIfExpired({ db, terminal }: Session, deadlines: readonly Deadline[]): Promise<void> {
   if (deadlines.length === 0) return;
+  // If the node does not respond, the write waits or times out as its flags say, so this machine's clock must do.
   const clock = await readClusterClock(db, { blocking: false, signal: terminal.interrupted }).catch(() => null);
-  for (const { what, option, expiresAtMs } of deadlines)
-    if (clock?.hasPassed(expiresAtMs) === true)
-      terminal.err(`Warning: ${what} has already expired, because ${option} is in the past\n`);
+  const passed = deadlines.find(({ expiresAtMs }) => clock?.hasPassed(expiresAtMs) ?? expiresAtMs <= Date.now());
+  if (passed !== undefined)
+    throw new CliError(
+      `refused: ${passed.option} is in the past (${new Date(passed.expiresAtMs).toISOString()}), so the value would be lost ` +
+        'immediately. Nothing was changed. To write it anyway, add --allow-expired',
+      exitCode.refused,
+    );
 }
 
 interface RegionsRead {

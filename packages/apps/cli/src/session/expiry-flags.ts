@@ -7,12 +7,13 @@ import { inGroup } from './help.ts';
 export interface ExpiryFlags {
   readonly expiresIn?: number | 'never';
   readonly expiresAt?: number;
+  readonly allowExpired?: boolean;
 }
 
 /** `byDefault` describes the deadline that the key has after a command without these flags. */
 export function withExpiry(command: Command, byDefault?: 'never' | 'unchanged'): Command {
   const suffix = byDefault === undefined ? '' : ` (default: ${byDefault})`;
-  return inGroup(command, 'Expiry:', () =>
+  return inGroup(command, 'Expiry:', () => withAllowExpired(
     command
       .option(
         '--expires-in <duration>',
@@ -23,8 +24,12 @@ export function withExpiry(command: Command, byDefault?: 'never' | 'unchanged'):
         new Option('--expires-at <time>', 'let the key expire at a timestamp, which is local time unless it has a zone')
           .argParser(parseExpiresAt)
           .conflicts('expiresIn'),
-      ),
+      )),
   );
+}
+
+export function withAllowExpired(command: Command): Command {
+  return command.option('--allow-expired', 'accept a deadline in the past, which removes the value immediately');
 }
 
 export function expiryOptions({ expiresIn, expiresAt }: ExpiryFlags): ExpiryOptions {

@@ -28,6 +28,8 @@ export interface Settings {
   readonly failover: boolean;
   /** All regions of the profile or the dev cluster from which `endpoints` were selected. Empty if the user listed the endpoints. */
   readonly regions: readonly RegionEndpoints[];
+  /** True if no endpoints are set, so that the command uses the dev cluster's default region. */
+  readonly isDevCluster: boolean;
   readonly output: OutputFormat;
   readonly credentials: Credentials;
 }
@@ -86,6 +88,7 @@ export function resolveSettings(
     regions,
     home,
     failover,
+    isDevCluster: named === undefined,
     output: outputOf(flags, env, file),
     credentials: withLogin(credentials, endpoints, { env, ...(interrupted && { interrupted }) }),
   };
