@@ -99,7 +99,19 @@ describe('skerry dev with several regions', () => {
       code: 0,
       err: expect.stringContaining('These are the revisions of region-2') as string,
     });
-    const locking = await runOn(dev, 'lock', 'l', '--home', 'region-1', '--endpoint', endpoints[0] ?? '', '--timeout', '300', '--', 'true');
+    const locking = await runOn(
+      dev,
+      'lock',
+      'l',
+      '--home',
+      'region-1',
+      '--endpoint',
+      endpoints[0] ?? '',
+      '--timeout',
+      '300',
+      '--',
+      'true',
+    );
     expect(locking.code).toBe(3);
 
     expect(await runOn(dev, 'chaos', 'start-region', 'region-1')).toMatchObject({ code: 0 });
@@ -131,7 +143,8 @@ describe('skerry dev with several regions', () => {
     });
     onTestFinished(() => holder.close());
     const held = await lock(holder, 'backup', { ttlMs: 2_000 });
-    const backUp = (): Promise<CommandResult> => at(1, 'lock', 'backup', '--home', 'region-1', '--no-wait', '--', 'true');
+    const backUp = (): Promise<CommandResult> =>
+      at(1, 'lock', 'backup', '--home', 'region-1', '--no-wait', '--', 'true');
     await vi.waitFor(async () => expect(await backUp()).toMatchObject({ code: 2 }), patience);
 
     expect(await runOn(dev, 'chaos', 'stop-region', 'region-3')).toMatchObject({ code: 0 });

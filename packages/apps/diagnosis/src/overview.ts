@@ -9,7 +9,7 @@ export interface Overview {
   /** The same links, by source and then by destination. */
   readonly linksFrom: ReadonlyMap<string, ReadonlyMap<string, LinkView>>;
   readonly evicted: readonly string[];
-  /** The voting regions. Null if no responding node reports them, as with version 0.2. */
+  /** The voting regions. Null if no responding node reports them. */
   readonly voting: VotingRegions | null;
 }
 

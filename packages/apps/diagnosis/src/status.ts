@@ -1,4 +1,4 @@
-/** The fields of a node's `/status` that the diagnosis and the console read. Nodes of earlier versions omit the optional ones. */
+/** The fields of a node's `/status` that the diagnosis and the console read. */
 export interface NodeStatus {
   readonly node: string;
   readonly region: string;

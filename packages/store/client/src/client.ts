@@ -288,7 +288,7 @@ export class Client extends TypedValues {
 
   /**
    * Applies changes of one merging type to a key, all or none, as restores and imports do. With the right `operate`, the
-   * value may exceed the limits of a value and of a frame. It needs cluster version 0.7.
+   * value may exceed the limits of a value and of a frame.
    */
   async restore(key: string, changes: readonly ValueChange[], options: RestoreOptions = {}): Promise<WriteResponse> {
     this.#check('restore()', options, names.restoreNames);
@@ -496,7 +496,7 @@ export class Client extends TypedValues {
     return listChangeRules(this.#calls, options);
   }
 
-  /** Creates or replaces a protection or a freeze. It needs the right to operate, and cluster version 0.6, or 0.8 for the kind `global`. */
+  /** Creates or replaces a protection or a freeze. It needs the right to operate. */
   setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
     this.#check('setChangeRule()', options, names.writeNames);
     return setChangeRule(this.#calls, rule, options);
@@ -603,7 +603,7 @@ export class Client extends TypedValues {
   /**
    * Adds a region to the cluster. `urls` are the addresses at which this region links to its nodes. The client does not
    * retry this call. After `CONNECTION_LOST`, the region may or may not have been added.
-   * With `voting: false`, the region becomes a non-voter, which needs cluster version 0.5.
+   * With `voting: false`, the region becomes a non-voter.
    */
   async addRegion(
     region: string,
@@ -617,7 +617,7 @@ export class Client extends TypedValues {
 
   /**
    * Decides whether `region` votes, and overrides its setting. It resolves once the decision is durable; `voters()` shows when the
-   * voting regions have followed. It needs cluster version 0.5. The client does not retry this call.
+   * voting regions have followed. The client does not retry this call.
    */
   async setVoting(region: string, voting: boolean, options: CallOptions = {}): Promise<void> {
     this.#check('setVoting()', options, names.callNames);
@@ -636,7 +636,7 @@ export class Client extends TypedValues {
 
   /**
    * Removes an evicted region that neither votes nor is a lock region. The cluster then refuses that region until `addRegion` uses
-   * its name again. It needs cluster version 0.5. After `CONNECTION_LOST`, it is safe to repeat the call.
+   * its name again. After `CONNECTION_LOST`, it is safe to repeat the call.
    */
   async removeRegion(region: string, options: CallOptions = {}): Promise<void> {
     this.#check('removeRegion()', options, names.callNames);

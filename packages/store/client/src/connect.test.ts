@@ -77,18 +77,16 @@ describe('connecting', () => {
   });
 
   it.each<[string, ServerMessage[]]>([
-    ['0.2', []],
-    ['0.4', [{ kind: 'features', features: ['after', 'regions', 'history', 'release=0.4'] }]],
-    ['0.5', [{ kind: 'features', features: ['after', 'regions', 'history', 'whole', 'release=0.5'] }]],
-    ['0.6', [{ kind: 'features', features: ['after', 'regions', 'history', 'whole', 'rules', 'release=0.6'] }]],
-  ])('rejects a node of %s with the remedy, sends it no request, and uses a later node instead', async (_, old) => {
+    ['no features', []],
+    ['older features', [{ kind: 'features', features: nodeFeatures.features.filter((name) => name !== 'global') }]],
+  ])('rejects a node with %s, names the remedy, sends it no request, and uses a later node instead', async (_, old) => {
     const cluster = new FakeCluster();
     cluster.afterWelcome = (node) => (node === 'a' ? old : [nodeFeatures]);
     const connecting = track(connectWith(cluster.host, { endpoints: ['ws://a'] }));
     await cluster.host.advance(100);
     expect(connecting.error).toMatchObject({
       code: 'PROTOCOL_VERSION',
-      detail: expect.stringContaining('runs Skerry 0.6 or earlier: upgrade it to 0.7'),
+      detail: expect.stringContaining('a release before Skerry 0.8: upgrade it'),
     });
     expect(cluster.requests).toEqual([]);
     expect((await cluster.connect()).connection?.node).toBe('b');

@@ -8,7 +8,7 @@ const write = [...call, 'message', 'skipSchema', 'bypass'];
 const localWrite = [...write, 'consistent', 'w'];
 const deadline = ['expiresInMs', 'expiresAtMs'];
 const follow = ['cursor', 'consistent', 'bufferBytesMax', 'signal', 'failover'];
-/** Released versions of `@skerry/recipes` pass these to leases and watches too, so they must cause no warning there. */
+/** `@skerry/recipes` of 0.8 passes these to leases and watches too, so they must cause no warning there. */
 const atHome = ['failover', 'regions'];
 
 export const connectNames: OptionNames = new Set([

@@ -11,7 +11,7 @@ import type {
 
 /**
  * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters
- * too. `'reachable'` waits for every region that is up, so it guarantees nothing during a partition; it needs cluster version 0.5.
+ * too. `'reachable'` waits for every region that is up, so it guarantees nothing during a partition.
  */
 export type RegionCount = number | 'majority' | 'all' | 'reachable';
 
@@ -19,7 +19,7 @@ export type RegionCount = number | 'majority' | 'all' | 'reachable';
 export type WithGlobal<O extends CallOptions> = Omit<O, 'regions'> & {
   /**
    * See {@link CallOptions.regions}. `'global'` makes the call linearizable across all regions, so that only one region
-   * can win a swap. Such a call always fails over, and excludes `lease` and `consistent: false`. It needs cluster version 0.8.
+   * can win a swap. Such a call always fails over, and excludes `lease` and `consistent: false`.
    */
   readonly regions?: RegionCount | 'global';
 };
@@ -217,7 +217,7 @@ export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions, 
 
 /**
  * Gives a value a deadline, from which it is absent in every region. Use one of the two options; null means never. Without
- * either, `set` and `swap` remove the key's deadline, and an update of another type keeps it. It needs cluster version 0.7.
+ * either, `set` and `swap` remove the key's deadline, and an update of another type keeps it.
  */
 export interface ExpiryOptions {
   /** The value expires this many milliseconds after a node receives the write. The maximum is 100 years. */

@@ -111,7 +111,7 @@ export function toView<F extends Form>(view: ValueView, form: F): View<ValueOf<F
   const valueType = view.type;
   if (valueType === 'map') return { ...known, valueType, map: parseFields(view.fields) };
   if (valueType === 'boundedCounter') return { ...known, valueType, actual: view };
-  // Where the field only repeats `type`, it is not enumerable, so that the view still compares equal to that of earlier releases.
+  // Where the field only repeats `type`, it is not enumerable, so that the view compares equal to a literal without it.
   return Object.defineProperty(known, 'valueType', { value: valueType });
 }
 

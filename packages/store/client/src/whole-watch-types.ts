@@ -46,7 +46,7 @@ export interface WholeBatch {
 
 /** A watch for programs that keep a copy of some keys, such as `@skerry/config`. Iterate over it once. */
 export interface WholeWatch extends AsyncIterable<WholeBatch> {
-  /** False if the watch follows pending writes. A client older than 0.7 lacks this property, and ignores that option. */
+  /** False if the watch follows pending writes. */
   readonly consistent?: boolean;
   /** An opaque session token that covers the delivered batches, except those that are `unrelated` or `replaced`. */
   readonly token: string;

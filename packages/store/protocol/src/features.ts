@@ -63,11 +63,3 @@ export const nodeFeatures: FeaturesMessage = {
     globalFeature,
   ],
 };
-
-export const schemasFeature = 'schemas';
-export const indirectFeature = 'indirect';
-export const detailsFeature = 'details';
-export const rulesFeature = 'rules';
-export const expiryFeature = 'expiry';
-export const mapsFeature = 'maps';
-export const historyPrefixFeature = 'global';

@@ -45,13 +45,6 @@ export {
   regionRemovedFeature,
   renewalField,
   renewalTimeIn,
-  schemasFeature,
-  indirectFeature,
-  detailsFeature,
-  rulesFeature,
-  expiryFeature,
-  mapsFeature,
-  historyPrefixFeature,
 } from './features.ts';
 export {
   isProtectedUrl,

@@ -73,7 +73,18 @@ export async function visit(deployment: Deployment, node: RegionNode, { token, p
       },
       'a global lock': async () => (await lock(db, 'global', { scope: 'global' })).release(),
       'the lock of a killed holder is freed': async () => {
-        const command = ['lock', `${prefix}job`, '--home', db.home, '--ttl', '5000', '--', 'sh', '-c', 'kill -KILL $PPID'];
+        const command = [
+          'lock',
+          `${prefix}job`,
+          '--home',
+          db.home,
+          '--ttl',
+          '5000',
+          '--',
+          'sh',
+          '-c',
+          'kill -KILL $PPID',
+        ];
         await assert.rejects(deployment.skerry(node, command), /ended with SIGKILL/);
         await (await lock(db, `${prefix}job`)).release();
       },

@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
-import type { TlsPolicy } from '@skerry/base';
+import { placeholderProblem, type TlsPolicy } from '@skerry/base';
 import type { AccessToken, CallerTls } from '@skerry/sockets';
 import { CliError } from '@skerry/processes';
 
@@ -79,6 +79,8 @@ function tokenOf({ accessToken = '', rereadToken }: CredentialSettings): AccessT
 function oneLine(token: string): string {
   // `fetch` would quote the whole header, and so the token, in its error.
   if (/[\r\n]/.test(token.trim())) throw new CliError('the access token has several lines: give only the token');
+  const problem = placeholderProblem(token);
+  if (problem !== null) throw new CliError(`the access token ${problem}`);
   return token.trim();
 }
 

@@ -53,13 +53,6 @@ describe(global, () => {
     expect(await cli.line(`kv get name ${global} --no-failover`)).toEqual({ code: 0, out: 'first\n', err: '' });
   });
 
-  test('needs a finalized cluster', async () => {
-    const cli = await startCli({ release: 7 });
-    const { code, err } = await cli.line(`kv swap name ana --absent ${global}`);
-    expect([code, await cli.keys()]).toEqual([1, []]);
-    expect(err).toMatch(/UPGRADE_FIRST.*skerry upgrade finalize/);
-  });
-
   test.each([
     ['kv ls', 'Only kv get, kv set, kv del and kv swap can be global.'],
     ['kv expire k 1h', 'Only kv get, kv set, kv del and kv swap can be global.'],

@@ -88,12 +88,12 @@ describe('a JSON Lines export', () => {
     expect(readFileSync(join(target, 'k'), 'utf8')).toBe('x');
   });
 
-  test('is imported below cluster version 0.7 with concurrent but bounded writes for the elements of a large set', async () => {
-    const cli = await startCli({ release: 6 });
+  test('is imported with --local by concurrent but bounded writes for the elements of a large set', async () => {
+    const cli = await startCli();
     const elements = Array.from({ length: 700 }, (_, i) => String(10_000 + i));
     const line = JSON.stringify({ key: 's', type: 'set', elements });
-    expect(await kv(cli, ['import', '-'], line)).toMatchObject({ code: 0 });
-    expect((await cli.db.setOf('s').values()).value).toEqual(elements);
+    expect(await kv(cli, ['import', '-', '--local'], line)).toMatchObject({ code: 0 });
+    expect((await cli.db.setOf('s').values({ consistent: false })).value).toEqual(elements);
     expect(cli.calls.openMax('setOf.add')).toBeGreaterThan(100);
     expect(cli.calls.openMax('setOf.add')).toBeLessThanOrEqual(512);
   });

@@ -67,7 +67,8 @@ Examples:
   return onSessionUntilTimeout<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
     const { terminal } = session;
     terminal.trapAllSignals();
-    if (flags.global !== true && session.home === null && session.isDevCluster !== true) await requireOneRegion(session, flags);
+    if (flags.global !== true && session.home === null && session.isDevCluster !== true)
+      await requireOneRegion(session, flags);
     if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
     const hold = await take(session, name, { ...flags, onReported: () => context.endWaitNotices?.() });
     // The command's own output follows.
@@ -155,7 +156,8 @@ async function take(
   const onWait = (waiting: Waiting): void => {
     onReported();
     if (waiting.reason === 'held') obstacle = describe(waiting, name);
-    const remedy = global === true && waiting.reason === 'unavailable' ? `. ${visible(wayOut(waiting.regions, true))}` : '';
+    const remedy =
+      global === true && waiting.reason === 'unavailable' ? `. ${visible(wayOut(waiting.regions, true))}` : '';
     if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}${remedy}\n`);
     if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
   };

@@ -125,7 +125,7 @@ function addCommand(context: CliContext): Command {
       "comma-separated peer addresses of the region's nodes, as ws://host:port; not needed over NATS",
       collectList,
     )
-    .option('--non-voting', 'do not count the region for majorities and global locks; needs cluster version 0.5')
+    .option('--non-voting', 'do not count the region for majorities and global locks')
     .option('--force', forceHelp)
     .addHelpText(
       'after',
@@ -161,8 +161,7 @@ function setVotingCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-<voting> is true or false. It overrides the region's setting voting, and spreads to all regions. The command needs
-cluster version 0.5.
+<voting> is true or false. It overrides the region's setting voting, and spreads to all regions.
 
 The voting regions follow one change at a time, about 17 seconds apart by default. The command waits for 3 seconds, or
 for --timeout. It prints done if they have followed by then, and otherwise says why they have not.`,
@@ -236,7 +235,7 @@ function removeCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-The region must be evicted, and must neither vote nor be a lock region. The command needs the cluster version 0.5.
+The region must be evicted, and must neither vote nor be a lock region.
 
 The removal spreads to all regions and overrides their settings. They refuse the removed region from then on, so its
 writes that no other region has received are lost. To use the name again, run skerry region add.`,
@@ -303,7 +302,10 @@ function waitCommand(context: CliContext): Command {
         const regions = await db.regions({ signal }).catch(nullOnTimeout);
         if (regions !== null)
           down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
-        const problems = regions === null ? [`${db.connection?.node ?? db.home} does not respond`] : await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
+        const problems =
+          regions === null
+            ? [`${db.connection?.node ?? db.home} does not respond`]
+            : await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
         if (problems.length === 0) return done(session);
         signal.throwIfAborted();
         const now = visible(problems.join('; '));

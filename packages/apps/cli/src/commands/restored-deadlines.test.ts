@@ -40,12 +40,6 @@ describe('an import', () => {
     });
     expect([code, err, await cli.keys()]).toEqual([1, expect.stringContaining('"expiresAtMs" must be'), []]);
   });
-
-  test('skips a key with a deadline until the upgrade is finalized', async () => {
-    const cli = await startCli({ wallMs, release: 6 });
-    const { code, err } = await cli.line('kv import -', { input: `{"key":"k","value":"v","expiresAtMs":${soon}}\n` });
-    expect([code, err, await cli.keys()]).toEqual([4, expect.stringContaining('UPGRADE_FIRST'), []]);
-  });
 });
 
 describe('a rollback', () => {

@@ -98,28 +98,31 @@ async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerat
   /** True between an export's begin and end markers. */
   let isOpen = false;
   let last = 0;
-    for await (const source of linesOf(input)) {
-      last = source.number;
-      const parsed = inLine(source, () => parseLine(source.text));
-      const json = allowsEmpty && isBareEntry(parsed) ? { ...parsed, value: parsed.value ?? '' } : parsed;
-      const isUnmarked = isBareEntry(json) && encoding === undefined;
-      if (isUnmarked) evidence.add(json);
-      if (isBareEntry(json) && lacksValue(json, options))
-        throw new LineError(last, `"value" is missing. ${evidence.likely === 'plain' ? emptyValuesAdvice : `It may be empty, because ${evidence.advice}`}`);
-      if (isBareEntry(json) && encoding !== undefined) {
-        const decoded = inLine(source, () => decodeEntry(json, encoding));
-        yield* ifWanted({ ...decoded, isLeased: false, flags: '0' }, options);
-        continue;
-      }
-      const line = inLine(source, () => lineOf(json));
-      if (line.kind === 'key') {
-        // A later line of the same key must win, so every line waits behind a held one.
-        held.push(line);
-        if (evidence.isCertainlyPlain || (!isUnmarked && held.length === 1)) yield* held.splice(0);
-        else if ((heldBytes += source.text.length) > foreignBytesMax) throw ambiguity();
-      } else if (isOpen && line.kind === 'begin') break;
-      else isOpen = line.kind === 'begin';
+  for await (const source of linesOf(input)) {
+    last = source.number;
+    const parsed = inLine(source, () => parseLine(source.text));
+    const json = allowsEmpty && isBareEntry(parsed) ? { ...parsed, value: parsed.value ?? '' } : parsed;
+    const isUnmarked = isBareEntry(json) && encoding === undefined;
+    if (isUnmarked) evidence.add(json);
+    if (isBareEntry(json) && lacksValue(json, options))
+      throw new LineError(
+        last,
+        `"value" is missing. ${evidence.likely === 'plain' ? emptyValuesAdvice : `It may be empty, because ${evidence.advice}`}`,
+      );
+    if (isBareEntry(json) && encoding !== undefined) {
+      const decoded = inLine(source, () => decodeEntry(json, encoding));
+      yield* ifWanted({ ...decoded, isLeased: false, flags: '0' }, options);
+      continue;
     }
+    const line = inLine(source, () => lineOf(json));
+    if (line.kind === 'key') {
+      // A later line of the same key must win, so every line waits behind a held one.
+      held.push(line);
+      if (evidence.isCertainlyPlain || (!isUnmarked && held.length === 1)) yield* held.splice(0);
+      else if ((heldBytes += source.text.length) > foreignBytesMax) throw ambiguity();
+    } else if (isOpen && line.kind === 'begin') break;
+    else isOpen = line.kind === 'begin';
+  }
   if (held.length > 0 && evidence.likely !== 'plain') throw ambiguity();
   yield* held;
   if (last === 0) throw new CliError('nothing to import: the input is empty. Check that the export succeeded');

@@ -10,8 +10,6 @@ const perKeyErrorCodes: ReadonlySet<SkerryError['code']> = new Set<SkerryError['
   'VALUE_TOO_LARGE',
   'LIMIT_EXCEEDED',
   'WRONG_TYPE',
-  // The key has flags, a deadline or a type that some node does not support yet.
-  'UPGRADE_FIRST',
 ]);
 
 /** Returns why the cluster rejected this key, or null if the error concerns the entire import. */

@@ -1,6 +1,5 @@
 /*
- * Writes a value as single updates, for an import without a quorum and for a cluster below version 0.7. Readers can see a
- * part of the value meanwhile.
+ * Writes a value as single updates, for an import without a quorum. Readers can see a part of the value meanwhile.
  */
 import { forEachLimited } from '@skerry/base';
 import type { RestoreMode } from '@skerry/protocol';

@@ -13,18 +13,23 @@ export interface ExpiryFlags {
 /** `byDefault` describes the deadline that the key has after a command without these flags. */
 export function withExpiry(command: Command, byDefault?: 'never' | 'unchanged'): Command {
   const suffix = byDefault === undefined ? '' : ` (default: ${byDefault})`;
-  return inGroup(command, 'Expiry:', () => withAllowExpired(
-    command
-      .option(
-        '--expires-in <duration>',
-        `let the key expire in every region after a duration such as 1h, or never${suffix}`,
-        parseExpiresIn,
-      )
-      .addOption(
-        new Option('--expires-at <time>', 'let the key expire at a timestamp, which is local time unless it has a zone')
-          .argParser(parseExpiresAt)
-          .conflicts('expiresIn'),
-      )),
+  return inGroup(command, 'Expiry:', () =>
+    withAllowExpired(
+      command
+        .option(
+          '--expires-in <duration>',
+          `let the key expire in every region after a duration such as 1h, or never${suffix}`,
+          parseExpiresIn,
+        )
+        .addOption(
+          new Option(
+            '--expires-at <time>',
+            'let the key expire at a timestamp, which is local time unless it has a zone',
+          )
+            .argParser(parseExpiresAt)
+            .conflicts('expiresIn'),
+        ),
+    ),
   );
 }
 

@@ -41,12 +41,8 @@ export class ApiError extends CliError {
   constructor(status: number, problem: CommonResponseFields, mayHaveChanged = false) {
     const isRefusal = !mayHaveChanged && ([403, 404].includes(status) || refusalCodes.includes(problem.code));
     const earlier = mayHaveChanged ? '. An earlier attempt got no response, and may have been applied' : '';
-    // A node of 0.5 or earlier names an unknown route only in the text.
-    const isUnknownRoute = problem.code === 'NOT_FOUND' && problem.detail?.startsWith('/v1/') === true;
-    const isUnknown = problem.code === 'UNKNOWN_FIELD' || isUnknownRoute;
-    const hint = isUnknown ? '. If the node runs Skerry 0.5 or earlier, upgrade it, or use the CLI of its release' : '';
     super(
-      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${hint}${earlier}`,
+      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${earlier}`,
       isRefusal ? exitCode.refused : status === 504 ? exitCode.timeout : exitCode.failure,
     );
     this.status = status;

@@ -192,7 +192,8 @@ describe('a profile with regions', () => {
   test('finds its CA after a move and through a link, whereas a file with endpoints looks in the working directory', () => {
     using folder = temporaryFolder();
     const at = (path: string): string => join(folder.path, path);
-    const caOf = (path: string): unknown => resolveSettings({ config: at(path), allowPlaintext: true }, {}).credentials.tls?.ca;
+    const caOf = (path: string): unknown =>
+      resolveSettings({ config: at(path), allowPlaintext: true }, {}).credentials.tls?.ca;
     mkdirSync(at('old'));
     writeFileSync(at('old/ca.pem'), '-----BEGIN beside');
     writeFileSync(at('old/regions.json'), JSON.stringify({ regions: [north], tlsCa: 'ca.pem' }));
@@ -229,5 +230,11 @@ describe('an endpoint without TLS beside certificates', () => {
     ];
     expect(accepted.map(({ credentials }) => credentials.allowPlaintext)).toEqual([true, true, true]);
     expect(() => resolveWithCa({ endpoints, allowPlaintext: 'false' })).toThrow('must be true or false');
+  });
+});
+
+test('an access token that is an unexpanded variable is refused', () => {
+  withConfig({ endpoints: [file], accessToken: '${ADMIN_TOKEN}' }, (config) => {
+    expect(() => resolveSettings({ config }, {})).toThrow('the access token is an unexpanded variable');
   });
 });

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { backupOf } from '../testing/backups.ts';
 import { writeConcurrently } from '../testing/faults.ts';
 import { startCli } from '../testing/test-cli.ts';
 
@@ -80,12 +79,4 @@ test('restoring a conflict writes only the field that lost', async () => {
   expect((await cli.line('conflicts ls -o json')).out).toContain('"field":"plan"');
   expect(await cli.line('conflicts restore k')).toMatchObject({ code: 0 });
   expect((await cli.db.map('k').get()).value).toEqual({ plan: 'free', name: 'Bo' });
-});
-
-test('a cluster below version 0.7 refuses a backup with a map before any key is written', async () => {
-  const cli = await startCli({ release: 6 });
-  const register = { key: 'a', value: '{}', version: '1' };
-  const input = backupOf([register, { ...register, key: 'b', type: 'map' }]);
-  const { code, err } = await cli.line('backup restore - --mode merge', { input });
-  expect([code, err, await cli.keys()]).toEqual([2, expect.stringMatching(/UPGRADE_FIRST.*Nothing was changed/), []]);
 });

@@ -54,7 +54,7 @@ const format = 1;
 
 /**
  * An import loads a document to count its operations. An export gives that count only for a larger document, which may not
- * fit in memory, because releases up to 0.6 refuse the field.
+ * fit in memory.
  */
 const loadedOperationsMax = 100_000;
 

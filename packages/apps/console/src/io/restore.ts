@@ -1,12 +1,4 @@
-import type {
-  BypassOptions,
-  Client,
-  Conflict,
-  RestoreOptions,
-  SkerryError,
-  UpdateOptions,
-  ValueChange,
-} from '@skerry/client';
+import type { BypassOptions, Client, Conflict, RestoreOptions, UpdateOptions, ValueChange } from '@skerry/client';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { restoredDeadline } from '@skerry/protocol';
 import { readEntry, readKey } from './keys.ts';
@@ -63,7 +55,7 @@ export async function restore(db: Client, record: Record, bypass: BypassOptions)
 
 /**
  * Writes fields, or several elements or values, in one step that is refused if the key has appeared or vanished since it
- * was read. Returns null if the loser needs one other write, or the cluster is below 0.7.
+ * was read. Returns null if the loser needs one other write.
  */
 async function restoreWhole(
   db: Client,
@@ -76,12 +68,7 @@ async function restoreWhole(
     changes = loser.values.map((value) => ({ type: 'multiRegister', value, context: null }));
   if (loser?.type === 'register') changes = [{ type: 'map', action: 'update', fields: loser.value }];
   else if (changes.length < 2) return null;
-  try {
-    return (await db.restore(key, changes, options)).outcome ?? 'applied';
-  } catch (error) {
-    if ((error as Partial<SkerryError>).code === 'UPGRADE_FIRST') return null;
-    throw error;
-  }
+  return (await db.restore(key, changes, options)).outcome ?? 'applied';
 }
 
 async function update(
@@ -91,7 +78,7 @@ async function update(
 ): Promise<string> {
   switch (loser.type) {
     case 'register':
-      throw new Error('a map needs cluster version 0.7');
+      throw new Error('the fields of a map are restored in one step');
     case 'multiRegister':
       return all(loser.values, (value) => db.multi(key).set(value, bounded));
     case 'counter':

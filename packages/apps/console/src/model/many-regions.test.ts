@@ -126,6 +126,8 @@ test('with many regions, the chart of unconfirmed writes shows the regions that 
       settled: 0,
       pending: 0,
       conflicts: 0,
+      errors: {},
+      elections: 0,
       disk,
       unconfirmed: figures,
     };

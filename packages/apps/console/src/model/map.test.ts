@@ -1,13 +1,5 @@
 import { overviewOf, type PartitionStatus, regionsOf, toleratedFailures } from '@skerry/diagnosis';
-import {
-  clusterOf,
-  clusterWith,
-  type Faults,
-  nodesOf,
-  partitionOf,
-  type Shape,
-  statusOf,
-} from '@skerry/diagnosis/testing';
+import { clusterOf, clusterWith, type Faults, nodesOf, partitionOf, type Shape } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
 import { tilesOf } from './summary.ts';
 
@@ -63,15 +55,4 @@ test('the count of unconfirmed writes is unknown for a dead region, and known fo
     'Unconfirmed writes': '≥ 14',
   });
   expect(tiles({ dead: ['b-1'] })['Unconfirmed writes']).toBe('unknown');
-});
-
-test('figures that nodes of version 0.2 do not report are shown as unknown', () => {
-  const old = (node: string): object => ({
-    votingRegions: undefined,
-    regions: statusOf({ a: 1, b: 1 }, node).regions.map((report) => ({ ...report, unconfirmed: undefined })),
-  });
-  expect(tiles({ change: { 'a-1': old('a-1'), 'b-1': old('b-1') } }, { a: 1, b: 1 })).toMatchObject({
-    'Voting regions connected': 'unknown',
-    'Unconfirmed writes': 'unknown',
-  });
 });

@@ -21,6 +21,9 @@ function sample(ago: number, change: Partial<Sample> = {}): Sample {
     settled: 0,
     pending: 0,
     conflicts: 0,
+    errors: {},
+    elections: 0,
+    unconfirmed: {},
     disk,
     ...change,
   };
@@ -71,9 +74,9 @@ test('the chart shows a gap, not zero, when no node knows the number of unconfir
   expect(ends(unconfirmed('writes')(nodes, nowMs))).toEqual([['a → b', null, 7, null]]);
 });
 
-test('errors and elections are summed over nodes, and a node of version 0.2 adds nothing', () => {
+test('errors and elections are summed over nodes', () => {
   const samples = [sample(1, { errors: {}, elections: 1 }), sample(0, { errors: { NO_LEADER: 10 }, elections: 3 })];
-  const nodes = [node('a1', ...samples), node('a2', ...samples), node('b1', sample(1), sample(0))];
+  const nodes = [node('a1', ...samples), node('a2', ...samples)];
   expect(ends(errorsPerSecond(nodes, nowMs))).toEqual([
     ['all errors', null, null, 4],
     ['NO_LEADER', null, null, 4],

@@ -8,10 +8,9 @@ export interface Sample {
   readonly settled: number;
   readonly pending: number;
   readonly conflicts: number;
-  /** Nodes of version 0.2 omit `errors`, `elections` and `unconfirmed`. */
-  readonly errors?: Readonly<Record<string, number>>;
-  readonly elections?: number;
-  readonly unconfirmed?: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
+  readonly errors: Readonly<Record<string, number>>;
+  readonly elections: number;
+  readonly unconfirmed: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
   readonly disk: { readonly writtenBytes: number; readonly lastSyncMs: number; readonly usedBytes: number };
 }
 
@@ -136,9 +135,9 @@ export function slowCalls(nodes: readonly NodeHistory[], nowMs: number): ChartDa
 /** Error responses per second, by code. */
 export function errorsPerSecond(nodes: readonly NodeHistory[], nowMs: number): ChartData {
   const of: Of = ({ sample, previous }) => {
-    if (previous === null || sample.errors === undefined) return [];
+    if (previous === null) return [];
     const rates = Object.entries(sample.errors).map(
-      ([code, count]) => [code, rate(count, previous.errors?.[code] ?? 0, [sample, previous])] as const,
+      ([code, count]) => [code, rate(count, previous.errors[code] ?? 0, [sample, previous])] as const,
     );
     return [['all errors', rates.reduce((total, [, value]) => total + value, 0)], ...rates];
   };
@@ -148,9 +147,7 @@ export function errorsPerSecond(nodes: readonly NodeHistory[], nowMs: number): C
 /** Leader elections in each step, by region. */
 export function elections(nodes: readonly NodeHistory[], nowMs: number): ChartData {
   const of: Of = ({ sample, previous, from }) =>
-    previous === null || sample.elections === undefined
-      ? []
-      : [[from.region, growth(sample.elections, previous.elections ?? 0)]];
+    previous === null ? [] : [[from.region, growth(sample.elections, previous.elections)]];
   return chart(nodes, nowMs, { of, join: sum });
 }
 
@@ -162,7 +159,7 @@ export function unconfirmed(figure: 'writes' | 'seconds'): (nodes: readonly Node
   return (nodes, nowMs) => {
     const isByPair = new Set(nodes.map(({ region }) => region)).size <= fewRegionsMax;
     const of: Of = ({ sample, from }) =>
-      Object.entries(sample.unconfirmed ?? {}).map(
+      Object.entries(sample.unconfirmed).map(
         ([to, figures]) => [`${from.region} → ${isByPair ? to : 'slowest'}`, figures[figure]] as const,
       );
     return chart(nodes, nowMs, { of, join: Math.max });

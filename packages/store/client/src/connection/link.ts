@@ -1,24 +1,18 @@
 import {
+  clientFeatures,
   decodeServerFrame,
-  detailsFeature,
   encodeFrame,
-  expiryFeature,
   globalFeature,
-  historyPrefixFeature,
-  indirectFeature,
   isPacingMessage,
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
-  mapsFeature,
   lifeIn,
   pacingFeature,
   ProtocolError,
   protocolVersion,
   regionRemovedFeature,
   renewalTimeIn,
-  rulesFeature,
-  schemasFeature,
   smallPiecesFeature,
   votersIn,
   type AnnouncedVoters,
@@ -98,7 +92,7 @@ const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAM
 const unsupportedNode: GoodbyeMessage = {
   kind: 'goodbye',
   code: 'PROTOCOL_VERSION',
-  detail: 'the node runs Skerry 0.6 or earlier: upgrade it to 0.7 or later, or use a client or CLI of its release',
+  detail: 'the node runs a release before Skerry 0.8: upgrade it, or use a client or CLI of its release',
 };
 
 /**
@@ -110,9 +104,6 @@ export class Link {
   voters: AnnouncedVoters | null = null;
   /** True while the node reports that its region was removed from the cluster. */
   isRegionRemoved = false;
-  /** False for a node of 0.7. */
-  acceptsGlobalCalls = false;
-  acceptsHistoryPrefix = false;
   /** The life of the node's region: 0 while it has none, and null if the node does not say. */
   life: number | null = null;
   readonly url: string;
@@ -129,7 +120,7 @@ export class Link {
   #down = false;
   #silentSinceMs: number | null = null;
   #hasSentFeatures = false;
-  /** True once the node has announced the features of 0.7, the oldest release that this client supports. */
+  /** True once the node has announced the features of 0.8, the oldest release that this client supports. */
   #isSupported = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
@@ -277,7 +268,7 @@ export class Link {
 
   #sendFeatures(): void {
     this.#hasSentFeatures = true;
-    const features = [schemasFeature, indirectFeature, detailsFeature, rulesFeature, expiryFeature, mapsFeature];
+    const features = [...clientFeatures];
     if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
     this.#queue.push({ kind: 'features', features });
   }
@@ -401,10 +392,8 @@ export class Link {
     // requests that it sends on the welcome.
     for (const message of messages) {
       if (message.kind !== 'features') continue;
-      this.#isSupported ||= message.features.includes(expiryFeature);
+      this.#isSupported ||= message.features.includes(globalFeature);
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
-      this.acceptsGlobalCalls = message.features.includes(globalFeature);
-      this.acceptsHistoryPrefix = message.features.includes(historyPrefixFeature);
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
@@ -427,7 +416,7 @@ export class Link {
 
   /**
    * Holds back the handshake until the node has announced its features. A busy node can send them in a later frame than
-   * its welcome, and a node of 0.2 never does, so the pong of a later ping ends the wait.
+   * its welcome, and an unsupported node may never send any, so the pong of a later ping ends the wait.
    */
   #onceSupported(messages: readonly ServerMessage[]): readonly ServerMessage[] {
     const isFirst = this.#early.length === 0;

@@ -22,9 +22,6 @@ import { WriteIds } from './write-ids.ts';
 /** How long a write waits for a failover from a removed region, before it fails with the reason. */
 const failoverMsMax = 5_000;
 
-const nodeLacksGlobalCalls =
-  'global calls need cluster version 0.8 or later, but this node runs 0.7; upgrade every node, then run skerry upgrade finalize';
-
 /** True if a region that was removed from its cluster cannot serve the call. */
 function needsLiveRegion({ write, isGlobal }: CallRequest): boolean {
   return write || isGlobal === true;
@@ -392,8 +389,6 @@ export class Dispatcher {
     const { request } = entry;
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
-    if (request.isGlobal === true && !link.acceptsGlobalCalls)
-      return this.#apply(entry, entry.call.refuse('UPGRADE_FIRST', nodeLacksGlobalCalls));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
     // The outcome of a global write reaches every life.
@@ -402,10 +397,7 @@ export class Dispatcher {
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;
-    let message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
-    // A node of 0.7 trims all keys alike, so its status holds for every prefix.
-    if (request.operation.kind === 'historyStatus' && !link.acceptsHistoryPrefix)
-      message = { ...message, operation: { kind: 'historyStatus' } };
+    const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);

@@ -1,5 +1,4 @@
 import {
-  globalFeature,
   globalTicketText,
   lifeField,
   nodeFeatures,
@@ -10,7 +9,7 @@ import {
 import { describe, expect, it } from 'vitest';
 import type { Client } from '../client.ts';
 import type { ConnectOptions } from '../connect.ts';
-import { applied, errorAnswer, FakeCluster, keyAnswer, track } from '../testing/fake-cluster.ts';
+import { applied, errorAnswer, FakeCluster, track } from '../testing/fake-cluster.ts';
 
 const layout = { 'region-1': ['a', 'b'], 'region-2': ['d'], 'region-3': ['f'] };
 const global = { regions: 'global' } as const;
@@ -130,15 +129,6 @@ describe.each(Object.entries(calls))('a global %s', (_, call) => {
     await cluster.host.advance(3_000);
     expect(called.value).toMatchObject({ valid: true, region: 'region-2' });
   });
-
-  it('fails with UPGRADE_FIRST, and is not sent, if the node runs 0.7', async () => {
-    const { cluster, db } = await setUp({}, () => nodeFeatures.features.filter((name) => name !== globalFeature));
-    cluster.onRequest = () => keyAnswer({});
-    const called = track(call(db));
-    await cluster.host.settle();
-    expect(called.error).toMatchObject({ code: 'UPGRADE_FIRST', definite: true });
-    expect(cluster.requests).toEqual([]);
-  });
 });
 
 describe("regions: 'global' is refused before anything is sent", () => {
@@ -194,14 +184,4 @@ describe("regions: 'global' is refused before anything is sent", () => {
     // @ts-expect-error -- a default would also apply to the calls that cannot be global
     await expect(setUp(global)).rejects.toMatchObject({ code: 'BAD_REQUEST', detail: notAGlobalCall });
   });
-});
-
-it('historyStatus sends its prefix only to a node that has announced global calls', async () => {
-  for (const omitted of ['', globalFeature]) {
-    const { cluster, db } = await setUp({}, () => nodeFeatures.features.filter((name) => name !== omitted));
-    track(db.historyStatus({ under: 'app/' }));
-    await cluster.host.settle();
-    const sent = cluster.requests.map(({ request }) => request.operation);
-    expect(sent).toEqual([{ kind: 'historyStatus', ...(omitted === '' && { prefix: 'app/' }) }]);
-  }
 });

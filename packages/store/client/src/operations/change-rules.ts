@@ -44,15 +44,7 @@ export async function setChangeRule(
     calls,
     { kind: 'set', key: changeRuleKey(rule), value: encodeChangeRule(rule), consistent: true },
     options,
-  ).catch(explainUnknownKind);
-}
-
-/** The rule's kind and name are valid, so only a node that predates the kind rejects its key. */
-function explainUnknownKind(error: unknown): never {
-  if (!(error instanceof SkerryError && error.detail.startsWith('the key of a rule must name its kind'))) throw error;
-  const detail =
-    'global protections need cluster version 0.8 or later; upgrade every node, then run skerry upgrade finalize';
-  throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
+  );
 }
 
 /** Implements `Client.deleteChangeRule`. */

@@ -88,12 +88,12 @@ export type TypedTxnResponse<Then extends Steps = Steps, Else extends Steps = St
     | { readonly succeeded: false; readonly results: ResultsOf<Else> | readonly [] }
   );
 
-/** Excludes a transaction without typed steps from an overload, so that it keeps the types of earlier releases. */
+/** Excludes a transaction without typed steps from an overload, so that its response is a plain `TxnResponse`. */
 export type WithTypedStep<Step> = [Step] extends [TxnAction] ? never : unknown;
 
 /**
- * The response of that overload. TypeScript erases its type parameters when it checks an application's test double of `txn`, and a
- * double that was written for an earlier release returns a plain response.
+ * The response of that overload. TypeScript erases its type parameters when it checks an application's test double of `txn`, and
+ * such a double may return a plain response.
  */
 export type ResponseTo<Then extends Steps, Else extends Steps> = unknown extends Then & Else
   ? TxnResponse

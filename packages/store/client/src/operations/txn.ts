@@ -98,7 +98,7 @@ export async function runTxn(calls: CallRunner, txn: TypedTxn, options: TxnOptio
   if (response.outcome === 'applied') for (const one of response.results) calls.saw(one.key, one);
   const { settlement } = result;
   const short = settlement.kind === 'expired' ? undefined : expect(settlement.answer, 'txn').short;
-  // Without typed steps, the response still compares equal to that of earlier releases.
+  // Without typed steps, `short` is always empty, and the response compares equal to a literal without it.
   return Object.defineProperty(response, 'short', { value: short ?? [], enumerable: hasTypedSteps(operation) });
 }
 

@@ -13,7 +13,7 @@ export interface GlobalLock {
 
 export function globalLock(db: HoldDb, key: string): GlobalLock {
   if (db.inRegion === undefined || db.runtime === undefined)
-    throw new TypeError("scope 'global' requires a client of @skerry/client 0.3 or later");
+    throw new TypeError("scope 'global' requires a whole client, with inRegion and runtime");
   return { db: db as Client, keys: new LockKeys(key), changes: new Condition(db.runtime) };
 }
 
