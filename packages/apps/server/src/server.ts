@@ -40,7 +40,8 @@ import {
   markCaughtUp,
   type DirectoryState,
 } from './lifecycle/directory-state.ts';
-import type { NodeServerParts } from './lifecycle/node-parts.ts';
+import { checkMigration } from './lifecycle/migration-check.ts';
+import { helloOf, type NodeServerParts } from './lifecycle/node-parts.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './runtime/log.ts';
 import { lowMemoryWarnings } from './runtime/low-memory.ts';
@@ -180,6 +181,8 @@ async function startNode(
       journalFileBytes: config.journalFileBytes,
       events,
       onOpenToOthers: (warning) => log.warn(warning),
+      beforeMigration: (data, identity) =>
+        checkMigration({ config, own: helloOf({ config, storage: { identity } }), certificates, makeLink, log }, data),
     });
   const wasUnclean = wasLeftOpen(config.dataFolder);
   const storage = config.autoJoin && recovery === null ? await openUnlessOutdated(config, open, log) : await open();

@@ -114,8 +114,11 @@ export interface CoreOptions {
   readonly history?: boolean;
   /** Whether the region should be a voting region, unless an operator's command has decided that. Default true. */
   readonly voting?: boolean;
-  /** The highest cluster version that the region reaches without an operator's command. Default: this release. */
-  readonly initialRelease?: Release;
+  /**
+   * The cluster version of a new region: the floor until an operator finalizes, or this release without waiting for other regions.
+   * By default, the region stays at the floor until it knows that all regions are new.
+   */
+  readonly initialRelease?: Release | undefined;
   /** The node serves the etcd or Consul API, so no region may split its partition, and this one must keep its history. */
   readonly hasFrontEnd?: boolean;
   /** The addresses that this node announces to its peers. */

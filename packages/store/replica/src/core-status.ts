@@ -134,14 +134,14 @@ export class CoreStatus {
     return this.#nodeContext.otherWriters.msSince(partition);
   }
 
-  /** The oldest release that may connect to this node. */
+  /** The highest cluster version that this node has seen. It is below the floor until the node has received that. */
   get clusterVersion(): Release {
     return this.#nodeContext.versions.cluster.release;
   }
 
-  /** True if the cluster version is at least `release`, or a new cluster may still get there by itself. */
-  mayReachVersion(release: Release): boolean {
-    return this.#nodeContext.versions.mayReach(release);
+  /** The cluster version of the older data that this process opened, once its migration is committed. Otherwise null. */
+  get migratedFrom(): Release | null {
+    return this.#parts.upgrade.migratedFrom;
   }
 
   upgradeStatus(): UpgradeStatus {

@@ -2,15 +2,10 @@ export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { stateKindLength } from './store/keys.ts';
 export { scanOver } from './store/scan-over.ts';
-export {
-  currentRelease,
-  previousRelease,
-  releaseText,
-  unversionedRelease,
-  type Release,
-} from './state/cluster-version.ts';
-export { handshakeFeatures, releaseField, releaseOf } from './messages/announcement.ts';
-export { features } from './state/features.ts';
+export { currentRelease, previousRelease, releaseText, type Release } from './state/cluster-version.ts';
+export { clusterVersionField, handshakeFeatures, releaseField, releaseOf } from './messages/announcement.ts';
+export { hasRule } from './state/legacy/replay-rules.ts';
+export { encodeIntroduction, tryDecodeIntroduction } from './lives/introduction.ts';
 export { decodeCommand } from './state/command.ts';
 export { StateMachine } from './state/state-machine.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
@@ -76,7 +71,7 @@ export type { CoreStatus } from './core-status.ts';
 export { NodeCore } from './node-core.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
 export { storedClusterVersion } from './downgrade.ts';
-export { storedFacts, type StoredFacts } from './stored-facts.ts';
+export { storedDirectory, storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
   storedEntries,

@@ -161,6 +161,7 @@ export class NodeCore {
     this.#admin.membersChanged();
     for (const { divergence } of this.#replicas) divergence.resume();
     for (const replica of this.#replicas) replica.replay();
+    this.#upgrade.onOpened();
     this.#historyGuard.markConflictingReplicas();
     this.#restoreWait.start();
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to

@@ -48,6 +48,7 @@ import { runAfterDisk, type AfterDisk } from './after-disk.ts';
 import { LinkCounters, type RaftState } from './group/replica-context.ts';
 import { LogRetention } from './group/log-retention.ts';
 import { currentRelease, isAtLeast } from './state/cluster-version.ts';
+import { awaitsFloor } from './state/legacy/migration.ts';
 import { DeadlineSweep } from './writes/deadline-sweep.ts';
 import { ExpiryBarrier } from './writes/expiry-barrier.ts';
 
@@ -202,6 +203,11 @@ export class Replica implements OfflineContext {
 
   get slice(): Slice {
     return { id: this.id, modulus: this.state.header.split.modulus || this.nodeContext.slices.roots };
+  }
+
+  /** True while the partition is new or has older data. It serves no consistent call until it has applied the floor. */
+  get awaitsFloor(): boolean {
+    return awaitsFloor(this.state.header);
   }
 
   /** True if commands can be sent to a leader that is likely to commit them. */
@@ -496,6 +502,7 @@ export class Replica implements OfflineContext {
       this.#takeOutput();
       // Raft releases more committed entries once the previous ones are applied.
     } while (this.#applyCommitted());
+    if (this.awaitsFloor) return;
     // Hold back reads at the index of a due split, because the departing keys may since have been written in the new
     // partition.
     this.#reads.serve(this.state.applied - (this.split.isDue ? 1 : 0), this.nodeContext.hasTime);

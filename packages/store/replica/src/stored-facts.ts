@@ -2,8 +2,11 @@ import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import { logStart } from './group/open-group.ts';
 import type { StorageReader } from './ports/storage.ts';
 import { isPlacedElsewhere } from './state/cluster/placement.ts';
+import { memberLayout, type MemberRecord } from './state/cluster/member-record.ts';
+import { decoded } from './state/record.ts';
+import type { RegionRecord } from './state/regions/region-record.ts';
 import { storedInitialPartitionCount } from './node-records/hash-ranges.ts';
-import { storedHeaders } from './state/stored.ts';
+import { activeKeys, storedHeaders } from './state/stored.ts';
 
 /** A node's setup, as derived from its stored records. */
 export interface StoredFacts {
@@ -43,6 +46,14 @@ export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredF
       headers.every(({ applied }) => applied <= logStart.index) &&
       !hasRecords(storage, 'l') &&
       !hasRecords(storage, 'w'),
+  };
+}
+
+/** The members and the other regions, as far as the saved state has them. */
+export function storedDirectory(storage: StorageReader): { members: MemberRecord[]; regions: RegionRecord[] } {
+  return {
+    members: Array.from(storage.scan(activeKeys(storage, 0).range('n')), ({ value }) => decoded(memberLayout, value)),
+    regions: [...(storedHeaders(storage)[0]?.regions.values() ?? [])],
   };
 }
 

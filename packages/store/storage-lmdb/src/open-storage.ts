@@ -1,16 +1,25 @@
-import { StorageFailedError, type StorageEvents } from '@skerry/replica';
+import {
+  previousRelease,
+  StorageFailedError,
+  storedClusterVersion,
+  storedFacts,
+  type StorageEvents,
+  type StorageReader,
+} from '@skerry/replica';
 import { diskSpaceSync } from './disk-space.ts';
 import { defaultGroupCommitLimits, type GroupCommitLimits } from './group-commit.ts';
 import { errorNumber, errorNumberOf } from './environment.ts';
 import { FolderWatch } from './folder-watch.ts';
 import { noVerifiedKeys } from './guard.ts';
-import { formatVersion, formatWithoutJournal } from './identity.ts';
+import { formatVersion, formatWithoutJournal, type StorageIdentity } from './identity.ts';
 import { ensureJournal } from './journal/carry-over.ts';
 import { FolderDisk, OutOfSpaceError } from './journal/disk.ts';
 import { Journal } from './journal/journal.ts';
 import { JournalStorage } from './journal/journal-storage.ts';
+import { LmdbReader } from './lmdb-reader.ts';
 import { LmdbStorage, type FolderStorage } from './lmdb-storage.ts';
 import { openFolder, type OpenFolder, type OpenFolderOptions } from './open-folder.ts';
+import { readOnlyView } from './read-only-view.ts';
 
 export interface OpenStorageOptions extends OpenFolderOptions {
   readonly events: StorageEvents;
@@ -26,6 +35,8 @@ export interface OpenStorageOptions extends OpenFolderOptions {
   readonly groupCommitLimits?: Partial<GroupCommitLimits>;
   /** The size of each journal file. Default 8 MiB. */
   readonly journalFileBytes?: number;
+  /** Called before anything is written, if the directory has data that needs a migration. A rejection leaves it unchanged. */
+  readonly beforeMigration?: (data: StorageReader, identity: StorageIdentity) => Promise<void>;
 }
 
 const mebibyte = 1_024 * 1_024;
@@ -45,6 +56,7 @@ const defaultJournalFileBytes = 8 * mebibyte;
  */
 export function openStorage(options: OpenStorageOptions): Promise<FolderStorage> {
   return openFolder(options, async (opened) => {
+    await announceMigration(opened, options);
     const fileBytes = options.journalFileBytes ?? defaultJournalFileBytes;
     const state = await ensureJournal(opened, fileBytes).catch(tellingOfRoom(opened, 'for a journal'));
     const disk = new FolderDisk(opened.folder);
@@ -77,6 +89,15 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
     tree.onSpacePolled = () => storage.reclaimSpace();
     return storage;
   });
+}
+
+async function announceMigration(opened: OpenFolder, { beforeMigration }: OpenStorageOptions): Promise<void> {
+  const isOlder = (data: StorageReader): boolean => storedClusterVersion(data) < previousRelease;
+  // The version only rises, so the database usually decides without the journal.
+  if (beforeMigration === undefined || !isOlder(new LmdbReader(opened.environment, () => {}, null))) return;
+  const data = await readOnlyView(opened);
+  if (isOlder(data) && !storedFacts(data, opened.identity.replica).isEmpty)
+    await beforeMigration(data, opened.identity);
 }
 
 /** Returns the directory's LMDB storage, without the journal. */

@@ -10,9 +10,8 @@ import { ScriptedCluster } from './testing/scripted-cluster.ts';
 const retentionMs = 2_000;
 const ttlMs = 3_000;
 
-function clusterWithShortRetention({ isNew } = { isNew: false }): ScriptedCluster {
+function clusterWithShortRetention(): ScriptedCluster {
   return new ScriptedCluster(2, {
-    isNew,
     timing: {
       tickMs: 50,
       globalLockTtlMsMax: ttlMs,
@@ -37,8 +36,7 @@ function instanceOf(db: Client) {
 }
 
 test('leases, locks, election leaders and application instances outlast 10 retention periods, and expire when their client is disconnected', async () => {
-  // A node accepts the reports of instances from cluster version 0.4 on.
-  const cluster = clusterWithShortRetention({ isNew: true });
+  const cluster = clusterWithShortRetention();
   const [holder, rival] = await cluster.clients([1, 1]);
   const lease = await cluster.finish(holder.lease(ttlMs, { key: 'leased' }));
   await cluster.finish(holder.set('leased', 'v', { lease: lease.id }));

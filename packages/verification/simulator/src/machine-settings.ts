@@ -1,4 +1,5 @@
 import type { RegionId } from '@skerry/base';
+import { previousRelease } from '@skerry/replica';
 import { homeOf, type Machine, type MachineSettings } from '@skerry/testing/internal';
 import { traitsOf, type Plan } from './plan.ts';
 
@@ -12,9 +13,8 @@ export function machineSettingsOf(plan: Plan, machine: Machine, regions: readonl
     history: plan.history?.enableAtMs === null,
     // A rebuilt region learns the version from the regions in its settings, if there are any.
     ...(plan.finalizeShare !== undefined && (machine.incarnation === 1 || regions.length === 0)
-      ? { initialRelease: plan.initialRelease ?? 3 }
+      ? { initialRelease: previousRelease }
       : {}),
-    ...(plan.identity !== undefined && { initialRelease: plan.identity.release }),
     ...(plan.replication === undefined ? {} : { replication: plan.replication }),
     ...traitsOf(plan, machine),
     linkHasLog: plan.others.length > 0 && plan.link.hasLog,

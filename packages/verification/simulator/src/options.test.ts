@@ -40,7 +40,7 @@ const marks: Readonly<Record<string, (plan: Plan) => boolean>> = {
   returns: ({ returns, others }) => (returns?.partAtMs.length ?? 0) > 0 && others.length > 0,
   survivors: ({ returns, nodeCount }) => returns?.restore?.isSurvivor === true && nodeCount > 1,
   lasting: ({ lastingFaults = 0, nodeCount }) => lastingFaults > 0 && nodeCount >= 3,
-  upgrade: ({ finalizeShare, initialRelease }) => finalizeShare !== undefined && initialRelease !== undefined,
+  upgrade: ({ finalizeShare }) => finalizeShare !== undefined,
   'older-disks': ({ faults, nodeCount }) => faults.has('olderDisk') && nodeCount >= 3,
 };
 

@@ -52,8 +52,6 @@ export type IdentityEvent = 'secondCluster' | 'removedReturns' | 'nameReused' | 
 export interface IdentityPlan {
   /** One entry for each `World`: its region's name, and the other regions in its settings. Several sites can have one name. */
   readonly sites: readonly { readonly region: string; readonly names: readonly string[]; readonly nodeCount: number }[];
-  /** The cluster version with which the sites start. */
-  readonly release: 5 | 6 | 7 | 8;
   /** The events happen in this order, one at a time. */
   readonly events: readonly IdentityEvent[];
 }

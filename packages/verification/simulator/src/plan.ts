@@ -86,8 +86,6 @@ export interface Plan extends RegionsPlan {
    * finalizes by itself.
    */
   readonly finalizeShare?: number;
-  /** With `finalizeShare`: the cluster version before the finalization. The default is 0.3. */
-  readonly initialRelease?: number;
   /** Present if the regions record history. If `enableAtMs` is null, history is enabled from the start. */
   readonly history?: { readonly enableAtMs: number | null; readonly purgeEveryMs: number | null };
   readonly clientCount: number;

@@ -299,7 +299,7 @@ export const sometimesNames = [
   'session renewed after its logout',
   'cart returned after a partition',
   'majority update after a renewal',
-  'write refused before the finalization',
+  'write refused before the first voters',
   'regions expired values at different times',
   'flood of sessions expired',
   'values expired without a quorum',

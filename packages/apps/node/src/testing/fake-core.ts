@@ -81,7 +81,7 @@ export class FakeCore implements NodeCoreLike {
     stalenessMs: 0,
     commitLatency: new Latency(),
     stored: new MemoryStorage(),
-    mayReachVersion: () => true,
+    migratedFrom: null,
     msSinceOtherWriter: () => Infinity,
     unsettledWrites: () => [],
     lastingKeys: () => [],

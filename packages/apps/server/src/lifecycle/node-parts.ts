@@ -37,7 +37,13 @@ export interface NodeServerParts {
   readonly onUnfit: () => void;
 }
 
-export function helloOf({ config, storage }: NodeServerParts): PeerHello {
+export function helloOf({
+  config,
+  storage,
+}: {
+  readonly config: ServerConfig;
+  readonly storage: Pick<NodeStorage, 'identity'>;
+}): PeerHello {
   return {
     peerProtocolVersion,
     cluster: config.cluster,

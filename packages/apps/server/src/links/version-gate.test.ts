@@ -1,5 +1,5 @@
 import { partitionId, regionId, replicaId } from '@skerry/base';
-import { encodeLinkFrame, features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
+import { encodeLinkFrame, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { heldBytesMax, VersionGate } from './version-gate.ts';
 
@@ -48,14 +48,6 @@ test('frames and log entries from a region are held until it announces its versi
   gate.receive(south, announcement);
   gate.receive(south, pull(7));
   expect(delivered).toEqual([announcement, heartbeat(), batch, pull(7)]);
-});
-
-test('the features of a new region of 0.8 release its heartbeats, which have its addresses', () => {
-  const { gate, delivered } = start();
-  const featuresPull = pull(1, features.length + 1);
-  gate.receive(south, heartbeat());
-  gate.receive(south, featuresPull);
-  expect(delivered).toEqual([featuresPull, heartbeat()]);
 });
 
 test('log entries that the message broker stored for a region are delivered while that region is down', () => {

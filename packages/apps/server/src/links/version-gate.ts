@@ -1,4 +1,4 @@
-import { ByteReader, type RegionId } from '@skerry/base';
+import type { RegionId } from '@skerry/base';
 import type { LinkEvents, LogBatch, PeerMessage } from '@skerry/replica';
 
 /** The limit per region for frames and entries that wait for its first announcement. The core requests dropped ones again. */
@@ -84,14 +84,11 @@ function hold(remote: RemoteRegion, bytes: number, deliver: () => void): void {
 
 /*
  * A frame of link protocol 5 starts with that number, two bytes for the partition and one byte for the kind of message.
- * Until it has settled its cluster version, a new region of 0.8 sends its features before its announcement, as a log pull with origin 1. Only these
- * bytes are read here, because the core decodes every frame anyway.
+ * Only these bytes are read here, because the core decodes every frame anyway.
  */
 const frameVersion = 5;
 const headerBytes = 4;
-const originBytes = 6;
-const kinds = { pull: 1, voters: 16, clockAsk: 24, announcement: 32, beat: 33, parcels: 34 } as const;
-const featuresOrigin = 1;
+const kinds = { voters: 16, clockAsk: 24, announcement: 32, beat: 33, parcels: 34 } as const;
 /** A beat carries the announcement, and a region sends parcels only to regions with which it exchanges beats. */
 const announcingKinds: ReadonlySet<number | undefined> = new Set([kinds.announcement, kinds.beat, kinds.parcels]);
 
@@ -99,8 +96,5 @@ const announcingKinds: ReadonlySet<number | undefined> = new Set([kinds.announce
 function kindOf(frame: Uint8Array): 'announcing' | 'passing' | 'other' {
   if (frame.length < headerBytes || frame[0] !== frameVersion) return 'passing';
   if (announcingKinds.has(frame[3])) return 'announcing';
-  if (frame[3] === kinds.voters || frame[3] === kinds.clockAsk) return 'passing';
-  if (frame[3] !== kinds.pull || frame.length <= headerBytes + originBytes) return 'other';
-  // The announcement follows only after a response, for which the leader may need the addresses in a held heartbeat.
-  return new ByteReader(frame.subarray(headerBytes)).u48() === featuresOrigin ? 'announcing' : 'other';
+  return frame[3] === kinds.voters || frame[3] === kinds.clockAsk ? 'passing' : 'other';
 }

@@ -1,6 +1,6 @@
 import { nodeId, type NodeId } from '@skerry/base';
 import type { ErrorCode } from '@skerry/protocol';
-import { handshakeFeatures, unversionedRelease, releaseText, type NodeStatus } from '@skerry/replica';
+import { clusterVersionField, handshakeFeatures, type NodeStatus } from '@skerry/replica';
 import { listenBacklog, queueConnections, type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
 import {
@@ -206,7 +206,7 @@ export class NodeServer {
 
   /** The feature words that this node currently sends in its peer handshake. */
   get features(): readonly string[] {
-    const version = `cluster-version=${releaseText(this.#node.core?.status.clusterVersion ?? unversionedRelease)}`;
+    const version = clusterVersionField(this.#node.core?.status.clusterVersion ?? 0);
     const words = [
       ...handshakeFeatures,
       version,

@@ -1,5 +1,12 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
-import { releaseOf, releaseText, type DirectoryEntry, type PeerMessage, type Release } from '@skerry/replica';
+import {
+  previousRelease,
+  releaseOf,
+  releaseText,
+  type DirectoryEntry,
+  type PeerMessage,
+  type Release,
+} from '@skerry/replica';
 import type { Dialer } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { peerDialer } from './dial-peer.ts';
@@ -8,6 +15,7 @@ import type { PeerHello, PeerRefusal } from './handshake.ts';
 import { emptyNodeFeatures, type PeerFeatures } from './features.ts';
 import type { Incarnations } from './incarnations.ts';
 import { PeerLink, type PeerCounters } from './link.ts';
+import { runsBelowFloor } from './version-probe.ts';
 
 /** The event loop receives these events. */
 export interface PeerEvents {
@@ -288,7 +296,8 @@ export class PeerMesh {
   }
 
   async #admit(hello: PeerHello, features: ReadonlySet<string>, dialledHere: boolean): Promise<PeerRefusal | null> {
-    const tooOld = this.#refusalOfRelease(hello.node, releaseOf(features));
+    const tooOld =
+      this.#refusalOfRelease(hello.node, releaseOf(features)) ?? this.#refusalBelowFloor(hello.node, features);
     if (tooOld !== null) return tooOld;
     this.#options.events.onHello?.(hello, features);
     // Two removed nodes that have since lost their disks would otherwise elect each other and form a second region.
@@ -311,6 +320,14 @@ export class PeerMesh {
     const version = this.#options.clusterVersion?.() ?? release;
     if (release >= version) return null;
     const detail = `the cluster version is ${releaseText(version)}, and the node runs ${releaseText(release)}: upgrade the node`;
+    return { code: 'PROTOCOL_VERSION', detail, node };
+  }
+
+  /** A node that is at the floor passes it on to such a peer. Any other node would follow the peer's log, or migrate it as leader. */
+  #refusalBelowFloor(node: NodeId, features: ReadonlySet<string>): PeerRefusal | null {
+    if ((this.#options.clusterVersion?.() ?? previousRelease) >= previousRelease || !runsBelowFloor(features))
+      return null;
+    const detail = `the cluster version is below ${releaseText(previousRelease)}: run skerry upgrade finalize, or stop all nodes and upgrade them`;
     return { code: 'PROTOCOL_VERSION', detail, node };
   }
 

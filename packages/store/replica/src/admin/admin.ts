@@ -7,7 +7,6 @@ import type { Places } from '../placement/places.ts';
 import { changedTraits } from '../placement/traits.ts';
 import type { DirectoryEntry } from '../core-api.ts';
 import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes, type Command } from '../state/command.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 import { usableAddresses, addressFields } from '../validation/addresses.ts';
@@ -182,7 +181,7 @@ export class Admin {
       peers: [...this.#nodeContext.connected].filter((node) => this.#nodeContext.canReach(node)).sort(),
       partitions: this.#replicas.map((replica) => this.#statusOf(replica)),
       timeMs: Math.max(0, Math.floor(this.#nodeContext.clocks.wallMs())),
-      ...(isAtLeast(this.#nodeContext.versions.cluster, 7) && { acceptsDeadlines: true }),
+      acceptsDeadlines: true,
     };
   }
 

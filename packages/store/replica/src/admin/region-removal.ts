@@ -1,6 +1,5 @@
 import type { RegionId } from '@skerry/base';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { readLockState } from '../state/lock-regions/stored.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -36,11 +35,6 @@ function refusalOfRemoval({ state, nodeContext }: Replica, region: RegionId): Re
   const refused = (detail: string): Refusal => ({ code: 'BAD_REQUEST', detail });
   if (region === nodeContext.options.region)
     return refused('a region cannot remove itself; run the command in another region');
-  if (!isAtLeast(header.clusterVersion, 5))
-    return {
-      code: 'UPGRADE_FIRST',
-      detail: 'removing a region needs the cluster version 0.5; run: skerry upgrade finalize',
-    };
   const record = header.regions.get(region);
   if (record === undefined) return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
   if (!record.evicted)

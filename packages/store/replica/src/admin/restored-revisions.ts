@@ -1,5 +1,4 @@
 import type { Replica } from '../replica.ts';
-import { awaitsFinalization } from '../regions/earlier-incarnations.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Admin } from './admin.ts';
 
@@ -17,7 +16,6 @@ export interface BackupRestore {
  */
 export function skipEarlierRevisions(first: Replica, admin: Admin, restore: BackupRestore): void {
   const { nodeContext, regionState } = first;
-  const startMs = nodeContext.now.monoMs;
   const isDone = (): boolean => {
     const { generation, baseMs, restoredRevision } = regionState.header.history;
     // Watches by revision need history and a single partition.
@@ -26,8 +24,7 @@ export function skipEarlierRevisions(first: Replica, admin: Admin, restore: Back
   };
   const act = (): void => {
     const { origin, history } = regionState.header;
-    if (history.generation > 0 && !awaitsFinalization(first, startMs))
-      admin.propose({ kind: 'historyRestored', origin });
+    if (history.generation > 0) admin.propose({ kind: 'historyRestored', origin });
   };
   admin.retryUntil({
     isDone,

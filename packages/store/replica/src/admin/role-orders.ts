@@ -1,6 +1,5 @@
 import type { RegionId } from '@skerry/base';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
 import { compareRoles, orderedRole, roleOf } from '../state/regions/region-roles.ts';
 import type { Refusal } from '../validation/validate.ts';
@@ -31,12 +30,7 @@ export function refusalOfRole(
   { state, nodeContext, regionState }: Replica,
   { region, voting }: RoleChoice,
 ): Refusal | null {
-  const { clusterVersion, roles } = state.header;
-  if (!isAtLeast(clusterVersion, 5))
-    return {
-      code: 'UPGRADE_FIRST',
-      detail: 'non-voting regions need cluster version 0.5; see skerry upgrade status',
-    };
+  const { roles } = state.header;
   const all = [nodeContext.options.region, ...regionState.otherRegions({ withEvicted: false })];
   if (voting || all.some((other) => other !== region && roleOf(roles, other).isVoting)) return null;
   return {

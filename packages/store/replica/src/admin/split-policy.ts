@@ -11,8 +11,6 @@ import type { Admin } from './admin.ts';
 import { PartitionLoadMeter } from './partition-load-meter.ts';
 import type { MissingRegions, RegionReports } from './region-reports.ts';
 import { frontEndIn } from './lock-regions.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
-import { featuresPull } from '../state/legacy/features-log.ts';
 
 const repeatEveryMs = 500;
 /** How long the first split waits for the reports of all regions. */
@@ -108,15 +106,13 @@ export class SplitPolicy {
     if (this.#loadMeter.isAnyTooLarge(this.#parts.replicas, wanted) && this.#refusalOf(2 * wanted) === null)
       this.#splitAutomatically(2 * wanted);
     if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#lastNotifyMs < repeatEveryMs) return;
-    if (first.links.awaitsSwitch) return;
+    if (first.links.awaitsFloor) return;
     // Notify the other regions, so that all split at the same time. Any frame for one of the new hash ranges has that
     // effect.
     this.#lastNotifyMs = now.monoMs;
     const number = sliceNumberOf({ id: first.id, modulus: wanted }, slices.roots);
-    const message = isAtLeast(first.state.header.clusterVersion, 4)
-      ? ({ kind: 'announcement', fields: { clusterVersion: first.state.header.clusterVersion } } as const)
-      : featuresPull(false);
-    const frame = encodeLinkFrame(number, message);
+    const { clusterVersion } = first.state.header;
+    const frame = encodeLinkFrame(number, { kind: 'announcement', fields: { clusterVersion } });
     for (const region of first.state.header.regions.keys()) link.send(region, frame);
   }
 

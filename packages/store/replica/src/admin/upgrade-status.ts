@@ -1,14 +1,16 @@
 import type { RegionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { currentRelease, isAtLeast, releaseText } from '../state/cluster-version.ts';
+import { currentRelease, floorVersion, isAtLeast, isBelowFloor, releaseText } from '../state/cluster-version.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
-import { rosterAgeMsMax, unintroducedReleases } from '../versions/region-versions.ts';
+import { rosterAgeMsMax } from '../versions/region-versions.ts';
 
 /** Returns the versions of all regions and nodes, as far as this node knows them. `first` is partition 0. */
 export function upgradeStatus(first: ReplicaContext): UpgradeStatus {
   const { nodeContext, regionState } = first;
-  const { clusterVersion } = regionState.header;
+  const { clusterVersion: committed, origin } = regionState.header;
+  // A new partition has no version of its own before it commits the floor.
+  const clusterVersion = origin === 0 ? floorVersion : committed;
   const sinceMs = nodeContext.now.monoMs - rosterAgeMsMax;
   const own: RegionUpgrade = {
     region: nodeContext.options.region,
@@ -18,12 +20,16 @@ export function upgradeStatus(first: ReplicaContext): UpgradeStatus {
     rejection: null,
   };
   const isFinal = isAtLeast(clusterVersion, currentRelease);
-  const isStarting = !isAtLeast(clusterVersion, nodeContext.versions.lineage ?? currentRelease);
+  const { lineage = currentRelease, cluster } = nodeContext.versions;
+  const isStarting = lineage === currentRelease && !cluster.isOrdered;
+  const migration = isBelowFloor(clusterVersion)
+    ? [`the migration of ${own.region} waits for a majority of its nodes`]
+    : [];
   return {
     release: releaseText(currentRelease),
     clusterVersion: releaseText(clusterVersion.release),
     state: isFinal ? 'finalized' : isStarting ? 'starting' : 'waiting',
-    obstacles: isFinal ? [] : obstaclesOf(first, sinceMs),
+    obstacles: isFinal ? [] : [...migration, ...obstaclesOf(first, sinceMs)],
     regions: [own, ...regionState.otherRegions({ withEvicted: true }).map((one) => statusOf(first, one, sinceMs))],
   };
 }
@@ -64,9 +70,7 @@ export function obstaclesOf({ nodeContext, regionState }: ReplicaContext, sinceM
     if (announced?.roster != null && announced.roster.atMs >= sinceMs) {
       obstacles.push(...obstaclesIn(region, announced.roster.members));
       for (const named of announced.roster.regions) regions.add(named);
-    } else if (nodeContext.regionVersions.isUnintroduced(region))
-      obstacles.push(`a node of ${region} runs ${unintroducedReleases}`);
-    else obstacles.push(`region ${region} is unreachable`);
+    } else obstacles.push(`region ${region} is unreachable`);
   }
   return obstacles;
 }

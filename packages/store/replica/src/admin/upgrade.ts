@@ -4,11 +4,14 @@ import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import {
   currentRelease,
+  floorVersion,
   isAtLeast,
+  isBelowFloor,
   isLaterVersion,
+  previousRelease,
   releaseText,
-  unversionedRelease,
   type ClusterVersion,
+  type Release,
 } from '../state/cluster-version.ts';
 import type { Announcement } from '../messages/announcement.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -44,10 +47,25 @@ export class Upgrade {
   #lastRejections = '';
   /** The cluster version of partition 0 for which the other partitions were last scheduled. */
   #committed: ClusterVersion | null = null;
+  /** The cluster version of the data that this process opened, if it was below the floor. */
+  #olderRelease: Release | null = null;
 
   constructor(nodeContext: NodeContext, parts: UpgradeParts) {
     this.#nodeContext = nodeContext;
     this.#parts = parts;
+  }
+
+  /** Call it once the stored log has been replayed. */
+  onOpened(): void {
+    const { clusterVersion, origin } = this.#partitionZero.state.header;
+    const { cluster } = this.#nodeContext.versions;
+    // An operator's finalization may be in the part of the log that is not known to be committed.
+    const isFinalized = cluster.isOrdered && !isBelowFloor(cluster);
+    if (origin !== 0 && isBelowFloor(clusterVersion) && !isFinalized) this.#olderRelease = clusterVersion.release;
+  }
+
+  get migratedFrom(): Release | null {
+    return isBelowFloor(this.#partitionZero.state.header.clusterVersion) ? null : this.#olderRelease;
   }
 
   status(): UpgradeStatus {
@@ -97,9 +115,12 @@ export class Upgrade {
     this.#lastRejections = rejected;
     if (!isChanged && now.monoMs - this.#lastAnnounceMs < repeatEveryMs) return;
     this.#lastAnnounceMs = now.monoMs;
-    if (isChanged || !isAtLeast(versions.cluster, versions.lineage ?? unversionedRelease))
+    if (isChanged || !isAtLeast(versions.cluster, versions.lineage ?? previousRelease))
       for (const node of connected) this.sendLineage(node);
-    if (!isLaterVersion(versions.cluster, state.header.clusterVersion) || leader === null) return;
+    // Only a leader proposes the floor. A leader of the previous release would take it for an operator's decision.
+    const isDue =
+      isLaterVersion(versions.cluster, state.header.clusterVersion) && isLaterVersion(versions.cluster, floorVersion);
+    if (!isDue || leader === null) return;
     if (isLeader) schedule.keepBusy(id);
     else this.#nodeContext.send(leader, { kind: 'announcement', fields: { clusterVersion: versions.cluster } });
   }
@@ -151,26 +172,27 @@ export class Upgrade {
   }
 
   #followOtherRegions(others: readonly RegionId[]): void {
-    const { versions, regionVersions } = this.#nodeContext;
-    const { isLeader, currentTerm, state, config } = this.#partitionZero;
+    const { versions, regionVersions, options } = this.#nodeContext;
+    const { isLeader, currentTerm, state, config, links } = this.#partitionZero;
     const announced = others.flatMap((region) => regionVersions.of(region) ?? []);
     for (const { lineage } of announced)
-      if (lineage !== undefined && (versions.lineage !== undefined || lineage === unversionedRelease))
+      if (lineage !== undefined && (versions.lineage !== undefined || lineage <= previousRelease))
         versions.lowerLineage(lineage);
     // A new leader first applies what its predecessors committed, such as the addition of a region.
-    if (!isLeader || state.header.term !== currentTerm) return;
-    const lineage = versions.lineageOfRegion(config.voters) ?? unversionedRelease;
+    if (!isLeader || state.header.term !== currentTerm || links.awaitsFloor) return;
+    const lineage = versions.lineageOfRegion(config.voters) ?? previousRelease;
     for (const { clusterVersion } of announced) {
       // A region that returns from an eviction may be half upgraded. Rejecting a majority of its nodes would stop it.
       const able = config.voters.filter((node) => (versions.releaseOf(node) ?? 0) >= clusterVersion.release);
       const isBinding = clusterVersion.isOrdered || clusterVersion.release <= lineage;
       if (isBinding && 2 * able.length > config.voters.length) versions.raise(clusterVersion);
     }
-    const known = new Set([this.#nodeContext.options.region, ...others]);
+    const known = new Set([options.region, ...others]);
     const isNewToo = (region: RegionId): boolean => {
       const other = regionVersions.of(region);
       return (other?.lineage ?? 0) >= lineage && other?.roster?.regions.every((named) => known.has(named)) === true;
     };
-    if (others.every(isNewToo)) versions.raise({ release: lineage, isOrdered: false });
+    if (options.initialRelease === currentRelease || others.every(isNewToo))
+      versions.raise({ release: lineage, isOrdered: false });
   }
 }

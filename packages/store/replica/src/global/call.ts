@@ -4,7 +4,6 @@ import { valueAsOf, type Value } from '@skerry/crdt';
 import { fullRegionDetail, isPartitionFull, sentBytesMax } from '../group/space.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
 import { messageCommand } from '../state/commands/global.ts';
 import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
@@ -132,7 +131,7 @@ export class GlobalCall {
     this.#task?.advance();
     if (!isOpen() || this.#task?.isRunning === true) return isOpen();
     if (era === undefined) this.#voters.requestEra();
-    else if (this.#isPromoted && isAtLeast(this.#replica.state.header.clusterVersion, 8)) {
+    else if (this.#isPromoted && !this.#replica.awaitsFloor) {
       const task = (this.#task = new Task(this.#replica, this.#voters, () => isOpen() && view.set.era === era));
       task.start(this.#ticket === null ? this.#read(task, era) : this.#write(task, era, this.#ticket));
     }

@@ -178,18 +178,9 @@ describe('history 18: no dot is used twice', () => {
   });
 });
 
-describe('history 21: a cluster of 0.7', () => {
-  function upgraded(options: RegionsOptions = {}): RegionsWorld {
-    const world = startedWithQuickVoters(3, { upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 7, ...options });
-    expect([versionsIn(world), setIn(world, 'r1').version]).toEqual([[7], 1]);
-    return world;
-  }
-
-  it.each(['r1', 'r3'])('refuses global calls, and then gets an era by a ballot, although %s is down', (down) => {
-    const world = upgraded();
-    expect(writeGlobally(world, 'r2', set('k', 'v'))).toBe('UPGRADE_FIRST');
-    world.ask('r1', finalize);
-    untilFinalized(world);
+describe('history 21: voters without an era', () => {
+  it.each(['r1', 'r3'])('get one by a ballot, although %s is down', (down) => {
+    const world = startedWithQuickVoters(3);
     const before = setIn(world, 'r2');
     expect(before.era).toBeUndefined();
     world.stopRegion(down);
@@ -199,10 +190,8 @@ describe('history 21: a cluster of 0.7', () => {
     expectEverywhere(world, { k: 'v' });
   });
 
-  it('chooses one era if all regions ask for it at once, and none without a majority', () => {
-    const world = upgraded();
-    world.ask('r1', finalize);
-    untilFinalized(world);
+  it('choose one era if all regions ask for it at once, and none without a majority', () => {
+    const world = startedWithQuickVoters(3);
     connectOnly(world);
     const claims = world.regions.map((region) => beginWrite(world, region, swap('k', region, null)));
     world.run(3_000);
@@ -212,44 +201,6 @@ describe('history 21: a cluster of 0.7', () => {
     expect(winners).toHaveLength(1);
     expectEverywhere(world, { k: winners[0]! });
     expect(setIn(world, 'r1').version).toBe(2);
-  });
-
-  it('has one era, although r3 finalizes later and under older voters', () => {
-    const world = upgraded();
-    isolate(world, 'r3');
-    evict(world, 'r1', 'r3');
-    world.until(() => votersIn(world, 'r1').length === 2);
-    world.ask('r1', finalize);
-    world.until(() => versionsIn(world, ['r1', 'r2']).join() === '8');
-    expect(writeGlobally(world, 'r1', swap('k', 'ana', null))).toBe('applied');
-    const { era } = markOf(world, 'r1');
-    expect([versionsIn(world, ['r3']), setIn(world, 'r3').version]).toEqual([[7], 1]);
-    world.heal();
-    untilFinalized(world);
-    expect(writeGlobally(world, 'r3', swap('k', 'bob', null))).toBe('refused');
-    expectEverywhere(world, { k: 'ana' });
-    expect(markOf(world, 'r3').era).toBe(era);
-  });
-
-  it('takes no global entry into a partition that is not finalized yet', () => {
-    const world = upgraded({ nodes: [1, 1, 3], partitionCount });
-    const r3 = world.world('r3');
-    leadFromTwoNodes(world, 'r3');
-    r3.passes = (_from, to, message) => to !== 'n2' || !(message.kind === 'announcement' || isOfPartition0(message));
-    let sentCount = 0;
-    world.passes = (_from, to, message) => {
-      if (to === 'r3') sentCount += globalMessagesIn(message).length;
-      return true;
-    };
-    world.ask('r1', finalize);
-    expect(writeGlobally(world, 'r1', swap(k1, 'ana', null))).toBe('applied');
-    world.run(1_000);
-    const { header: lagging, values } = partitionOf(world, 'r3', 1);
-    expect([lagging.clusterVersion.release, sentCount > 0]).toEqual([7, true]);
-    expect([values.global.isUsed, readLocally(world, 'r3', k1)]).toEqual([false, null]);
-    r3.passes = () => true;
-    untilFinalized(world);
-    expectEverywhere(world, { [k1]: 'ana' });
   });
 });
 

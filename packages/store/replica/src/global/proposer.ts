@@ -2,7 +2,6 @@ import { randomFloat } from '@skerry/base';
 import { isPartitionFull } from '../group/space.ts';
 import { randomWriter } from '../node-records/restored.ts';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
 import { commitCommand, messageCommand, type EntryCommand } from '../state/commands/global.ts';
 import { coversMark, openProposalOf, type GlobalState, type Mark } from '../state/global/global-state.ts';
@@ -151,7 +150,7 @@ export class Proposer {
     const replica = this.#replica;
     const { view } = this.#voters;
     const { header } = replica.state;
-    if (!this.isCurrent || header.term !== replica.currentTerm || !isAtLeast(header.clusterVersion, 8)) return false;
+    if (!this.isCurrent || header.term !== replica.currentTerm || replica.links.awaitsFloor) return false;
     if (replica.proposals.isLogRestored || isPartitionFull(replica)) return false;
     return countsAsVoter(replica.nodeContext.options.region, view.own) && hearsMajority(replica, view);
   }

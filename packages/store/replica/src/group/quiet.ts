@@ -1,6 +1,5 @@
 import type { NodeId } from '@skerry/base';
 import { term } from '@skerry/raft';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { allowsQuiet } from '../timing/quiet-timing.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
@@ -55,7 +54,6 @@ export class Quiet {
   /** This node cannot tell whether they are quiet, and forwards its request to only one of them, which may be frozen. */
   #wakeReplicas(): void {
     const { id: partition, nodeContext } = this.#replica;
-    if (!isAtLeast(nodeContext.versions.cluster, 7)) return;
     for (const to of this.#replica.replicas()) {
       const message = { kind: 'wake', from: nodeContext.options.node, to, term: term(0) } as const;
       if (nodeContext.connected.has(to)) nodeContext.send(to, { kind: 'raft', partition, message });
@@ -102,7 +100,7 @@ export class Quiet {
 
   get #mayBeQuiet(): boolean {
     const { state, nodeContext, links, proposals, deadlineSweep } = this.#replica;
-    if (!isAtLeast(state.header.clusterVersion, 7) || !allowsQuiet(nodeContext.options.timing)) return false;
+    if (!allowsQuiet(nodeContext.options.timing)) return false;
     if (!nodeContext.outOfService.isEmpty || links.isBeatOverdue || deadlineSweep.dueInMs <= expiryLeadMs) return false;
     return !state.leases.hasShortLease && !state.leases.hasExpired(proposals.clusterMs() + expiryLeadMs);
   }

@@ -1,4 +1,5 @@
 import { ByteReader, DecodeError, type ReplicaId } from '@skerry/base';
+import type { Release } from '../state/cluster-version.ts';
 import { count, encoded, list, replica, text } from '../state/record.ts';
 import { noLife } from '../state/regions/removed-lives.ts';
 import { flag, tagged } from '../state/tagged.ts';
@@ -15,6 +16,8 @@ export interface Introduction {
   readonly yourLives: readonly ReplicaId[];
   /** The sending node's advertised peer address. */
   readonly peerUrl: string;
+  /** The sending node's release. Nodes of 0.8 leave it out. */
+  readonly release?: Release | undefined;
   /** The sender knows that it was removed. */
   readonly isStopped?: true | undefined;
   /** The life that the sender admits under the receiver's name, and whether that life is up. */
@@ -38,6 +41,7 @@ const layout = tagged<Introduction>({
   isAdmittedUp: [7, flag],
   generation: [8, count],
   removedLives: [9, lives],
+  release: [10, count],
 });
 
 export function encodeIntroduction(introduction: Introduction): Uint8Array {

@@ -2,7 +2,6 @@ import type { RegionId } from '@skerry/base';
 import type { LinkRefusal, RefusalReason, RefusedRegion } from '../ports/link.ts';
 import { regionDownAfterMs } from '../traffic/region-timing.ts';
 import type { Now } from '../core-api.ts';
-import { unintroducedRejection } from '../versions/region-versions.ts';
 
 /** What the other side's link logs. A WebSocket close reason leaves about 100 bytes. */
 export const refusals: Readonly<
@@ -23,7 +22,10 @@ export const refusals: Readonly<
   stopped: { code: 'REGION_STOPPED', detail: 'the called region was removed from its cluster' },
   pending: { code: 'NOT_ADMITTED', detail: 'the admission is in progress' },
   malformed: { code: 'MALFORMED_HELLO', detail: 'the introduction is invalid' },
-  unintroduced: { code: 'PROTOCOL_VERSION', detail: unintroducedRejection },
+  unintroduced: {
+    code: 'PROTOCOL_VERSION',
+    detail: 'the region runs a release that is no longer supported: upgrade all of its nodes',
+  },
 };
 
 /** A rebuilt region is refused until its previous life counts as down, which needs no operator. */

@@ -1,7 +1,7 @@
 import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import type { Replica } from '../replica.ts';
 import type { LinkedLives, LinkVerdict, RegionCaller } from '../ports/link.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
+import { currentRelease } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { hasNewRemovedLives, noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
 import type { LifeNotice } from '../messages/notice.ts';
@@ -68,6 +68,7 @@ export class RegionLives {
       ownLives: abridged(this.#known.of(options.region)),
       yourLives: abridged(this.#known.of(region)),
       peerUrl: options.urls.peerUrl,
+      release: currentRelease,
       isStopped: this.isRemoved || undefined,
       admitted: admitted === noLife ? undefined : admitted,
       isAdmittedUp: this.#admissions.isUp(region) || undefined,
@@ -80,8 +81,6 @@ export class RegionLives {
     const { region, introduction } = caller;
     const before = this.#pairingWith(region);
     if (introduction !== null) this.#isInUse = true;
-    else if (this.#voters.view.otherRegions.includes(region))
-      this.#nodeContext.regionVersions.recordUnintroduced(region, this.#nodeContext.now.monoMs);
     this.#noticeInterruption();
     this.#observeRemovals();
     if (!this.#admissions.isUp(region)) this.#observe([region]);
@@ -203,8 +202,7 @@ export class RegionLives {
     const { isLeader, state, proposals } = this.#first;
     const lives = { generation, lives: [this.#admissions.lifeOf(region)], successor: noLife };
     this.#admissions.forget(region);
-    if (!isLeader || generation % 2 === 0 || lives.lives.includes(noLife) || !isAtLeast(state.header.clusterVersion, 6))
-      return;
+    if (!isLeader || generation % 2 === 0 || lives.lives.includes(noLife)) return;
     const known = removedLivesOf(state.header, region);
     if (known !== null && hasNewRemovedLives(state.header, region, lives))
       proposals.proposeOwn({ kind: 'removedLives', region, lives });

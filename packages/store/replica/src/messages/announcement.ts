@@ -3,11 +3,10 @@ import {
   clusterVersionLayout,
   releaseText,
   currentRelease,
-  unversionedRelease,
   type ClusterVersion,
   type Release,
 } from '../state/cluster-version.ts';
-import { features } from '../state/features.ts';
+import { lineageFields, lineageOf, type EncodedLineage } from '../state/legacy/lineage.ts';
 import { count, list, node, oneOf, optional, record, region, type Field } from '../state/record.ts';
 import { flag, tagged } from '../state/tagged.ts';
 
@@ -24,7 +23,7 @@ export interface Announcement {
   readonly clusterVersion?: ClusterVersion | undefined;
   /** See `Versions.lineage`. Absent while it is unknown. */
   readonly lineage?: Release | undefined;
-  /** A leader always sets this for other regions. Releases up to 0.7 do not let a region rejoin without it. */
+  /** A leader always sets this for other regions. A region of 0.8 does not let a region rejoin without it. */
   readonly hasCausalMerge?: true | undefined;
   /** Only the leader of partition 0 sends this field and the next. */
   readonly members?: readonly MemberRelease[] | undefined;
@@ -32,14 +31,8 @@ export interface Announcement {
   readonly regions?: readonly RegionId[] | undefined;
 }
 
-/** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
-interface EncodedAnnouncement extends Omit<Announcement, 'lineage'> {
-  readonly lineage?: 'new' | 'upgraded' | undefined;
-  readonly laterLineage?: Release | undefined;
-}
-
 /** The tags from 12 on belong to the notices in `peer-frame.ts`. */
-const encodedLayout = tagged<EncodedAnnouncement>({
+const encodedLayout = tagged<Omit<Announcement, 'lineage'> & EncodedLineage>({
   clusterVersion: [1, clusterVersionLayout],
   lineage: [2, oneOf<'new' | 'upgraded'>('lineage', ['new', 'upgraded'])],
   hasCausalMerge: [3, flag],
@@ -49,14 +42,10 @@ const encodedLayout = tagged<EncodedAnnouncement>({
 });
 
 export const announcementLayout: Field<Announcement> = {
-  write(writer, { lineage, ...rest }) {
-    if (lineage === undefined) return encodedLayout.write(writer, rest);
-    const laterLineage = lineage > 4 ? lineage : undefined;
-    return encodedLayout.write(writer, { ...rest, lineage: lineage < 4 ? 'upgraded' : 'new', laterLineage });
-  },
+  write: (writer, { lineage, ...rest }) => encodedLayout.write(writer, { ...rest, ...lineageFields(lineage) }),
   read(reader) {
-    const { lineage, laterLineage = 4, ...rest } = encodedLayout.read(reader);
-    return lineage === undefined ? rest : { ...rest, lineage: lineage === 'new' ? laterLineage : unversionedRelease };
+    const { lineage, laterLineage, ...rest } = encodedLayout.read(reader);
+    return lineage === undefined ? rest : { ...rest, lineage: lineageOf({ lineage, laterLineage }) };
   },
 };
 
@@ -64,13 +53,17 @@ export const announcementLayout: Field<Announcement> = {
 export const releaseField: string = `release=${releaseText(currentRelease)}`;
 
 /** The features and fields that every node of this release announces in a handshake. */
-export const handshakeFeatures: readonly string[] = [...features, releaseField];
+export const handshakeFeatures: readonly string[] = [releaseField];
 
-/** Derives a peer's release from its handshake. */
-export function releaseOf(words: ReadonlySet<string>): Release {
+export function clusterVersionField(release: Release): string {
+  return `cluster-version=${releaseText(release)}`;
+}
+
+/** The release that a peer's handshake names in this field, or 0 if it has no such field. */
+export function releaseOf(words: ReadonlySet<string>, field: 'release' | 'cluster-version' = 'release'): Release {
   for (const word of words) {
-    const minor = /^release=0\.(\d{1,4})$/.exec(word)?.[1];
-    if (minor !== undefined) return Number(minor);
+    const [, name, minor] = /^([a-z-]+)=0\.(\d{1,4})$/.exec(word) ?? [];
+    if (name === field) return Number(minor);
   }
-  return features.every((name) => words.has(name)) ? unversionedRelease : 2;
+  return 0;
 }

@@ -77,7 +77,7 @@ const codedMessage = union<CodedMessage>('kind of peer message', {
   push: [3, { partition, writes }],
   pushed: [4, { partition, dots }],
   viewAsk: [5, { partition, ask: count, key: text }],
-  // Code 6 was the response to `viewAsk` for a node of 0.3. Do not reuse it.
+  // Code 6 is retired. Do not reuse it.
   chunk: [
     7,
     {

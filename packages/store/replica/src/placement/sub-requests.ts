@@ -12,7 +12,7 @@ type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }> | Extract
 export type SubRequest = ClientRequest & {
   /** The receiver runs only the wait stage, and returns an empty key response that may be marked `behind`. */
   readonly waitOnly?: true;
-  /** The removal has been applied, and is repeated for the writes of other regions. Sent from cluster version 0.4. */
+  /** The removal has been applied, and is repeated for the writes of other regions. */
   readonly isSecondStep?: true;
   /** The write has not read from other regions, so it must not clear a hidden value. */
   readonly sparesHidden?: true;

@@ -58,7 +58,7 @@ export interface LogBatch extends LogOrigin {
 /** A node of another region that has called this one, or has responded to its call. */
 export interface RegionCaller {
   readonly region: RegionId;
-  /** The result of {@link LinkEvents.introduce} on that node. Null if it runs 0.5 or earlier, and is therefore refused. */
+  /** The result of {@link LinkEvents.introduce} on that node. Null if it sent none, and is therefore refused. */
   readonly introduction: Uint8Array | null;
   /** The address that this node dialed. It is empty if the other node dialed, and {@link anyAddress} if the link has no addresses. */
   readonly address: string;

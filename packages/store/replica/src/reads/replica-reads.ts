@@ -3,7 +3,6 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import { compareStamps, equalDots, equalStamps, valueDigest, valueStamp, type Value } from '@skerry/crdt';
 import { withPendingWrite } from '../offline/local-views.ts';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -133,13 +132,10 @@ export class ReplicaReads {
     return true;
   }
 
-  /**
-   * Repairs this node's view. This needs cluster version 0.4: sessions learn of a repaired value through marks, which a
-   * 0.3 node would never reach.
-   */
+  /** Repairs this node's view. */
   #repair(replica: Replica, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
     const { id, state, newerRemoteValues, clock } = replica;
-    if (this.#parts.places.isRemote(id) || !isAtLeast(this.#nodeContext.versions.cluster, 4)) return;
+    if (this.#parts.places.isRemote(id)) return;
     if (!state.owns(key) || !isNewer(key, copy, replicaValueOf(replica, key))) return;
     newerRemoteValues.record(key, copy);
     // A later write at this node must replace the value (I6).

@@ -1,7 +1,5 @@
 import type { RegionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
-import { featuresPull } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../messages/announcement.ts';
 import type { Beats } from './beats.ts';
 import type { LinkMessage } from './link-message.ts';
@@ -9,8 +7,6 @@ import type { LinkMessage } from './link-message.ts';
 const announceEveryMs = 1_000;
 /** A change is announced immediately, but at most once in this interval. */
 const checkEveryMs = 20;
-
-export type AnnouncementMessage = Extract<LinkMessage, { kind: 'announcement' | 'pull' }>;
 
 /** What this leader last announced to a region, and whether that region had announced itself by then. */
 interface SentAnnouncement {
@@ -20,27 +16,17 @@ interface SentAnnouncement {
 }
 
 /**
- * Runs on a partition's leader. It announces this region's versions to the other regions, and passes theirs on to all
- * nodes of this region. A change is announced at once. The regular repetition is left to the beats, where they arrive.
+ * Runs on a partition's leader. It announces this region's versions to the other regions.
+ * A change is announced at once. The regular repetition is left to the beats, where they arrive.
  */
 export class Announcements {
   readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  /** The regions that have announced the current merge rule. Unlike ours, a leader of 0.7 replicates before it has switched. */
-  readonly switched: Set<RegionId> = new Set();
   readonly #sent: Map<RegionId, SentAnnouncement> = new Map();
 
   constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
     this.#replica = replica;
     this.#send = send;
-  }
-
-  receive(from: RegionId, message: AnnouncementMessage): void {
-    const { regionVersions, now } = this.#replica.nodeContext;
-    // At cluster version 0.3, a region first sends its features in a special `pull`, where `again` stands for `hasCausalMerge`.
-    if (message.kind === 'announcement') regionVersions.recordAnnouncement(from, message.fields, now.monoMs);
-    else regionVersions.recordFeatures(from, now.monoMs);
-    if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again) this.switched.add(from);
   }
 
   tick(beats: Beats): void {
@@ -60,14 +46,10 @@ export class Announcements {
 
   /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
   announce(region: RegionId, fields: Announcement = this.own()): void {
-    const { nodeContext, regionState } = this.#replica;
-    const other = nodeContext.regionVersions.of(region);
-    const isKnown = other !== null;
-    this.#sent.set(region, { fingerprint: this.#fingerprint(), isKnown, atMs: nodeContext.now.monoMs });
-    const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
-    const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
-    if (isFinal || isKnown) this.#send(region, { kind: 'announcement', fields });
-    if (!isFinal && !isCurrent) this.#send(region, featuresPull(true));
+    const { regionVersions, now } = this.#replica.nodeContext;
+    const isKnown = regionVersions.of(region) !== null;
+    this.#sent.set(region, { fingerprint: this.#fingerprint(), isKnown, atMs: now.monoMs });
+    this.#send(region, { kind: 'announcement', fields });
   }
 
   own(): Announcement {

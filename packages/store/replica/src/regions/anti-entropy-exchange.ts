@@ -11,7 +11,6 @@ import {
 } from '@skerry/crdt';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { uncheckedBytesMax } from '../group/space.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
 import type { Untraced } from '../state/global/global-state.ts';
 import type { Era } from '../state/global/messages.ts';
@@ -240,13 +239,7 @@ export class Exchange {
     }
   }
 
-  /** False until this partition is finalized too. The request is repeated meanwhile. */
-  get #knowsGlobalCalls(): boolean {
-    return isAtLeast(this.#replica.state.header.clusterVersion, 8);
-  }
-
   #acceptDigests(message: Digests): boolean {
-    if (message.global !== undefined && !this.#knowsGlobalCalls) return false;
     // Copy the digests, because they are a view into the received frame.
     this.#digests = { ...message, sums: message.sums.slice() };
     this.positions = positionMap(message.positions);
@@ -297,7 +290,6 @@ export class Exchange {
   /** Checks that the page continues the state that the digests describe, and discards the exchange otherwise. */
   #acceptPage({ positions, fields }: KeysPage | ValuesPage | OutcomesPage): boolean {
     const digests = this.#digests;
-    if (fields?.untraced !== undefined && !this.#knowsGlobalCalls) return false;
     // The other region was restored from a backup meanwhile, so its pages are older than its digests.
     if (digests === null || !covers(positionMap(positions), positionMap(digests.positions))) return this.#discard();
     // During an interruption, a restored region can also reach those positions again, with other writes. Only the leader

@@ -4,8 +4,6 @@ import type { OriginPosition } from '../state/regions/region-log.ts';
 import { readKeys } from './anti-entropy-keys.ts';
 import type { ExchangeRequest } from './anti-entropy-requests.ts';
 import type { LinkMessage, PageFields } from './link-message.ts';
-import type { Flow } from '../traffic/congestion-window.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { encodeAttributedValue } from '../state/values/attributes.ts';
 
 /** The number of purges in one page. */
@@ -15,21 +13,10 @@ const outcomeBytesMax = 64 * 1_024;
 
 type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
 
-/**
- * Flow control for the pages of values sent to one region. A request for the next page acknowledges the previous one.
- * `count` is the number of pages sent, and `lastRequest` the latest request.
- */
-interface SentPages {
-  readonly flow: Flow;
-  count: number;
-  lastRequest: ValuesAsk | null;
-}
-
 /** The responding side of anti-entropy (see `Exchange`): serves another region's requests from the current state. */
 export class AntiEntropyResponder {
   readonly #replica: ReplicaContext;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  readonly #sentPages: Map<RegionId, SentPages> = new Map();
   /** The last exchange of each region to which this leader has sent digests. It outlasts the connection. */
   readonly #exchanges: Map<RegionId, number> = new Map();
 
@@ -39,13 +26,7 @@ export class AntiEntropyResponder {
   }
 
   clear(): void {
-    for (const region of [...this.#sentPages.keys()]) this.regionGone(region);
     this.#exchanges.clear();
-  }
-
-  regionGone(region: RegionId): void {
-    this.#sentPages.get(region)?.flow.end();
-    this.#sentPages.delete(region);
   }
 
   answer(from: RegionId, message: ExchangeRequest): void {
@@ -90,16 +71,7 @@ export class AntiEntropyResponder {
 
   #sendValues(from: RegionId, message: ValuesAsk): void {
     const { state, nodeContext } = this.#replica;
-    const { monoMs } = nodeContext.now;
     const window = nodeContext.link.windowOf(from);
-    const pages: SentPages = this.#sentPages.get(from) ?? { flow: window.newFlow(), count: 0, lastRequest: null };
-    this.#sentPages.set(from, pages);
-    const isRepeated =
-      pages.lastRequest?.exchange === message.exchange && pages.lastRequest.keys[0] === message.keys[0];
-    // The response to this request is still in flight.
-    if (isRepeated && pages.flow.isInFlight(monoMs)) return;
-    pages.flow.recordAck(pages.count, monoMs);
-    pages.lastRequest = message;
     const values: { key: string; value: Uint8Array | null }[] = [];
     let bytes = 0;
     for (const key of message.keys) {
@@ -109,8 +81,6 @@ export class AntiEntropyResponder {
       bytes += key.length + (value?.length ?? 0);
       if (bytes > window.answerBytes) break;
     }
-    // Otherwise `PageTransfers` accounts for a large page.
-    if (!nodeContext.regionVersions.readsParts(from)) pages.flow.recordSend(++pages.count, bytes, monoMs);
     this.#send(from, {
       kind: 'values',
       exchange: message.exchange,
@@ -123,10 +93,9 @@ export class AntiEntropyResponder {
   #pageHeader(
     to: RegionId,
     exchange: number,
-  ): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
+  ): { readonly positions: readonly OriginPosition[]; readonly fields: PageFields } {
     const { header, regions, values } = this.#replica.state;
     const positions = regions.list();
-    if (!isAtLeast(header.clusterVersion, 4)) return { positions };
     const ahead = regions.positionsAhead();
     const fields: PageFields = {
       release: header.clusterVersion.release,

@@ -83,7 +83,7 @@ export interface BeatAck {
 }
 
 /**
- * The heartbeat of cluster version 0.5. It has only the positions and items that changed after `base`, the version that the
+ * A heartbeat that has only the positions and items that changed after `base`, the version that the
  * receiver has acknowledged. An idle beat therefore has a constant size, and a lost beat needs no repair.
  */
 export interface Beat {

@@ -1,6 +1,5 @@
 import type { RegionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { noRoles, unrecordedSetting } from '../state/regions/region-roles.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
@@ -8,9 +7,9 @@ import type { AdmittedLife } from '../messages/admitted-life.ts';
 import { idleBeatMs, linkSilenceMs } from '../traffic/region-timing.ts';
 import { randomWriter } from '../node-records/restored.ts';
 import { BeatCopies, type BeatCopy } from './beat-copies.ts';
-import type { Beat, BeatItems } from './beat-message.ts';
+import type { Beat, BeatItems, ReportedRegion } from './beat-message.ts';
 import { BeatSeries } from './beat-series.ts';
-import { encodeLinkFrame, type Heartbeat } from './link-message.ts';
+import { encodeLinkFrame } from './link-message.ts';
 import { linkNumberOf } from './link-number.ts';
 
 /** Relays may hold idle beats, which blurs the clock measurement. One in this many is therefore never held. */
@@ -29,22 +28,12 @@ interface Recipient {
   acknowledgedMs: number;
 }
 
-/** The partition's whole report, in the form that releases before 0.5 exchange. */
-export function heartbeatOf({ id, state, nodeContext }: ReplicaContext): Heartbeat {
-  const records = id === 0 ? [...state.header.regions.values()] : [];
-  return {
-    kind: 'heartbeat',
-    origin: state.header.origin,
-    positions: state.regions.list(),
-    digest: state.values.digests.root,
-    wallMs: Math.max(0, Math.floor(nodeContext.clocks.wallMs())),
-    nodes: id === 0 ? nodeContext.nodes : [],
-    regions: records.map(({ region, urls, evicted, changedAt }) => ({ region, urls, evicted, changedAt })),
-  };
+function reportedRegionOf({ region, urls, evicted, changedAt }: ReportedRegion): ReportedRegion {
+  return { region, urls, evicted, changedAt };
 }
 
 /**
- * Exchanges {@link Beat}s with the regions that have cluster version 0.5. The leader sends one to each region every
+ * Exchanges {@link Beat}s with the other regions. The leader sends one to each region every
  * `idleBeatMs`, and every `linkHeartbeatMs` while it has news. Both intervals are aligned to the node's clock, so the
  * beats of all its partitions share a packet.
  */
@@ -77,23 +66,8 @@ export class Beats {
     this.#idleInterval = this.#newsInterval = -1;
   }
 
-  /**
-   * True if the region gets beats instead of whole heartbeats. Two regions that were both created by 0.5 do not wait for that
-   * cluster version: it needs the announcements of all regions, which may reach them only through relays.
-   */
-  isUsedFor(region: RegionId): boolean {
-    const { state, nodeContext, regionState } = this.#replica;
-    if ((nodeContext.regionVersions.of(region)?.lineage ?? 0) < 5) return false;
-    if (isAtLeast(state.header.clusterVersion, 5)) return true;
-    return (nodeContext.versions.lineageOfRegion(regionState.header.config.voters) ?? 0) >= 5;
-  }
-
   /** True if the region is known to receive the beats, and so needs no separate announcements and voter records. */
   isAcknowledgedBy(region: RegionId): boolean {
-    return this.#isAcknowledging(region) && this.isUsedFor(region);
-  }
-
-  #isAcknowledging(region: RegionId): boolean {
     const { now, options, liveness } = this.#replica.nodeContext;
     const acknowledgedMs = this.#recipients.get(region)?.acknowledgedMs ?? Number.NEGATIVE_INFINITY;
     return now.monoMs - acknowledgedMs <= liveness.silenceMs(region, linkSilenceMs(options.timing));
@@ -142,7 +116,7 @@ export class Beats {
     this.#idleInterval = idleInterval;
     this.#newsInterval = newsInterval;
     // Evicted regions get beats too, so that they learn of the eviction and can reply `back`.
-    const regions = [...this.#replica.state.header.regions.keys()].filter((region) => this.isUsedFor(region));
+    const regions = [...this.#replica.state.header.regions.keys()];
     if (isIdleBeatDue) return this.#send(regions, idleInterval % promptBeatEvery !== 0);
     const series = regions.length === 0 ? null : this.#updatedSeries();
     if (series === null) return;
@@ -163,7 +137,7 @@ export class Beats {
     if (!regionVersions.isLinked(region)) return;
     const recipient = this.#recipientOf(region);
     // A silent region may have a new leader that has no copy, and needs this region's addresses before it can say so.
-    const base = this.#isAcknowledging(region) ? recipient.acknowledgedVersion : 0;
+    const base = this.isAcknowledgedBy(region) ? recipient.acknowledgedVersion : 0;
     const isIdle = !series.hasNewsFor(region, base) && !this.#owed.has(region);
     this.#owed.delete(region);
     recipient.sentVersion = series.version;
@@ -191,15 +165,16 @@ export class Beats {
   #updatedSeries(): BeatSeries | null {
     const { id, state, nodeContext } = this.#replica;
     if (state.header.origin === 0) return null;
-    const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#replica);
+    const { origin } = state.header;
+    const all = state.regions.list();
     const { roles: known = noRoles } = state.header;
     const roles = unrecordedSetting(known, nodeContext.options) === null ? known : undefined;
     const { voterRecord: voters, lives } = this;
     const ofRegion =
       id === 0
         ? {
-            nodes,
-            regions,
+            nodes: nodeContext.nodes,
+            regions: Array.from(state.header.regions.values(), reportedRegionOf),
             voters,
             lives,
             roles,
@@ -208,7 +183,7 @@ export class Beats {
           }
         : {};
     const { payloads } = state.values.records.sums;
-    const items = { origin, digest: { ...digest }, payloads, ...ofRegion, ...this.#parts.items() };
+    const items = { origin, digest: { ...state.values.digests.root }, payloads, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));
     if (this.#series === null || !this.#series.canContinue(positions, items)) {

@@ -1,22 +1,7 @@
 import type { ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { isJoining } from '../group/membership.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
-
-/** A region that starts empty normally learns its cluster version within a second. */
-const finalizeWaitMsMax = 3_000;
-
-/**
- * True while a skip of revisions should wait for cluster version 0.4. Only a partition of that version skips past an earlier
- * incarnation that had itself skipped revisions.
- */
-export function awaitsFinalization({ state, nodeContext }: ReplicaContext, sinceMs: number): boolean {
-  const isExpected = nodeContext.versions.mayReach(4);
-  return (
-    isExpected && !isAtLeast(state.header.clusterVersion, 4) && nodeContext.now.monoMs - sinceMs < finalizeWaitMsMax
-  );
-}
 
 /**
  * A rebuilt region counts its revisions from 1 again, while etcd and Consul clients resume their watches from revisions
@@ -30,7 +15,6 @@ export class EarlierIncarnations {
    * the leader can change.
    */
   readonly #reported: Set<ReplicaId> = new Set();
-  #neededSinceMs: number | null = null;
   #proposedMs = Number.NEGATIVE_INFINITY;
 
   constructor(replica: ReplicaContext) {
@@ -54,8 +38,6 @@ export class EarlierIncarnations {
     this.#reported.delete(origin);
     if (history.restoredRevision > 0) this.#reported.clear();
     if (this.#reported.size === 0) return;
-    this.#neededSinceMs ??= nodeContext.now.monoMs;
-    if (awaitsFinalization(this.#replica, this.#neededSinceMs)) return;
     if (nodeContext.now.monoMs - this.#proposedMs < nodeContext.options.timing.linkRetryMs) return;
     if (proposals.proposeTogether([{ kind: 'historyRestored', origin }])) this.#proposedMs = nodeContext.now.monoMs;
   }

@@ -50,7 +50,6 @@ import { positionListLayout, type OriginPosition } from '../state/regions/region
 import { nodesLayout, outLayout, positionsLayout, type Positions } from '../state/regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/unseen-removals.ts';
-import { featuresLog } from '../state/legacy/features-log.ts';
 import { flag, tagged } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../messages/announcement.ts';
 import { linkFrameVersion as version, parcelsCode, parcelsLayout, type Parcel } from '../messages/parcel.ts';
@@ -74,14 +73,14 @@ export interface LogPosition {
 /**
  * `write` and `transaction` wait for this region's own log, and `everything` waits for all logs that this region has applied.
  * `exchange` is the exchange of global calls, and `globalRead` is also a `read`. `catchUp` is a `read` that also brings the promise and
- * the proposal of global calls to a voter. These three need cluster version 0.8.
+ * the proposal of global calls to a voter.
  */
 const roundPurposes = ['read', 'write', 'transaction', 'everything', 'exchange', 'globalRead', 'catchUp'] as const;
 export type RoundPurpose = (typeof roundPurposes)[number];
 
 /**
  * What a state has, beyond its positions. Those do not prove it: a sole survivor has other entries at the same positions, and
- * entries overtake a held-back one. It needs cluster version 0.8.
+ * entries overtake a held-back one.
  */
 export interface Proof {
   readonly context?: CausalContext | undefined;
@@ -103,7 +102,7 @@ interface RoundFields {
 /** The messages of `voters/`. */
 export type VoterMessage =
   | { readonly kind: 'voters'; readonly record: VoterRecord }
-  /** A global call waits for the voter set to get an era. It needs cluster version 0.8. */
+  /** A global call waits for the voter set to get an era. */
   | { readonly kind: 'eraAsk' }
   /** Requests a report as soon as the partition has reached `after`, and has what `proof` names. */
   | (RoundFields & { readonly kind: 'positionsAsk'; readonly after: readonly LogPosition[] })
@@ -113,7 +112,7 @@ export type VoterMessage =
       readonly positions: readonly LogPosition[];
     });
 
-/** A region's whole report on one partition. From cluster version 0.5, it travels as {@link Beat}s. */
+/** A region's whole report on one partition. It travels as {@link Beat}s. A region of 0.8 sends it whole until it has the receiver's announcement. */
 export interface Heartbeat {
   readonly kind: 'heartbeat';
   /** The sender's own log. Its entry in `positions` gives its length. */
@@ -135,7 +134,6 @@ export type LinkMessage =
   | VoterMessage
   | { readonly kind: 'announcement'; readonly fields: Announcement }
   | Heartbeat
-  /** This message and the next two need cluster version 0.5. */
   | ({ readonly kind: 'beat' } & Beat)
   /** A follower asks its own leader for a complete beat of the region that the relayed frame names. */
   | { readonly kind: 'beatAsk' }
@@ -152,8 +150,7 @@ export type LinkMessage =
       readonly offset?: number | undefined;
     }
   /**
-   * A part of a large entry. `checksum` keeps apart the copies of different regions, should they differ. This message, the next two and
-   * the `offset` of a pull need cluster version 0.6 in the receiving region.
+   * A part of a large entry. `checksum` keeps apart the copies of different regions, should they differ.
    */
   | (Part & {
       readonly kind: 'entryPart';
@@ -179,9 +176,8 @@ export type LinkMessage =
   | { readonly kind: 'back'; readonly evictedAt: Stamp }
   /** The receiver reported this log as its own, but is known to have started another one since. */
   | { readonly kind: 'ended'; readonly origin: ReplicaId }
-  /** Requests the receiver's wall clock. `sentMs` is a reading of the requesting node's monotonic clock. */
+  /** A region of 0.8 sends this with its whole heartbeats. It needs no response, because beats measure the clocks. */
   | { readonly kind: 'clockAsk'; readonly requester: ReplicaId; readonly sentMs: number }
-  | { readonly kind: 'clock'; readonly requester: ReplicaId; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'digestsAsk'; readonly exchange: number }
   | {
       readonly kind: 'digests';
@@ -196,7 +192,7 @@ export type LinkMessage =
       /** Present once the partition knows of a global write. */
       readonly global?: GlobalSummary | undefined;
     }
-  /** Requests the outcomes of one era after its sequence number `after`. An empty page is the last. Both messages need cluster version 0.8. */
+  /** Requests the outcomes of one era after its sequence number `after`. An empty page is the last. */
   | { readonly kind: 'outcomesAsk'; readonly exchange: number; readonly era: Era; readonly after: number }
   | {
       readonly kind: 'outcomes';
@@ -226,7 +222,6 @@ export type LinkMessage =
       readonly keys: readonly { readonly key: string; readonly digest: Digest }[];
       /** The `after` for the next page, or null on the last page. */
       readonly next: string | null;
-      /** Sent from cluster version 0.4. */
       readonly fields?: PageFields;
     }
   | { readonly kind: 'valuesAsk'; readonly exchange: number; readonly keys: readonly string[] }
@@ -239,7 +234,6 @@ export type LinkMessage =
       readonly exchange: number;
       readonly positions: readonly OriginPosition[];
       readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
-      /** Sent from cluster version 0.4, so 0.3 rejects its values. */
       readonly fields?: PageFields;
     };
 
@@ -262,7 +256,7 @@ const roundFields = { node, round: count, purpose: oneOf('purpose of a round', r
 const logPositions = list(record<LogPosition>({ origin: replica, region, applied: count, received: count }));
 const voterCodes = { first: 16, last: 19 } as const;
 
-/** A field that only 0.1 acted on. Later releases still expect its bytes, so it is written as a constant and skipped when read. */
+/** A field that is no longer used. The previous release still expects its bytes, so it is written as a constant and skipped when read. */
 function reserved<T>(field: Field<T>, constant: T): Field<void> {
   return { write: (w) => field.write(w, constant), read: (r) => void field.read(r) };
 }
@@ -317,7 +311,7 @@ const proof = trailing(
 );
 const reservedStamp = reserved(stamp, stampZero);
 
-/** Codes 4, 11, 12 and 13 were the re-seeding messages of 0.1. Do not reuse them. */
+/** Codes 4, 11, 12, 13 and 25 are retired. Do not reuse them. */
 const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   heartbeat: [
     0,
@@ -378,7 +372,6 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   back: [14, { evictedAt: stamp }],
   ended: [15, { origin: replica }],
   clockAsk: [24, { requester: replica, sentMs: count }],
-  clock: [25, { requester: replica, sentMs: count, wallMs: uint48 }],
   purgesAsk: [30, { exchange, after: text }],
   purges: [31, { exchange, after: text, purges: purgedKeysLayout }],
   announcement: [32, { fields: announcementLayout }],
@@ -422,11 +415,6 @@ export function partitionOfFrame(frame: Uint8Array): PartitionId | null {
   return partitionId((frame[1] as number) * 256 + (frame[2] as number));
 }
 
-/** True for both forms of a region's announcement. They pass even between regions that do not replicate. */
-export function isAnnouncement(message: LinkMessage): boolean {
-  return message.kind === 'announcement' || (message.kind === 'pull' && message.origin === featuresLog);
-}
-
 /** True if the frame claims to hold a {@link VoterMessage}. */
 export function isVoterFrame(frame: Uint8Array): boolean {
   const code = frame[3] ?? 0;
@@ -448,8 +436,8 @@ export function isDataFrame(frame: Uint8Array): boolean {
   return dataCodes.has(frame[3]);
 }
 
-/** The codes of `heartbeat`, `pull`, `clockAsk`, `clock`, `announcement`, `beat` and `voters`. */
-const periodicCodes: ReadonlySet<number | undefined> = new Set([0, 1, 24, 25, 32, 33, voterCodes.first]);
+/** The codes of `heartbeat`, `pull`, `clockAsk`, `announcement`, `beat` and `voters`. */
+const periodicCodes: ReadonlySet<number | undefined> = new Set([0, 1, 24, 32, 33, voterCodes.first]);
 
 /** True for the kinds of frames that idle regions exchange too. */
 export function isPeriodicFrame(frame: Uint8Array): boolean {

@@ -14,7 +14,6 @@ import { placeOf, Reassembly } from './reassembly.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import { removedLivesOf } from '../state/regions/removed-lives.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 
 /**
  * Limits on the entries and bytes of one origin that are proposed but not applied. All of them may be applied in one
@@ -231,8 +230,7 @@ export class LogReceiver {
         const decoded = decodeRegionEntry(own);
         const [keys, { fields }] = [regionEntryKeysToDecode(decoded), decoded];
         const isGlobal = fields?.global !== undefined;
-        const release = fields === undefined ? null : isGlobal ? 8 : 4;
-        readable.push({ entry: own, keys, isGlobal, release, requires: fields?.requires });
+        readable.push({ entry: own, keys, isGlobal, requires: fields?.requires });
       }
     } catch (error) {
       this.#countMalformed(error);
@@ -522,9 +520,9 @@ export class LogReceiver {
   }
 
   #pullFrom(source: Source, region: RegionId | null): void {
-    const { now, regionVersions } = this.#replica.nodeContext;
+    const { now } = this.#replica.nodeContext;
     // The same region continues its stream, and its probe shows whether anything was lost.
-    const continues = region !== null && region === source.lastFrom && regionVersions.readsParts(region);
+    const continues = region !== null && region === source.lastFrom;
     source.from = region;
     source.lastFrom = region ?? source.lastFrom;
     source.chosenMs = source.progressMs = now.monoMs;
@@ -557,7 +555,7 @@ export class LogReceiver {
   }
 
   #sendPull(to: RegionId, source: Pick<Source, 'origin' | 'received' | 'partial'>, again: boolean): void {
-    const offset = this.#replica.nodeContext.regionVersions.readsParts(to) ? offsetOf(source) : 0;
+    const offset = offsetOf(source);
     const pull = { kind: 'pull', origin: source.origin, from: source.received + 1, again } as const;
     this.#send(to, offset === 0 ? pull : { ...pull, offset });
   }
@@ -613,10 +611,9 @@ export class LogReceiver {
   }
 
   #isReady(queued: QueuedEntry | undefined): boolean {
-    if (queued?.release == null) return queued !== undefined;
-    const { header, regions } = this.#replica.state;
-    if (!isAtLeast(header.clusterVersion, queued.release)) return false;
-    return [...(queued.requires ?? [])].every(([origin, sequence]) => regions.applied(origin) >= sequence);
+    if (queued?.requires === undefined) return queued !== undefined;
+    const { regions } = this.#replica.state;
+    return [...queued.requires].every(([origin, sequence]) => regions.applied(origin) >= sequence);
   }
 
   /**

@@ -1,6 +1,5 @@
 import type { ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 import { isRemoved } from '../state/regions/removals.ts';
@@ -55,11 +54,10 @@ export class LogRetirement {
   }
 
   tick(): void {
-    const { state, nodeContext, proposals } = this.#replica;
+    const { nodeContext, proposals } = this.#replica;
     const { monoMs } = nodeContext.now;
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
-    if (!isAtLeast(state.header.clusterVersion, 5)) return;
     this.#parts.logReceiver.closeUnusedSources();
     const ready = proposals.isLogRestored ? [] : this.#endedLogs().filter((log) => this.#isHeldByAll(log));
     const sinceMsOf = ({ origin, applied }: OriginPosition): number => {

@@ -156,7 +156,7 @@ export class LogSender {
       const entries = state.values.log.read(origin, next, window.pieceBytes);
       const [entry] = entries;
       if (entry === undefined) return 0;
-      const isSplit = entry.length > window.pieceBytes && nodeContext.regionVersions.readsParts(region);
+      const isSplit = entry.length > window.pieceBytes;
       if (stream.offset >= entry.length) stream.offset = 0;
       if (!isSplit && stream.offset === 0) {
         this.#send(region, { kind: 'entries', origin, region: writer, first: next, entries });

@@ -1,5 +1,4 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
-import type { Release } from '../state/cluster-version.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import type { Reassembly } from './reassembly.ts';
 
@@ -10,8 +9,6 @@ export interface QueuedEntry {
   readonly keys: readonly string[];
   /** A global call waits for the entry. */
   readonly isGlobal: boolean;
-  /** An entry with tagged fields waits until this partition has this cluster version, because an older replica could not apply it. */
-  readonly release: Release | null;
   /** The entry waits until this partition has applied other logs this far. */
   readonly requires: Positions | undefined;
 }

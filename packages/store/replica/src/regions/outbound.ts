@@ -7,15 +7,11 @@ import type { Beats } from './beats.ts';
 import { ClockOffsets } from './clock-offsets.ts';
 import { CommitTimes } from './commit-times.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
-import type { LinkMessage } from './link-message.ts';
 
 interface OutboundParts {
   readonly heartbeats: RegionHeartbeats;
   readonly beats: Beats;
-  readonly send: (to: RegionId, message: LinkMessage) => void;
 }
-
-const askClockEveryMs = 1_000;
 
 /**
  * Tracks outbound replication for one partition: the writes that other regions have not confirmed, and those regions'
@@ -26,7 +22,6 @@ export class Outbound {
   readonly #replica: ReplicaContext;
   readonly #parts: OutboundParts;
   readonly #clocks: ClockOffsets = new ClockOffsets();
-  readonly #clockRequestedMs: Map<RegionId, number> = new Map();
 
   constructor(replica: ReplicaContext, parts: OutboundParts) {
     this.#replica = replica;
@@ -34,31 +29,11 @@ export class Outbound {
   }
 
   tick(): void {
-    const { id, isLeader, state, nodeContext } = this.#replica;
+    const { state } = this.#replica;
     if (this.commitTimes.isFull)
       this.commitTimes.downsample(
         Array.from(state.header.regions.values(), (record) => this.confirmedPosition(record) + 1),
       );
-    if (id !== 0 || !isLeader) return;
-    const { monoMs } = nodeContext.now;
-    for (const region of state.header.regions.keys()) {
-      const shouldSample = monoMs - (this.#clockRequestedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
-      if (!shouldSample) continue;
-      this.#clockRequestedMs.set(region, monoMs);
-      if (this.#parts.beats.isUsedFor(region)) continue;
-      this.#parts.send(region, {
-        kind: 'clockAsk',
-        requester: nodeContext.options.replica,
-        sentMs: Math.floor(monoMs),
-      });
-    }
-  }
-
-  receive(from: RegionId, message: Extract<LinkMessage, { kind: 'clockAsk' | 'clock' }>): void {
-    const { clocks, now, options } = this.#replica.nodeContext;
-    if (message.kind === 'clockAsk')
-      this.#parts.send(from, { ...message, kind: 'clock', wallMs: Math.max(0, Math.floor(clocks.wallMs())) });
-    else if (message.requester === options.replica) this.#clocks.recordSample(from, message, now.monoMs);
   }
 
   /** A beat that acknowledges one of this leader's completes a round trip. */

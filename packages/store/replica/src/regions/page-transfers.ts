@@ -76,8 +76,8 @@ export class PageTransfers {
 
   /** Starts the transfer of a page. Returns false if the caller must send the frame whole. */
   start(to: RegionId, frame: Uint8Array): boolean {
-    const { link, now, options, regionVersions } = this.#replica.nodeContext;
-    if (frame.length <= wholeBytesMax || !regionVersions.readsParts(to)) return false;
+    const { link, now, options } = this.#replica.nodeContext;
+    if (frame.length <= wholeBytesMax) return false;
     this.#end(to);
     this.#outgoing.set(to, {
       transfer: randomWriter(options.random),

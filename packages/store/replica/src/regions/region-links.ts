@@ -5,7 +5,7 @@ import type { LogBatch } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
-import { Announcements, type AnnouncementMessage } from './announcements.ts';
+import { Announcements } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
 import { ReturningRegions } from './returning-regions.ts';
 import { isProbe } from './anti-entropy-requests.ts';
@@ -15,13 +15,12 @@ import { FullRegion } from './full-region.ts';
 import { AntiEntropy } from './anti-entropy.ts';
 import { completeBeat } from './beat-copies.ts';
 import type { Beat } from './beat-message.ts';
-import { Beats, heartbeatOf } from './beats.ts';
+import { Beats } from './beats.ts';
 import { RegionHeartbeats, type ReceivedHeartbeat } from './region-heartbeats.ts';
 import { ReportCollector } from './reports.ts';
 import { LogReceiver } from './log-receiver.ts';
 import {
   encodeLinkFrame,
-  isAnnouncement,
   isPageFrame,
   partitionOfFrame,
   tryDecodeLinkFrame,
@@ -41,8 +40,7 @@ import { UnreportedState } from './unreported-state.ts';
 import { linkNumberOf } from './link-number.ts';
 import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { idleBeatMs } from '../traffic/region-timing.ts';
-import { usesLegacyMerge } from '../state/legacy/merge-rule.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
+import { awaitsFloor } from '../state/legacy/migration.ts';
 
 const reconcileEveryMs = 200;
 /** How long beats and the choice of sources stay prompt after `hurry`. This is longer than the interval at which a waiting call repeats its request. */
@@ -88,7 +86,8 @@ export class RegionLinks {
     { readonly heartbeat: Heartbeat; readonly nodes: RegionRecord['nodes'] }
   > = new Map();
   readonly #publisher: LogPublisher;
-  #heartbeatMs = Number.NEGATIVE_INFINITY;
+  /** True if this node was elected below the floor, and has not begun to pull the logs of other regions yet. */
+  #hasDeferredSources = false;
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
   #reconciledMs = 0;
 
@@ -131,36 +130,30 @@ export class RegionLinks {
       beats.forget(region);
       logReceiver.closeSourcesOf(region);
     });
-    this.outbound = new Outbound(replica, { heartbeats: this.heartbeats, beats: this.beats, send });
+    this.outbound = new Outbound(replica, { heartbeats: this.heartbeats, beats: this.beats });
     this.#lostLogs = new LostLogs(replica, heartbeats, logReceiver);
-    this.#returning = new ReturningRegions(replica, this.announcements.switched, send);
+    this.#returning = new ReturningRegions(replica, send);
     this.#publisher = new LogPublisher(replica, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(replica);
   }
 
   onElected(): void {
-    this.#proposeSwitchIfNeeded();
     // A write made before its partition knows the other regions reaches them only by anti-entropy, without its author.
     // A guarded write would be accepted as in a cluster of one region.
     const { nodeContext, state } = this.#replica;
     if (nodeContext.historyDefault.wantsHistory || state.header.history.isEnabled) this.#addConfigured();
     this.#publisher.onElected();
-    this.#heartbeatMs = Number.NEGATIVE_INFINITY;
-    if (!this.awaitsSwitch) this.logReceiver.openSources();
+    this.#hasDeferredSources = this.awaitsFloor;
+    if (!this.awaitsFloor) this.logReceiver.openSources();
   }
 
   /**
-   * True while this node leads a partition whose data is still on the merge rule of 0.1. The leader then sends nothing to other
-   * regions, and only records their versions. They repeat what it misses. A new partition learns of other regions only after the switch.
+   * True while this node leads a partition that is below the floor, or whose partition 0 is. The leader then sends nothing to other
+   * regions, and only records their versions. They repeat what it misses.
    */
-  get awaitsSwitch(): boolean {
-    const { isLeader, state } = this.#replica;
-    return isLeader && usesLegacyMerge(state.header) && state.header.regions.size > 0;
-  }
-
-  #proposeSwitchIfNeeded(): void {
-    const { proposals, state } = this.#replica;
-    if (usesLegacyMerge(state.header)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
+  get awaitsFloor(): boolean {
+    const { isLeader, state, regionState } = this.#replica;
+    return isLeader && (awaitsFloor(state.header) || awaitsFloor(regionState.header));
   }
 
   onResigned(): void {
@@ -182,7 +175,7 @@ export class RegionLinks {
 
   /** A snapshot or anti-entropy has changed the positions. */
   positionsChanged(): void {
-    if (!this.#replica.isLeader || this.awaitsSwitch) return;
+    if (!this.#replica.isLeader || this.awaitsFloor) return;
     this.logReceiver.restart();
     this.logReceiver.openSources();
   }
@@ -195,10 +188,9 @@ export class RegionLinks {
   regionUp(region: RegionId): void {
     this.logReceiver.regionChanged(region);
     if (!this.#replica.isLeader || this.#replica.state.header.regions.get(region)?.outSince !== null) return;
-    if (this.awaitsSwitch) return;
+    if (this.awaitsFloor) return;
     this.announcements.announce(region);
-    if (this.beats.isUsedFor(region)) this.beats.sendNow(region);
-    else this.#sendHeartbeats([region]);
+    this.beats.sendNow(region);
     this.#transfers.regionUp(region);
   }
 
@@ -208,7 +200,6 @@ export class RegionLinks {
     this.#transfers.regionDown(region);
     this.#replica.nodeContext.link.onRegionDown(region);
     this.antiEntropy.regionGone(region);
-    this.#responder.regionGone(region);
   }
 
   /**
@@ -222,14 +213,14 @@ export class RegionLinks {
     if (message === null) return void this.#replica.linkCounters.malformed++;
     const { state, isLeader, nodeContext } = this.#replica;
     if (partitionOfFrame(frame) !== linkNumberOf(this.#replica) || isRemoved(state.header, from)) return;
-    if (isAnnouncement(message)) {
-      this.announcements.receive(from, message as AnnouncementMessage);
+    if (message.kind === 'announcement') {
+      nodeContext.regionVersions.recordAnnouncement(from, message.fields, nodeContext.now.monoMs);
       if (isLeader) this.#relayToFollowers(from, frame);
       return;
     }
-    if (this.awaitsSwitch) return;
+    if (this.awaitsFloor) return;
     if (message.kind === 'beat') return this.#onBeat(from, message, frame);
-    if (message.kind === 'announcement' || !nodeContext.regionVersions.isLinked(from)) return;
+    if (!nodeContext.regionVersions.isLinked(from)) return;
     if (message.kind === 'heartbeat') {
       if (isLeader) this.#relayToFollowers(from, frame);
       return this.#onHeartbeat(from, message);
@@ -264,9 +255,6 @@ export class RegionLinks {
         return;
       case 'ended':
         return this.#returning.endLog(message.origin);
-      case 'clockAsk':
-      case 'clock':
-        return this.outbound.receive(from, message);
       case 'digestsAsk':
         if (this.#replica.proposals.isLogRestored) return;
         if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
@@ -283,13 +271,14 @@ export class RegionLinks {
       case 'beat':
       case 'beatAsk':
       case 'heartbeat':
+      case 'clockAsk':
       case 'back':
       case 'voters':
       case 'eraAsk':
       case 'positionsAsk':
       case 'positions':
       case 'parcels':
-        // The node or `receive` has already handled these.
+        // The node or `receive` has already handled these, or they need no response.
         return;
       case 'digests':
       case 'purges':
@@ -302,7 +291,7 @@ export class RegionLinks {
 
   onLogBatch(batch: LogBatch): void {
     this.#schedule();
-    if (this.awaitsSwitch || !this.#replica.nodeContext.regionVersions.isLinked(batch.region)) return;
+    if (this.awaitsFloor || !this.#replica.nodeContext.regionVersions.isLinked(batch.region)) return;
     if (this.#replica.isLeader && batch.partition === linkNumberOf(this.#replica)) this.logReceiver.onLogBatch(batch);
   }
 
@@ -313,13 +302,14 @@ export class RegionLinks {
   }
 
   tick(): void {
-    const { isLeader, nodeContext } = this.#replica;
-    if (this.awaitsSwitch) return this.#reconcileIfDue();
+    const { isLeader } = this.#replica;
+    if (this.awaitsFloor) return;
     this.outbound.tick();
     this.#removed.tick();
     this.fullRegion.tick();
     if (!isLeader) return;
-    const { monoMs } = nodeContext.now;
+    if (this.#hasDeferredSources) this.logReceiver.openSources();
+    this.#hasDeferredSources = false;
     this.logReceiver.tick();
     if (this.#isAwaited) this.logReceiver.bypassLateSources();
     this.antiEntropy.tick();
@@ -330,11 +320,6 @@ export class RegionLinks {
     else this.#lostLogs.clear();
     this.#retirement.tick();
     this.beats.tick(this.#isAwaited);
-    if (monoMs - this.#heartbeatMs >= nodeContext.options.timing.linkHeartbeatMs) {
-      this.#heartbeatMs = monoMs;
-      // Evicted regions get heartbeats too, so that they learn of the eviction and can reply `back`.
-      this.#sendHeartbeats(this.#replica.state.header.regions.keys());
-    }
     this.#reconcileIfDue();
     this.reports.tick({ isPulling: this.fullRegion.intake === 'pulling' });
     this.#publisher.tick();
@@ -356,18 +341,20 @@ export class RegionLinks {
   get hasWork(): boolean {
     if (!this.#replica.isLeader) return false;
     const isSending = this.#logSender.isWaiting || this.#publisher.isWaiting || this.#transfers.isWaiting;
-    return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || isSending;
+    return (
+      this.#hasDeferredSources ||
+      this.#isAwaited ||
+      this.antiEntropy.isRunning ||
+      this.logReceiver.isWaiting ||
+      isSending
+    );
   }
 
-  /**
-   * The longest time until the next tick. Beats are aligned to the clock, and tolerate coarse ticks. The timers of whole
-   * heartbeats would drift.
-   */
+  /** The longest time until the next tick. Beats are aligned to the clock, and tolerate coarse ticks. */
   get ticksToUpkeep(): number {
     const { state, nodeContext } = this.#replica;
     const { timing } = nodeContext.options;
     if (state.header.regions.size === 0) return Number.POSITIVE_INFINITY;
-    if (!isAtLeast(state.header.clusterVersion, 5)) return nodeContext.schedule.ticksToHeartbeat;
     return Math.floor(Math.min(timing.linkHeartbeatMs, idleBeatMs(timing)) / timing.tickMs);
   }
 
@@ -403,7 +390,7 @@ export class RegionLinks {
   /** Proposes the entries received from other regions. */
   proposeReceived(): void {
     const { isLeader, proposals } = this.#replica;
-    if (!isLeader || this.awaitsSwitch) return;
+    if (!isLeader || this.awaitsFloor) return;
     // The next tick may be several commands away.
     this.fullRegion.stopIfFull();
     this.#earlierIncarnations.proposeSkipIfNeeded();
@@ -413,7 +400,7 @@ export class RegionLinks {
 
   /** Sends newly applied entries to the other regions. */
   sendApplied(): void {
-    if (!this.#replica.isLeader || this.awaitsSwitch) return;
+    if (!this.#replica.isLeader || this.awaitsFloor) return;
     this.#returning.tick();
     this.#transfers.flush();
     // The last entries of a restored log may never have been committed.
@@ -450,7 +437,7 @@ export class RegionLinks {
   }
 
   #send(to: RegionId, message: LinkMessage): void {
-    if (!this.#replica.nodeContext.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
+    if (!this.#replica.nodeContext.regionVersions.isLinked(to) && message.kind !== 'announcement') return;
     const { kind } = message;
     if (kind === 'entries' || kind === 'entryPart' || kind === 'digests') this.#returning.markLogSent();
     const frame = this.#encode(message);
@@ -459,18 +446,6 @@ export class RegionLinks {
 
   #encode(message: LinkMessage): Uint8Array {
     return encodeLinkFrame(linkNumberOf(this.#replica), message);
-  }
-
-  /** Sends the whole heartbeat to those of `regions` that get no beats. */
-  #sendHeartbeats(regions: Iterable<RegionId>): void {
-    const { state, nodeContext } = this.#replica;
-    if (state.header.origin === 0) return;
-    let frame: Uint8Array | undefined;
-    for (const region of regions) {
-      if (this.beats.isUsedFor(region) || !nodeContext.regionVersions.isLinked(region)) continue;
-      frame ??= this.#encode(heartbeatOf(this.#replica));
-      nodeContext.link.send(region, frame);
-    }
   }
 
   #onBeat(from: RegionId, beat: Beat, frame: Uint8Array): void {
@@ -485,7 +460,7 @@ export class RegionLinks {
       nodeContext.send(leader, { kind: 'relay', partition: id, region: from, frame: ask, note: false });
     }
     const fields = hasNews ? copy.items.announcement : undefined;
-    if (fields !== undefined) this.announcements.receive(from, { kind: 'announcement', fields });
+    if (fields !== undefined) nodeContext.regionVersions.recordAnnouncement(from, fields, nodeContext.now.monoMs);
     if (!nodeContext.regionVersions.isLinked(from)) return;
     const isRoutable = id === 0 && state.header.regions.has(from);
     if (isRoutable && !beat.isRelayed) nodeContext.routes.recordDirectBeat(from);
@@ -592,7 +567,6 @@ export class RegionLinks {
     if (nodeContext.now.monoMs - this.#reconciledMs < reconcileEveryMs) return;
     this.#reconciledMs = nodeContext.now.monoMs;
     const { regions } = state.header;
-    this.#proposeSwitchIfNeeded();
     if (id === 0) return this.#addConfigured();
     this.#removed.adopt({ removals: regionState.header.removals });
     for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {

@@ -1,6 +1,5 @@
 import type { RegionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { isNewerRemoval, isRemoved } from '../state/regions/removals.ts';
 import { hasNewRemovedLives } from '../state/regions/removed-lives.ts';
@@ -24,8 +23,8 @@ export class RemovedRegions {
   /** Proposes the records that this partition lacks. Only the leader calls this. */
   adopt({ removals, removedLives }: Pick<BeatItems, 'removals' | 'removedLives'>): void {
     const { state, proposals } = this.#replica;
-    if (removals === undefined || !isAtLeast(state.header.clusterVersion, 5)) return;
-    for (const [region, lives] of isAtLeast(state.header.clusterVersion, 6) ? (removedLives ?? []) : [])
+    if (removals === undefined) return;
+    for (const [region, lives] of removedLives ?? [])
       if (region !== state.regions.own && hasNewRemovedLives(state.header, region, lives))
         proposals.proposeOwn({ kind: 'removedLives', region, lives });
     for (const [region, removal] of removals)

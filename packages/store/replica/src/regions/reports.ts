@@ -1,6 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Reports, StablePositions } from '../state/regions/region-changes.ts';
 import { withPositionIn, type Positions, type RegionReport } from '../state/regions/region-record.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
@@ -20,8 +19,8 @@ type TimedReport = RegionReport & { readonly time: ReportedTime };
  * Turns the positions that other regions report into the commands that trim logs and let tombstones be collected. It runs on
  * the leader.
  *
- * From cluster version 0.5, the reports stay in the leader's memory. It commits only each region's log ID, what that region has
- * confirmed of this region's log, and the positions that all regions have reached. Before that, it commits every report.
+ * The reports stay in the leader's memory. It commits only each region's log ID, what that region has
+ * confirmed of this region's log, and the positions that all regions have reached.
  */
 export class ReportCollector {
   readonly #replica: ReplicaContext;
@@ -62,16 +61,14 @@ export class ReportCollector {
     if (nodeContext.now.monoMs - this.#committedMs < commitEveryMs) return;
     this.#committedMs = nodeContext.now.monoMs;
     const { header, regions } = state;
-    const isCompact = isAtLeast(header.clusterVersion, 5);
     const reports = this.#takeReady().flatMap(({ region, report }) => {
       const known = header.regions.get(region)?.report ?? null;
-      const wanted = isCompact ? withPositionIn(report, header.origin) : report;
-      const isNews = isNewer(known, wanted) || (!isCompact && report.head > (known?.head ?? 0));
-      return isNews ? [{ region, report: wanted }] : [];
+      const wanted = withPositionIn(report, header.origin);
+      return isNewer(known, wanted) ? [{ region, report: wanted }] : [];
     });
     const cuts = [...this.#oversizedLogs(), ...(isPulling ? [] : this.#deliveredEntries())];
-    const stable = isCompact ? this.#stableAdvance() : null;
-    const hasWork = stable === null && (regions.firstTrimmable() !== null || (isCompact && regions.hasReachedAhead));
+    const stable = this.#stableAdvance();
+    const hasWork = stable === null && (regions.firstTrimmable() !== null || regions.hasReachedAhead);
     if (reports.length > 0 || cuts.length > 0 || hasWork) proposals.proposeOwn({ kind: 'retain', reports, cuts });
     if (stable !== null) proposals.proposeOwn({ kind: 'stable', ...stable });
   }

@@ -1,7 +1,6 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Heartbeat, LinkMessage } from './link-message.ts';
 
@@ -10,8 +9,6 @@ import type { Heartbeat, LinkMessage } from './link-message.ts';
  * partitions follow.
  */
 const evictedMsMin = 1_000;
-/** A sole survivor that cannot keep its leases waits for those with at most this TTL. It accepts no writes meanwhile. */
-const leaseWaitMsMax = 60_000;
 
 /**
  * The leader's handling of regions that return after an eviction, with empty disks, or restored from a backup. Such a
@@ -20,8 +17,6 @@ const leaseWaitMsMax = 60_000;
  */
 export class ReturningRegions {
   readonly #replica: ReplicaContext;
-  /** Only these regions can act on `back` and `ended`; see `Announcements.switched`. */
-  readonly #switched: ReadonlySet<RegionId>;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** When each evicted region first sent `back`. */
   readonly #readmitRequests: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
@@ -34,19 +29,9 @@ export class ReturningRegions {
   #sentUpTo: number | null = null;
   /** The log that this leader has proposed to end. */
   #endingLog: ReplicaId | null = null;
-  /**
-   * The time on the monotonic clock by which the holders of this region's leases have noticed the outage. Null until it
-   * is needed.
-   */
-  #leasesExpiredMs: number | null = null;
 
-  constructor(
-    replica: ReplicaContext,
-    switched: ReadonlySet<RegionId>,
-    send: (to: RegionId, message: LinkMessage) => void,
-  ) {
+  constructor(replica: ReplicaContext, send: (to: RegionId, message: LinkMessage) => void) {
     this.#replica = replica;
-    this.#switched = switched;
     this.#send = send;
   }
 
@@ -55,7 +40,6 @@ export class ReturningRegions {
     this.#newLogs.clear();
     this.#sentUpTo = null;
     this.#endingLog = null;
-    this.#leasesExpiredMs = null;
   }
 
   /** Records that other regions may receive this region's log up to its current end. */
@@ -78,7 +62,7 @@ export class ReturningRegions {
   replyIfEvicted(from: RegionId, { regions }: Heartbeat): void {
     const { nodeContext } = this.#replica;
     const own = regions.find(({ region }) => region === nodeContext.options.region);
-    if (own?.evicted === true && this.#switched.has(from)) this.#send(from, { kind: 'back', evictedAt: own.changedAt });
+    if (own?.evicted === true) this.#send(from, { kind: 'back', evictedAt: own.changedAt });
   }
 
   /**
@@ -109,7 +93,7 @@ export class ReturningRegions {
     const isEnded = state.header.origins.get(origin)?.ended === true;
     if (isEnded || report?.origin === origin) {
       this.#newLogs.delete(region);
-      if (isEnded && this.#switched.has(region)) this.#send(region, { kind: 'ended', origin });
+      if (isEnded) this.#send(region, { kind: 'ended', origin });
       return !isEnded;
     }
     const { monoMs } = nodeContext.now;
@@ -134,8 +118,8 @@ export class ReturningRegions {
   endLog(origin: ReplicaId): void {
     const { state, proposals, nodeContext } = this.#replica;
     if (origin !== state.header.origin || origin === this.#endingLog) return;
-    const kind = this.#nextLogKind();
-    if (kind === null) return;
+    // The holders of a sole survivor's leases may still rely on them, so the leases continue.
+    const kind = proposals.isLogRestored && nodeContext.restored.isSurvivor ? 'nextLogKeepingLeases' : 'nextLog';
     this.#replica.linkCounters.logRestarts++;
     const at = {
       ...stampZero,
@@ -149,17 +133,5 @@ export class ReturningRegions {
     this.#endingLog = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
     if (!proposals.isLogRestored) nodeContext.epoch.begin();
-  }
-
-  /**
-   * The holders of a sole survivor's leases may still rely on them, so the leases continue. Cluster version 0.3 can only end them
-   * with the log: then this returns null until their TTL has passed.
-   */
-  #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {
-    const { state, proposals, nodeContext } = this.#replica;
-    if (!proposals.isLogRestored || !nodeContext.restored.isSurvivor) return 'nextLog';
-    if (isAtLeast(state.header.clusterVersion, 4)) return 'nextLogKeepingLeases';
-    this.#leasesExpiredMs ??= nodeContext.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
-    return nodeContext.now.monoMs < this.#leasesExpiredMs ? null : 'nextLog';
   }
 }

@@ -10,7 +10,6 @@ import {
 import { consistentKeysOf } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Effects } from '../core-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
 import type { NodeContext } from '../turn/node-context.ts';
@@ -80,13 +79,10 @@ export class RegionStage {
       };
     if (regions === 1) return null;
     const { view } = this.#parts;
-    const hasRoles = isAtLeast(view.firstPartition.state.header.clusterVersion, 5);
-    if (regions === 'reachable' && !hasRoles)
-      return { code: 'UPGRADE_FIRST', detail: "regions: 'reachable' needs cluster version 0.5" };
     if (view.isWithoutVoters) return { code: 'BAD_REQUEST', detail: noVoterText };
     const count = view.set.version > 0 ? view.electorate.everyone.length : view.otherRegions.length + 1;
     if (typeof regions !== 'number' || regions <= count) return null;
-    const noun = `${hasRoles ? '' : 'voting '}${count === 1 ? 'region' : 'regions'}`;
+    const noun = count === 1 ? 'region' : 'regions';
     return {
       code: 'BAD_REQUEST',
       detail: `regions is ${regions}, but the cluster has only ${count} ${noun}; see skerry region ls`,
@@ -158,17 +154,10 @@ export class RegionStage {
     return null;
   }
 
-  /** False in a cluster that stays at version 0.3 until an operator finalizes it. Such a cluster removes as 0.3 does, without a second step. */
-  get #isAboutToFinalize(): boolean {
-    const { versions, regionVersions } = this.#nodeContext;
-    const isOrdered = (region: RegionId): boolean => regionVersions.of(region)?.clusterVersion.isOrdered === true;
-    return versions.mayReach(4) || this.#parts.view.otherRegions.some(isOrdered);
-  }
-
   #awaitRemoteWrites(parked: OpenRequest, call: RegionCall, answer: Answer): void {
     const confirmed = this.#followFirstStep(parked, call);
     parked.regionCall = { ...call, firstStep: answer };
-    this.#wait(parked, call, { kind: 'read', onDone: () => this.#beginSecondStep(parked, call, answer) });
+    this.#wait(parked, call, { kind: 'read', onDone: () => this.#beginSecondStep(parked) });
     this.#atDeadline(parked, () => this.#timeoutAnswer(answer, confirmed()));
   }
 
@@ -188,19 +177,10 @@ export class RegionStage {
     return () => rounds.confirmedRegions(wait);
   }
 
-  #beginSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
+  #beginSecondStep(parked: OpenRequest): void {
     if (!parked.open) return;
     const { after: _, ...request } = parked.request;
-    if (isAtLeast(this.#nodeContext.versions.cluster, 4))
-      this.#parts.proceed(parked, { ...request, isSecondStep: true });
-    else if (this.#isAboutToFinalize) this.#repeatSecondStep(parked, call, answer);
-    else this.#awaitReplication(parked, call, { kind: 'everything', answer });
-  }
-
-  #repeatSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
-    this.#nodeContext.at(this.#nodeContext.now.monoMs + repeatStepMs, () =>
-      this.#beginSecondStep(parked, call, answer),
-    );
+    this.#parts.proceed(parked, { ...request, isSecondStep: true });
   }
 
   /** The first step cannot be undone, so a second step that fails is repeated until the deadline. */
@@ -210,7 +190,7 @@ export class RegionStage {
     if (given.kind === 'key' && given.outcome === 'applied')
       this.#awaitReplication(parked, call, { kind: 'everything', answer });
     else {
-      this.#repeatSecondStep(parked, call, answer);
+      this.#nodeContext.at(this.#nodeContext.now.monoMs + repeatStepMs, () => this.#beginSecondStep(parked));
       this.#atDeadline(parked, () => this.#timeoutAnswer(answer, []));
     }
     return null;

@@ -17,7 +17,6 @@ import type { NodeContext } from '../turn/node-context.ts';
 import { refusalOf, type Refusal } from '../validation/validate.ts';
 import { markBehind, readAnswer } from '../writes/answers.ts';
 import { localLeaseKeys, type LocalLeaseKeys } from '../writes/local-lease-keys.ts';
-import { idAtVersion } from './failed-condition.ts';
 import { readsHaltedState, refusalOfHalted } from './halted-partitions.ts';
 import { LaggingWatches } from './lagging-watches.ts';
 import { OpenRequest, type RequestTable } from './open-request.ts';
@@ -28,8 +27,7 @@ import { LocalVisibility } from './local-visibility.ts';
 import { WakeStage } from './wake-stage.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
 import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlines.ts';
-import { refusalOfVersion } from '../validation/upgrade-first.ts';
-import { VersionWait } from './version-wait.ts';
+import { VoterWait } from './voter-wait.ts';
 
 /** The delay before an unlimited wait or a read of a transaction is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
@@ -55,7 +53,7 @@ export class RequestRouter {
   /** The number of open renewals. */
   #renewalCount = 0;
   readonly #regionStage: RegionStage;
-  readonly #versionWait: VersionWait;
+  readonly #voterWait: VoterWait;
   readonly #wakeStage: WakeStage;
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
@@ -95,7 +93,9 @@ export class RequestRouter {
       park: (open) => this.#park(open),
       proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
-    this.#versionWait = new VersionWait(nodeContext, (open) => this.#start(this.#successorOf(open), false));
+    this.#voterWait = new VoterWait(nodeContext, parts.voters.view, (open) =>
+      this.#start(this.#successorOf(open), false),
+    );
     this.#wakeStage = new WakeStage(nodeContext, replicas, (open) =>
       this.#waitStage.enter(open, routeOf(open, this.#firstPartition, places)),
     );
@@ -145,15 +145,11 @@ export class RequestRouter {
   request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
     const refusal = refusalOfDeadlines(original.operation);
     if (refusal !== null) return this.#serveStage.refuse(new OpenRequest(this.#table, handle, original, null), refusal);
-    const id = original.id && idAtVersion(original.id, this.#nodeContext.versions.cluster);
-    const request = withAbsoluteDeadlines(
-      id === undefined || id === original.id ? original : { ...original, id },
-      this.#nodeContext.clocks,
-    );
+    const request = withAbsoluteDeadlines(original, this.#nodeContext.clocks);
     const split = regionCallOf(request);
     const open = new OpenRequest(this.#table, handle, split?.request ?? markedIfGlobal(request), null);
     open.regionCall = split?.call ?? null;
-    if (this.#versionWait.mustWait(open)) this.#versionWait.hold(this.#park(open));
+    if (this.#voterWait.mustWait(open)) this.#voterWait.hold(this.#park(open));
     else this.#start(open, isAdmitted);
   }
 
@@ -176,8 +172,8 @@ export class RequestRouter {
     const refusal =
       refusalOf(open.request.operation, this.#nodeContext.options.limits) ??
       (isGlobal ? this.#regionStage.refusalOfGlobal(open.request) : null) ??
-      refusalOfVersion(open.request, this.#nodeContext.versions) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
+      this.#voterWait.refusalOf(open) ??
       refusalOfHalted(open, this.#nodeContext, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);

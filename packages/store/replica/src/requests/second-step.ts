@@ -1,7 +1,6 @@
 import type { ClientRequest, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { ClientCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
 import { storedValueAt } from '../state/machine.ts';
@@ -26,12 +25,9 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
   return isRemovalStep(operation);
 }
 
-/**
- * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in
- * release 0.3.
- */
-export function isRemoteOnly({ state }: Replica, operation: RemovalOperation): boolean {
-  return operation.kind === 'delete' && operation.remoteOnly === true && isAtLeast(state.header.clusterVersion, 4);
+/** True for a delete that runs only its second step. */
+export function isRemoteOnly(operation: RemovalOperation): boolean {
+  return operation.kind === 'delete' && operation.remoteOnly === true;
 }
 
 /**
@@ -44,7 +40,6 @@ export function submitSecondStep(replica: Replica, step: RemoteRemovalStep): voi
   const untilMs = nodeContext.now.monoMs + (timeoutMs ?? Infinity);
   let isSubmitted = false;
   const serve = (): void => {
-    if (!isAtLeast(replica.state.header.clusterVersion, 4)) return tell(waiter, { kind: 'notApplied' });
     const command = commandOf(replica, step);
     if (command === null) return tell(waiter, { kind: 'applied', stamp: null });
     isSubmitted = true;

@@ -40,12 +40,9 @@ import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimitDetail } from '../writes/limit-detail.ts';
 import { sharedLeasesOf, type RenewalRequest } from '../writes/renewals.ts';
-import { renewSeparately } from '../writes/separate-renewals.ts';
 import { withTypeDetail } from '../writes/type-detail.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
-import { idAtVersion } from './failed-condition.ts';
-import { submitSparingHidden } from './hidden-values.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
@@ -275,13 +272,13 @@ export class ServeStage {
 
   #renew(open: OpenRequest, operation: RenewalOperation, request: RenewalRequest): Refusal | null {
     const replica = this.#partitionOfKey(open, operation.key);
-    const leases = sharedLeasesOf(request, replica);
+    const leases = sharedLeasesOf(request);
     if (leases !== null) replica.writes.renewals.add(request, leases, open);
     // The partition has moved since the authorization, and only `leaseRenewals` can check that it still holds.
     else if (request.authorizedAtMs !== undefined) return { code: 'NO_LEADER', detail: 'the replica is catching up' };
     else if (operation.kind === 'leaseKeepAlive') return this.#write(open, operation, request);
     else if (!serveLeaseQuery(replica, request, open.responder()))
-      renewSeparately(replica.writes, { leases: operation.leases, timeoutMs: request.timeoutMs }, open.responder());
+      open.answer({ kind: 'renewed', ended: [], timeout: false });
     return null;
   }
 
@@ -299,7 +296,7 @@ export class ServeStage {
       ? null
       : (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewKey(replica, id.idempotency));
     if (refusal !== null) return refusal;
-    if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(replica, operation))) {
+    if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(operation))) {
       submitSecondStep(replica, { operation, id, timeoutMs, waiter: open });
       return null;
     }
@@ -315,20 +312,20 @@ export class ServeStage {
       const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#nodeContext.options.limits);
       if (tooLarge !== null) return tooLarge;
     }
-    let command = toCommand(
-      operation,
-      idAtVersion(id, replica.state.header.clusterVersion),
-      request.owner ?? request.author,
-    );
+    let command = toCommand(operation, id, request.owner ?? request.author);
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
     if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, waiter: open }))
       return null;
     if (command.kind === 'txn') command = withReadLimit(command, this.#nodeContext.options.limits);
     if (command.kind === 'txn' && id.retry) rereadIfResultDropped(replica, command, { waiter: open, timeoutMs });
     const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(replica, request, open) : open;
+    if (
+      open.request.sparesHidden === true &&
+      (command.kind === 'set' || command.kind === 'update' || command.kind === 'restore')
+    )
+      command = { ...command, added: { sparesHidden: true } };
     const write = { command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace };
     if (open.request.fenceOnly === true) replica.writes.resolve(command.id, waiter, timeoutMs);
-    else if (open.request.sparesHidden === true) submitSparingHidden(replica, write);
     else replica.writes.submit(write);
     return null;
   }

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Answer, Operation, ValueChange } from '@skerry/api';
 import { commandBytes } from '../state/command.ts';
 import { get, set, swap, valueOf, World, type Call } from '../testing/world.ts';
+import { useRulesOf } from '../testing/older-data.ts';
 
 const receiptOf = (answer: Answer | undefined): string => (answer?.kind === 'key' ? (answer.receipt ?? '') : '');
 const update = (key: string, change: ValueChange): Operation => ({ kind: 'update', key, change, consistent: false });
@@ -269,8 +270,9 @@ describe('regressions found by adversarial testing', () => {
     expect(valueOf(world.settle(world.call('n3', get('k'))))).toBe('second');
   });
 
-  it('I7: a session whose client ID has a future timestamp is kept (before cluster version 0.5)', () => {
-    const world = new World({ timing: { sessionIdleMs: 20_000 }, initialRelease: 4 });
+  it('I7: a session whose client ID has a future timestamp is kept (in a log of cluster version 0.4)', () => {
+    useRulesOf(4);
+    const world = new World({ timing: { sessionIdleMs: 20_000 } });
     world.awaitLeader();
     world.settle(world.call('n1', set('x', 'y'), { client: 'z' }));
     const birth = 60_000;

@@ -233,7 +233,6 @@ describe('a value with a deadline', () => {
       txn([expiring(2 ** 50, put('x', 'a'))]),
     ])
       expect(ask(one)).toMatchObject({ code: 'BAD_REQUEST' });
-    expect(single({ initialRelease: 6 }).ask(expiring(9, set('k', 'a')))).toMatchObject({ code: 'UPGRADE_FIRST' });
   });
 });
 

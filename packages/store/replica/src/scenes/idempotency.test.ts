@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { k0, k1, put, region, txn } from '../testing/spanning.ts';
 import { filled, goes, isSplit, split, stays } from '../testing/splits.ts';
 import { get, set, swap, valueOf, World, type WorldOptions } from '../testing/world.ts';
+import { useRulesOf } from '../testing/older-data.ts';
 
 const reused = { kind: 'error', code: 'IDEMPOTENCY_KEY_REUSED' };
 let attempts = 0;
@@ -69,13 +70,6 @@ describe('a consistent write with an idempotency key', () => {
     world.start('n2');
     for (const consistent of [true, false]) expect(attempt(world, 'n2', add('c', consistent))).toEqual(failed);
     expect(total(world, 'n1', 'c')).toBeNull();
-  });
-
-  test('does not record a failed server-side condition before the upgrade is finalized', () => {
-    const world = new World({ initialRelease: 3 });
-    world.awaitLeader();
-    expect(attempt(world, 'n1', add('c'), { mode: 'fail', failure })).toMatchObject({ outcome: 'refused' });
-    expect(attempt(world, 'n2', add('c'))).toMatchObject({ view: { total: '1' } });
   });
 
   test('returns the same refusal to a retry, but runs again after an error', () => {
@@ -203,14 +197,17 @@ describe('the stored results of writes with idempotency keys', () => {
     );
   });
 
-  test('keep the storage format of 0.3 until the upgrade is finalized, and stay readable afterwards', () => {
-    const world = withValue(large, { initialRelease: 3 });
+  test('have the storage format of 0.3 in a log of that cluster version, and stay readable after the migration', () => {
+    const end = useRulesOf(3);
+    const world = withValue(large);
     const refuse = (name: string): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { name }));
     const [first] = ['a', 'b'].map(refuse);
     const { store, keys } = world.core('n1').replicasForTests[0]?.state ?? expect.unreachable();
     const sizes = Array.from(store.scan({ from: `${keys.from}I`, to: `${keys.from}K` }), ({ value }) => value.length);
     expect(sizes.map((size) => Math.ceil(size / 1_000))).toEqual([401, 401, 0, 0]);
-    world.settle(world.call('n1', { kind: 'finalizeUpgrade' }));
+    end();
+    for (const name of world.names) world.crash(name);
+    for (const name of world.names) world.start(name);
     world.settle(world.call('n1', set(goes, 'other')));
     expect(refuse('a')).toEqual(first);
   });

@@ -6,8 +6,11 @@ import { get, set, valueOf, World } from '../testing/world.ts';
 const partitionCount = 12;
 
 /** A region whose elections and first entries are over. Its cluster version keeps it from falling quiet. */
+/** With these election timeouts, no partition falls quiet. */
+const neverQuiet = { electionTicksMax: 130 };
+
 function idleWorld(count = partitionCount): World {
-  const world = new World({ partitionCount: count, ticksIdleNodes: true, initialRelease: 6 });
+  const world = new World({ partitionCount: count, ticksIdleNodes: true, timing: neverQuiet });
   for (let partition = 0; partition < count; partition++) world.awaitLeader(partition);
   world.run(1_500);
   return world;

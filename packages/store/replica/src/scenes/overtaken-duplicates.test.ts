@@ -124,10 +124,4 @@ describe('I7, I9, I11: when a write is sent to two nodes, a delete or reset that
     expect(world.regions.map((region) => valueAt(world, region, 'document'))).toEqual([null, null]);
     expect(JSON.stringify(world.ask('r2', { kind: 'conflicts', prefix: '', limit: 10 }))).toContain('documentDeleted');
   });
-
-  it('does not remove the first attempt until the upgrade is finalized, as in 0.3', () => {
-    const options = { upgraded: ['r1', 'r2'] };
-    expect(valuesAfter({ type: 'counter', write: add(5), later: [reset], options })).toEqual([5, 5]);
-    expect(valuesAfter({ type: 'document', write: edit('x'), later: [remove], options })).toEqual([1, 1]);
-  });
 });

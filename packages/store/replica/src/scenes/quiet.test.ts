@@ -42,11 +42,9 @@ test.each([1, 12])('a quiet region of %i partitions exchanges two heartbeats a s
   expect(frames.mock.calls.length).toBeLessThanOrEqual(leaderCount * 2 * 2 * 20 + 6 * 5);
 });
 
-test('a partition stays awake below cluster version 0.7, and with election timeouts that leave no time to spare', () => {
-  for (const options of [{ initialRelease: 6 }, { timing: { electionTicksMax: 130 } }] as const) {
-    const { world, leader } = quietWorld(options);
-    expect(quietMsOf(world, leader, 3_000)).toBe(0);
-  }
+test('a partition stays awake with election timeouts that leave no time to spare', () => {
+  const { world, leader } = quietWorld({ timing: { electionTicksMax: 130 } });
+  expect(quietMsOf(world, leader, 3_000)).toBe(0);
 });
 
 test('a request wakes only its partition, on every node', () => {

@@ -128,7 +128,3 @@ it.each<[string, RestoreOperation]>([
   const { ask } = region();
   expect([ask(operation), ask(list)]).toMatchObject([{ kind: 'error' }, { entries: [] }]);
 });
-
-it('a restore needs cluster version 0.7', () => {
-  expect(region({ initialRelease: 6 }).ask(restore(adds('a')))).toMatchObject({ code: 'UPGRADE_FIRST' });
-});

@@ -20,7 +20,7 @@ it('a change of a lock region that times out is indefinite, and takes effect lat
 });
 
 it('a finalization that times out is indefinite, and takes effect later (I8)', () => {
-  const world = new World({ initialRelease: 6 });
+  const world = new World({ initialRelease: 8 });
   world.run(1_500);
   for (const node of ['n1', 'n2', 'n3']) world.hangDisk(node, true);
   expect(world.settle(world.call(world.awaitLeader(), finalize, { timeoutMs: 300 }))).toMatchObject(timedOut);

@@ -173,12 +173,6 @@ describe('a transaction with typed steps', () => {
       });
   });
 
-  it('is refused before cluster version 0.7, also for a step in else', () => {
-    const { ask } = region({ initialRelease: 6 });
-    for (const operation of [txn([add(a, 1)]), txn([put(a, 'x')], { otherwise: [readAs(b, 'counter')] })])
-      expect(ask(operation)).toMatchObject({ code: 'UPGRADE_FIRST' });
-  });
-
   it('stores no large result if it only reads, so that a retry reads again', () => {
     const { ask } = region();
     ask(alone(element(a, 'add', 'x'.repeat(70_000))));

@@ -4,10 +4,11 @@ import { bool, count, record, type Field } from './record.ts';
 export type Release = number;
 
 export const currentRelease: Release = 9;
-/** The oldest release whose nodes and regions can connect. Use it for that purpose only, never to select a format. */
+/**
+ * The oldest release whose nodes and regions can connect. It is also the *floor*: a partition commits this cluster version
+ * before anything else, so only the replay of old logs has cases for lower ones (`legacy/replay-rules.ts`).
+ */
 export const previousRelease: Release = 8;
-/** The cluster version of data that records none, because 0.4 introduced the record. It is the same in every release. */
-export const unversionedRelease: Release = 3;
 
 export function releaseText(release: Release): string {
   return `0.${release}`;
@@ -23,7 +24,11 @@ export interface ClusterVersion {
   readonly isOrdered: boolean;
 }
 
-export const initialVersion: ClusterVersion = { release: unversionedRelease, isOrdered: false };
+/** The version of an empty state, and of data that records none. It is the same in every release, so that all replay a log alike. */
+export const initialVersion: ClusterVersion = { release: 3, isOrdered: false };
+
+/** No operator has ordered the floor, so a region that is still below it does not adopt it. */
+export const floorVersion: ClusterVersion = { release: previousRelease, isOrdered: false };
 
 export const clusterVersionLayout: Field<ClusterVersion> = record<ClusterVersion>({ release: count, isOrdered: bool });
 
@@ -37,4 +42,8 @@ export function isLaterVersion(a: ClusterVersion, b: ClusterVersion): boolean {
  */
 export function isAtLeast(version: ClusterVersion, release: Release): boolean {
   return version.release >= release;
+}
+
+export function isBelowFloor(version: ClusterVersion): boolean {
+  return !isAtLeast(version, previousRelease);
 }

@@ -1,5 +1,5 @@
 import { clientId } from '@skerry/base';
-import { isAtLeast } from './cluster-version.ts';
+import { hasRule } from './legacy/replay-rules.ts';
 import { endLease } from './leases/ending.ts';
 import type { Machine } from './machine.ts';
 import { locksToEndLease } from './transactions/locks.ts';
@@ -22,7 +22,7 @@ const overdueMs = 10_000;
  * command soon for the rest. Nodes of 0.5 apply the same commands with a higher limit.
  */
 function expireCountMax({ clusterVersion }: Machine['header']): number {
-  return isAtLeast(clusterVersion, 6) ? 512 : 2_048;
+  return hasRule(clusterVersion, 'smallExpiryBatches') ? 512 : 2_048;
 }
 
 /** Removes expired leases, lock delays, client sessions, idempotency keys, receipts, conflicts and tombstones. */
@@ -44,7 +44,7 @@ export function expire(state: Machine, retention: Retention, regionMs: number): 
   }
   state.leases.lockDelays.collect(header.clusterMs, countMax);
   expireSessions(state, retention, regionMs);
-  if (isAtLeast(header.clusterVersion, 7)) dropAbandonedUploads(state);
+  if (hasRule(header.clusterVersion, 'dropsAbandonedUploads')) dropAbandonedUploads(state);
   state.idempotency.expire(countMax);
   expireReceipts(state, retention);
   for (let remaining = countMax; remaining > 0 && header.conflicts.next > header.conflicts.first; remaining--) {
@@ -101,7 +101,7 @@ function expireSessions({ header, store, sessions }: Machine, retention: Retenti
         store.deferDelete(key);
         continue;
       }
-      if (isAtLeast(header.clusterVersion, 5)) {
+      if (hasRule(header.clusterVersion, 'expiryChecksHorizon')) {
         const idleMs = session.quorumless ? sessionIdleQuorumlessMs : sessionIdleMs;
         const createdMs = sessionCreatedMs(client);
         if (createdMs >= sessionHorizonMs(regionMs, idleMs)) {

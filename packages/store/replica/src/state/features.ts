@@ -1,30 +1,6 @@
 import type { Part } from '@skerry/crdt';
 
-/**
- * The features up to 0.3, in the order of their introduction. The list is closed: later features need a cluster version instead. Nodes
- * still announce these names, because earlier releases use causal-context merge only if their peers do. A state header lists the ones in use.
- */
-export const features: readonly string[] = [
-  'boundedCounter',
-  'placement',
-  'spanningTxn',
-  'handOff',
-  'zones',
-  'txnAbroad',
-  'split',
-  'gossip',
-  'names',
-  'unreached',
-  'epoch',
-  'regionStatus',
-  'voters',
-  'after',
-  'safeEviction',
-  'idempotency',
-  'revisions',
-  'flags',
-  'lockRegions',
-];
+/* A state header lists the features that its data uses. The list is closed: later features need a cluster version instead. */
 
 /**
  * A partition that uses it has, or has had, a history (see `history/`), keyless leases or flags. Commands can carry an author and a
@@ -79,7 +55,7 @@ export function recordFeature(name: string, header: FeaturesInUse): void {
 export function recordFeaturesOf({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
   for (const part of parts) {
     if (part.type !== 'register') {
-      if (features.includes(part.type)) recordFeature(part.type, header);
+      if (part.type === 'boundedCounter') recordFeature(part.type, header);
     } else if (part.flags !== undefined) {
       recordFeature(flagsFeature, header);
       // This changes the header's format, so 0.2 refuses the directory at its start instead of failing on the register later.

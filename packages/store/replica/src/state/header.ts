@@ -42,10 +42,10 @@ import {
   clusterVersionLayout,
   currentRelease,
   initialVersion,
-  isAtLeast,
   releaseText,
   type ClusterVersion,
 } from './cluster-version.ts';
+import { hasRule } from './legacy/replay-rules.ts';
 import type { RegionRoles } from './regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from './regions/voter-record.ts';
 import { tagged } from './tagged.ts';
@@ -297,7 +297,7 @@ const featureList = list(text);
 
 function headerVersionOf({ features, clusterVersion, expiry }: StateHeader): number {
   // A new region can receive a deadline just before it commits the cluster's version.
-  if (isAtLeast(clusterVersion, 4) || expiry !== undefined) return versionWithTags;
+  if (hasRule(clusterVersion, 'taggedRecords') || expiry !== undefined) return versionWithTags;
   if (features.has(revisionsFeature)) return versionWithLaterFacts;
   return features.size === 0 ? baseVersion : versionWithFeatures;
 }

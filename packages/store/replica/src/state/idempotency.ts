@@ -2,7 +2,7 @@ import type { Idempotency } from '@skerry/api';
 import type { Dot, Operation } from '@skerry/crdt';
 import { hex, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import { isAtLeast } from './cluster-version.ts';
+import { hasRule } from './legacy/replay-rules.ts';
 import type { StateHeader } from './header.ts';
 import { count, decoded, dot, encoded, list, optional, record, text, type Field } from './record.ts';
 import { resultLayout, type CommandResult } from './result.ts';
@@ -129,7 +129,7 @@ export class IdempotencyRecords {
     if (result.kind === 'rejected' && result.code === 'NOT_FOUND') return;
     const expiresMs = this.#header.clusterMs + keepMs;
     const [key, expiryKey] = [this.#byName + name, `${this.#expiryKey(expiresMs)}/${name}`];
-    const isCounted = isAtLeast(this.#header.clusterVersion, 4);
+    const isCounted = hasRule(this.#header.clusterVersion, 'countedIdempotency');
     const attempt: StoredAttempt = {
       fingerprint,
       dot: lastWrite,

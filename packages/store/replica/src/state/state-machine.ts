@@ -12,7 +12,7 @@ import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
 import { Checkpoints } from './checkpoints.ts';
-import { isAtLeast } from './cluster-version.ts';
+import { hasRule } from './legacy/replay-rules.ts';
 import {
   commandBytes,
   decodeCommand,
@@ -115,7 +115,11 @@ export class StateMachine implements Machine {
     const owns = keyFilterOf(partition, this.header);
     this.owns = owns;
     const isSplit = this.header.split.modulus > 0;
-    this.sessions = new Sessions(this.keys, store, () => isSplit || isAtLeast(this.header.clusterVersion, 7));
+    this.sessions = new Sessions(
+      this.keys,
+      store,
+      () => isSplit || hasRule(this.header.clusterVersion, 'archivesSequences'),
+    );
     this.idempotency = new IdempotencyRecords(this.keys, store, this.header);
     this.leases = new Leases(this.keys, store, { owns, clusterMs: this.header.clusterMs });
     this.members = new Members(this.keys, store);
@@ -375,7 +379,9 @@ export class StateMachine implements Machine {
    */
   #createSession(client: ClientId, revived: boolean): Session {
     const { clusterMs, clusterVersion } = this.header;
-    const lastActiveMs = isAtLeast(clusterVersion, 5) ? clusterMs : Math.max(clusterMs, sessionCreatedMs(client));
+    const lastActiveMs = hasRule(clusterVersion, 'expiryChecksHorizon')
+      ? clusterMs
+      : Math.max(clusterMs, sessionCreatedMs(client));
     return this.sessions.create(client, { lastActiveMs, revived });
   }
 

@@ -2,7 +2,7 @@ import { ByteReader, equalBytes, type RegionId, type ReplicaId } from '@skerry/b
 import type { StorageReader } from '../ports/storage.ts';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import { isAtLeast } from './cluster-version.ts';
+import { hasRule } from './legacy/replay-rules.ts';
 import { decodeHeader, encodeHeader, type StateHeader } from './header.ts';
 import { context, encoded, list, map, record, region, replica } from './record.ts';
 import { originsLayout } from './regions/region-log.ts';
@@ -46,7 +46,7 @@ export function readHeader(storage: Pick<StorageReader, 'get'>, keys: StateKeys)
   if (bytes === undefined) return null;
   const header = decodeHeader(bytes);
   const [directory, reports] = [storage.get(keys.directory), storage.get(keys.reports)];
-  if (!isAtLeast(header.clusterVersion, 5) || directory === undefined || reports === undefined) return header;
+  if (!hasRule(header.clusterVersion, 'splitHeader') || directory === undefined || reports === undefined) return header;
   const { regions = [], retired, ...fields } = directoryLayout.read(new ByteReader(directory.slice()));
   const reportOf = reportsLayout.read(new ByteReader(reports.slice()));
   const records = regions.map((one) => [one.region, { ...one, report: reportOf.get(one.region) ?? null }] as const);
@@ -84,7 +84,7 @@ export class HeaderWriter {
 
   write(header: StateHeader): void {
     const keys = this.#keys;
-    if (!isAtLeast(header.clusterVersion, 5)) return this.#store.defer(keys.header, encodeHeader(header));
+    if (!hasRule(header.clusterVersion, 'splitHeader')) return this.#store.defer(keys.header, encodeHeader(header));
     const { replicaRegions, voters, removals, removedLives, roles } = header;
     const { live, retired } = splitRetiredPart(header);
     const reports: Map<RegionId, RegionReport> = new Map();

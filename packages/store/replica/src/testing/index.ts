@@ -8,3 +8,4 @@ export {
   type LinkHarness,
 } from './link-harness.ts';
 export { describeRegionsOverLink } from './link-regions-suite.ts';
+export { useRulesOf } from './older-data.ts';

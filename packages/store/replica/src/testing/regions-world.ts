@@ -3,7 +3,7 @@ import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects, NodeLimits, NodeTiming } from '../core-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
-import { currentRelease, unversionedRelease, type Release } from '../state/cluster-version.ts';
+import { previousRelease } from '../state/cluster-version.ts';
 import { handshakeFeatures } from '../messages/announcement.ts';
 import { encodeParcels } from '../messages/parcel.ts';
 import { World, type Call } from './world.ts';
@@ -29,8 +29,6 @@ export interface RegionsOptions {
   readonly upgraded?: readonly string[];
   /** The regions whose setting `voting` is false. It is read whenever a node starts. */
   readonly nonVoters?: readonly string[];
-  /** The cluster version at which the `upgraded` regions wait. The default is 0.3. */
-  readonly upgradedFrom?: Release;
   /**
    * Returns the features in a node's handshake, and is called for each connection. The default is those of this
    * release.
@@ -115,7 +113,7 @@ export class RegionsWorld {
             return options.nonVoters?.includes(region) !== true;
           },
           get initialRelease() {
-            return options.upgraded?.includes(region) ? (options.upgradedFrom ?? unversionedRelease) : currentRelease;
+            return options.upgraded?.includes(region) ? previousRelease : undefined;
           },
           featuresOf: (node) => options.featuresOf?.(region, node) ?? handshakeFeatures,
           onLink: (node, effects) => this.#carry(region, node, effects),

@@ -212,7 +212,7 @@ export class World {
         hasFrontEnd,
         history: this.#options.history ?? false,
         voting: this.#options.voting ?? true,
-        initialRelease: this.#options.initialRelease ?? currentRelease,
+        initialRelease: this.#options.initialRelease,
         ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),
         ...this.#options.traitsOf?.(machine.name),

@@ -26,7 +26,7 @@ const capped = (bytes: number): number => Math.floor(Math.min(bytes, reportedByt
 
 /**
  * The space that the region's nodes have left. Followers store whatever the leader sends, so a node with a large disk must
- * not send more than the others can take. A peer that has reported nothing, such as one of 0.7, counts as unlimited.
+ * not send more than the others can take. A peer that has reported nothing counts as unlimited.
  */
 export class PeerRooms {
   readonly #nodeContext: RoomContext;

@@ -1,11 +1,13 @@
 import { DecodeError, partitionId, type NodeId } from '@skerry/base';
 import {
   currentRelease,
+  floorVersion,
   initialVersion,
   isAtLeast,
+  isBelowFloor,
   isLaterVersion,
+  previousRelease,
   releaseText,
-  unversionedRelease,
   type ClusterVersion,
   type Release,
 } from '../state/cluster-version.ts';
@@ -25,13 +27,10 @@ export class Versions {
    * no peer of an earlier release receives the entry.
    */
   cluster: ClusterVersion;
-  /**
-   * The oldest release that the cluster is known to have run, which is the highest version that this region reaches without
-   * an operator's command. It only falls. Undefined on a joining node until a peer has reported it.
-   */
-  lineage: Release | undefined;
-  /** Counts the changes of the two fields above. */
+  /** Counts the changes of the cluster version and the lineage. */
   changeCount = 0;
+  /** The lineage as it is stored. It can be below the floor, so that the previous release still finds it until the migration. */
+  #lineage: Release | undefined;
   readonly #store: StagedStore;
   readonly #ownNode: NodeId;
   readonly #releases: Map<NodeId, Release> = new Map();
@@ -48,33 +47,37 @@ export class Versions {
         `the data has the cluster version ${releaseText(this.cluster.release)}: start that release`,
       );
     const hasData = store.get(raftKeys(partitionId(0)).hardState) !== undefined;
-    if (stored !== null) this.lineage = stored.lineage;
-    else if (hasData) this.lineage = unversionedRelease;
-    else if (bootstrap !== null) this.lineage = currentRelease;
-    if (isAtLeast(this.cluster, 4)) this.lineage ??= this.cluster.release;
-    if (stored === null || stored.lineage !== this.lineage) this.#save();
+    if (stored !== null) this.#lineage = stored.lineage;
+    else if (hasData) this.#lineage = initialVersion.release;
+    else if (bootstrap !== null) this.#lineage = currentRelease;
+    if (!isBelowFloor(this.cluster)) this.#lineage ??= this.cluster.release;
+    if (stored === null || stored.lineage !== this.#lineage) this.#save();
     if (initialRelease < currentRelease) this.lowerLineage(initialRelease);
+  }
+
+  /**
+   * The highest version that this region has or reaches without an operator's command: the oldest release that the cluster is known
+   * to have run, but at least the floor. Undefined on a joining node until a peer has reported it.
+   */
+  get lineage(): Release | undefined {
+    return this.#lineage && Math.max(this.#lineage, this.cluster.release, previousRelease);
   }
 
   raise(version: ClusterVersion): void {
     if (!isLaterVersion(version, this.cluster) || version.release > currentRelease) return;
     this.cluster = version;
-    // A cluster that has any version leaves it only on an operator's command.
-    this.lineage = Math.min(this.lineage ?? version.release, version.release);
+    // Every new cluster passes the floor. It leaves any other version only on an operator's command.
+    if (isLaterVersion(version, floorVersion))
+      this.#lineage = Math.min(this.#lineage ?? version.release, version.release);
     this.#save();
   }
 
   /** Records that a node or region of this cluster has run `release`. A release below the cluster version counts as that version. */
   lowerLineage(release: Release): void {
-    const lineage = Math.max(release, this.cluster.release);
-    if (this.lineage !== undefined && this.lineage <= lineage) return;
-    this.lineage = lineage;
+    const lineage = Math.max(release, this.cluster.release, previousRelease);
+    if (this.#lineage !== undefined && this.#lineage <= lineage) return;
+    this.#lineage = lineage;
     this.#save();
-  }
-
-  /** True if the cluster version is at least `release`, or may still get there without an operator's command. */
-  mayReach(release: Release): boolean {
-    return isAtLeast(this.cluster, release) || (this.lineage ?? currentRelease) >= release;
   }
 
   peerUp(node: NodeId, release: Release): void {
@@ -109,13 +112,13 @@ export class Versions {
    */
   lineageOfRegion(voters: readonly NodeId[]): Release | undefined {
     const { lineage } = this;
-    if (lineage === undefined || isAtLeast(this.cluster, lineage)) return lineage;
+    if (lineage === undefined || lineage === previousRelease || isAtLeast(this.cluster, lineage)) return lineage;
     const agreeing = voters.filter((node) => node === this.#ownNode || (this.#peerLineages.get(node) ?? 0) >= lineage);
     return 2 * agreeing.length > voters.length ? lineage : undefined;
   }
 
   #save(): void {
     this.changeCount++;
-    this.#store.put(versionKey, encoded(announcementLayout, { clusterVersion: this.cluster, lineage: this.lineage }));
+    this.#store.put(versionKey, encoded(announcementLayout, { clusterVersion: this.cluster, lineage: this.#lineage }));
   }
 }

@@ -53,8 +53,7 @@ export class VoterMessenger {
 
   #isLinked(region: RegionId): boolean {
     return (
-      this.#nodeContext.regionVersions.isLinked(region) &&
-      !this.#hosted.replicas.some(({ links }) => links.awaitsSwitch)
+      this.#nodeContext.regionVersions.isLinked(region) && !this.#hosted.replicas.some(({ links }) => links.awaitsFloor)
     );
   }
 

@@ -1,7 +1,6 @@
 import type { Replica } from '../replica.ts';
 import type { Proof, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { countsAsVoter, voterIn } from './agreement.ts';
@@ -92,7 +91,7 @@ export class PositionReports {
 
   /** A write of this region's current log needs no proof, because no other region can have other entries at its position. */
   #proofOf({ state: { header, values } }: Replica, purpose: RoundPurpose): Proof | undefined {
-    if (purpose === 'write' || purpose === 'transaction' || !isAtLeast(header.clusterVersion, 8)) return undefined;
+    if (purpose === 'write' || purpose === 'transaction') return undefined;
     const { era } = this.#parts.view.set;
     return {
       context: purpose === 'exchange' ? undefined : header.context.clone(),

@@ -17,7 +17,7 @@ export interface Quorum {
 export interface Electorate {
   readonly set: VoterSet;
   readonly voters: readonly RegionId[];
-  /** The voters and, from cluster version 0.5, all other regions that are not evicted. Sorted by name. */
+  /** The voters and all other regions that are not evicted. Sorted by name. */
   readonly everyone: readonly RegionId[];
 }
 
@@ -28,14 +28,15 @@ export function electorateOf(set: VoterSet, others: readonly RegionId[]): Electo
 
 /**
  * Resolves a call's `regions`. A number above the number of voters counts every region, but needs a majority of the voters
- * among them. Otherwise non-voters alone could acknowledge a write that a majority read misses (I19).
+ * among them. Otherwise non-voters alone could acknowledge a write that a majority read misses (I19). Until the first voters are agreed,
+ * this region may not know all others, so only `reachable` can be met.
  */
 export function quorumOf(
   regions: RegionCount,
   { set, voters, everyone }: Electorate,
   isUp: (region: RegionId) => boolean,
 ): Quorum {
-  if (regions === 'all') return { regions: everyone, count: everyone.length, voterCount: 0 };
+  if (regions === 'all') return { regions: everyone, count: everyone.length, voterCount: set.version === 0 ? 1 : 0 };
   if (regions === 'reachable') {
     const up = everyone.filter(isUp);
     return { regions: up, count: up.length, voterCount: 0 };

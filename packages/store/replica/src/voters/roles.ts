@@ -1,10 +1,9 @@
 import type { RegionId } from '@skerry/base';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { newerRoles, noRoles, roleOf, unrecordedSetting, type RegionRoles } from '../state/regions/region-roles.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
 
-/** Which regions should vote, as the state and the beats of partition 0 tell. Before cluster version 0.5, all should. */
+/** Which regions should vote, as the state and the beats of partition 0 tell. */
 export class Roles {
   readonly #replicas: readonly Replica[];
   /** The maps from other regions' beats that have nothing newer than the committed roles. */
@@ -20,10 +19,10 @@ export class Roles {
     return setting ? nodeContext.options.voting !== false : roleOf(state.header.roles, region).isVoting;
   }
 
-  /** True while this region's setting is about to be recorded. A new region gets cluster version 0.5 a moment after its start. */
+  /** True while this region's setting is about to be recorded. */
   get isOwnUnrecorded(): boolean {
     const { state, nodeContext } = this.#first;
-    return nodeContext.versions.mayReach(5) && unrecordedSetting(state.header.roles, nodeContext.options) !== null;
+    return unrecordedSetting(state.header.roles, nodeContext.options) !== null;
   }
 
   /**
@@ -31,9 +30,8 @@ export class Roles {
    * arrive before the role from its setting.
    */
   isCandidate(region: RegionId, record: VoterRecord): boolean {
-    const { links, nodeContext } = this.#first;
+    const { links } = this.#first;
     if (!this.shouldVote(region)) return false;
-    if (!nodeContext.versions.mayReach(5)) return true;
     const items = links.beats.copies.of(region)?.items;
     if (items?.roles === undefined || items.voters?.incarnation !== record.incarnation) return false;
     return roleOf(items.roles, region).isVoting;
@@ -42,8 +40,7 @@ export class Roles {
   /** The roles that the leader must commit: newer ones from another region, or else the one from this region's setting. */
   uncommitted(): RegionRoles {
     const { state, nodeContext, links } = this.#first;
-    const { roles, regions, clusterVersion } = state.header;
-    if (!isAtLeast(clusterVersion, 5)) return noRoles;
+    const { roles, regions } = state.header;
     for (const region of regions.keys()) {
       const offered = links.beats.copies.of(region)?.items.roles;
       if (offered === undefined || this.#merged.has(offered) || !nodeContext.regionVersions.isLinked(region)) continue;

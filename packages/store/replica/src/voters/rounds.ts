@@ -233,7 +233,6 @@ export class PositionRounds {
     const { slice, purpose, mustAskOwn, mustAskOthers } = group;
     group.mustAskOwn = group.mustAskOthers = false;
     const { version } = view.set;
-    if (version === 0) return;
     const ask = { kind: 'positionsAsk', node, round: this.#nextNumber++, purpose, version } as const;
     const rounds = group.rounds.filter(({ waits }) => waits.size > 0);
     for (const round of rounds) round.number = Math.min(round.number, ask.round);

@@ -7,9 +7,7 @@ import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } fr
 import type { VoterMessenger } from './messenger.ts';
 import type { PositionRounds } from './rounds.ts';
 import type { VoterView } from './voter-view.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
-import { voterRecordTraits } from '../state/legacy/voter-slot.ts';
 import { encoded } from '../state/record.ts';
 
 const stepEveryMs = 50;
@@ -68,13 +66,9 @@ export class VoterChanges {
   requestEra(): void {
     const { view } = this.#parts;
     const leader = this.#leader;
-    if (leader === null || view.set.era !== undefined || !this.#knowsEras) return;
+    if (leader === null || view.set.era !== undefined) return;
     leader.newEra ??= randomWriter(this.#nodeContext.options.random);
     leader.idle = null;
-  }
-
-  get #knowsEras(): boolean {
-    return isAtLeast(this.#parts.view.firstPartition.state.header.clusterVersion, 8);
   }
 
   rejoin(region: RegionId): void {
@@ -95,8 +89,6 @@ export class VoterChanges {
     if (this.#proposeRejoin(leader)) return;
     if (view.set.era !== undefined) leader.newEra = undefined;
     const next = this.#nextRecord(view.own, leader);
-    // Another region has reached cluster version 0.8 a moment earlier.
-    if ((next.set.era ?? next.accepted?.era) !== undefined && !this.#knowsEras) return;
     // An incarnation must be durable before other regions learn of it. Until the first proposal, the log's origin
     // records it.
     const isBlank = next.set.version === 0 && next.accepted === null;
@@ -160,17 +152,14 @@ export class VoterChanges {
 
   #propose(next: VoterRecord, leader: LeaderState, others: readonly Command[] = []): void {
     const { view } = this.#parts;
-    const command: Command = isAtLeast(view.firstPartition.state.header.clusterVersion, 4)
-      ? { kind: 'voterRecord', record: next }
-      : { kind: 'memberTraits', traits: voterRecordTraits(next) };
-    if (view.firstPartition.proposals.proposeTogether([command, ...others]))
+    if (view.firstPartition.proposals.proposeTogether([{ kind: 'voterRecord', record: next }, ...others]))
       leader.proposed = encoded(voterRecordLayout, next);
   }
 
   /** Returns null unless this node is the leader and has applied everything that earlier leaders committed. */
   #leaderState(): LeaderState | null {
-    const { isLeader, currentTerm: term, state } = this.#parts.view.firstPartition;
-    if (!isLeader || state.header.term !== term) this.#leader = null;
+    const { isLeader, currentTerm: term, state, links } = this.#parts.view.firstPartition;
+    if (!isLeader || state.header.term !== term || links.awaitsFloor) this.#leader = null;
     else if (this.#leader?.term !== term)
       this.#leader = {
         term,

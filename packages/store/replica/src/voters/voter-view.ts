@@ -2,14 +2,12 @@ import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/b
 import type { RegionCount, VotersAnswer } from '@skerry/api';
 import { randomWriter } from '../node-records/restored.ts';
 import type { Replica } from '../replica.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
 import { electorateOf, quorumOf, type Electorate, type Quorum } from './quorums.ts';
 import { Roles } from './roles.ts';
-import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
 
 /** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
 const missedRecordsMax = 3;
@@ -21,7 +19,6 @@ export const noVoterText = 'no region votes; run skerry region set-voting NAME t
 interface Derived {
   readonly state: object;
   readonly applied: number;
-  readonly stored: VoterRecord;
   otherRegions?: readonly RegionId[];
   electorate?: Electorate;
 }
@@ -59,7 +56,7 @@ export class VoterView {
   }
 
   get stored(): VoterRecord {
-    return this.firstPartition.state.header.voters ?? this.#derived.stored;
+    return this.firstPartition.state.header.voters ?? noVoterRecord;
   }
 
   /**
@@ -84,8 +81,7 @@ export class VoterView {
   }
 
   get electorate(): Electorate {
-    const hasRoles = isAtLeast(this.firstPartition.state.header.clusterVersion, 5);
-    return (this.#derived.electorate ??= electorateOf(this.set, hasRoles ? this.#activeRegions() : []));
+    return (this.#derived.electorate ??= electorateOf(this.set, this.#activeRegions()));
   }
 
   quorumOf(regions: RegionCount): Quorum {
@@ -179,6 +175,17 @@ export class VoterView {
     return founders.length === 0 ? null : founders;
   }
 
+  /** Names the regions for which the agreement on the first voters waits, and the way out. Null if it waits for no region. */
+  get missingFounders(): string | null {
+    const missing = this.set.version === 0 ? this.dissenters(null) : [];
+    if (missing.length === 0) return null;
+    const [has, it, name] = missing.length === 1 ? ['has', 'it', missing[0]] : ['have', 'each', 'NAME'];
+    return (
+      `the first voters are not agreed yet, because ${missing.join(', ')} ${has} not connected; ` +
+      `start ${it}, or if it will never run: skerry region evict ${name} --force`
+    );
+  }
+
   /** The regions that have not agreed to these founders. */
   dissenters(founders: readonly Voter[] | null): RegionId[] {
     const others = this.recentRecords();
@@ -259,10 +266,7 @@ export class VoterView {
   #pending(voters: VotersAnswer['voters']): Pick<VotersAnswer, 'pending' | 'waitsForTurn'> {
     const { set } = this;
     if (this.isWithoutVoters) return { pending: noVoterText };
-    if (set.version === 0) {
-      const awaited = this.dissenters(this.founders()).join(', ') || 'a commit';
-      return { pending: `all regions must agree on the first voters; waiting for ${awaited}` };
-    }
+    if (set.version === 0) return { pending: this.missingFounders ?? 'the regions are agreeing on the first voters' };
     const reachable = this.#workingCount(set.voters);
     const noMajority =
       reachable < majorityOf(set)
@@ -339,10 +343,8 @@ export class VoterView {
 
   get #derived(): Derived {
     const { state } = this.firstPartition;
-    if (this.#cache?.state !== state || this.#cache.applied !== state.applied) {
-      const stored = state.header.voters ?? voterRecordInSlot(state.placement) ?? noVoterRecord;
-      this.#cache = { state, applied: state.applied, stored };
-    }
+    if (this.#cache?.state !== state || this.#cache.applied !== state.applied)
+      this.#cache = { state, applied: state.applied };
     return this.#cache;
   }
 

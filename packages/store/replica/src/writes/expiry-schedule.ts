@@ -1,5 +1,4 @@
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
 import { collectedKinds, firstDue } from './due-work.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
@@ -122,8 +121,7 @@ export class ExpirySchedule {
       tombstoneKeepMs,
     };
     const regionMs = regionState.time.nowMs();
-    const isBehind = regionMs > clusterMs && isAtLeast(state.header.clusterVersion, 5);
-    return isBehind ? { kind: 'expireLagging', regionMs, retention } : { kind: 'expire', retention };
+    return regionMs > clusterMs ? { kind: 'expireLagging', regionMs, retention } : { kind: 'expire', retention };
   }
 
   #isAnythingExpired(clusterMs: number): boolean {

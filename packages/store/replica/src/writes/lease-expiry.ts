@@ -1,6 +1,6 @@
 import { ByteReader, clientId } from '@skerry/base';
 import { stampToText, valueVersion } from '@skerry/crdt';
-import { ExactDeletes } from './exact-deletes.ts';
+import { exactDeleteOf } from './exact-deletes.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import { StallBackoff } from './stall-backoff.ts';
 import type { EntryOutcome } from '../state/machine.ts';
@@ -63,7 +63,6 @@ export class LeaseExpiry {
   #isRecovering = false;
   readonly #ids: InternalCommandIds;
   readonly #backoff = new StallBackoff();
-  #deletes: ExactDeletes | null = null;
   /** The commands of the last step that are not applied yet, by {@link idText}. */
   readonly #inFlight: Set<string> = new Set();
 
@@ -121,7 +120,6 @@ export class LeaseExpiry {
     this.#untilMs = null;
     this.#revocations.clear();
     this.#markers.clear();
-    this.#deletes = null;
     this.#inFlight.clear();
     this.#backoff.reset();
     this.refusal = null;
@@ -268,11 +266,6 @@ export class LeaseExpiry {
     return leases.keysOf(lease, stepMax).flatMap((key) => this.#exactDelete(key) ?? []);
   }
 
-  /** Reuses the sequence numbers of the last `count` exact deletes, which were not proposed. */
-  undoDeletes(count: number): void {
-    if (this.#deletes !== null) this.#deletes.sequence -= count;
-  }
-
   /** True if a transaction has locked one of the lease's keys. The lease is removed after that transaction. */
   #isLocked(lease: string): boolean {
     const { leases, crossPartition } = this.#replica.state;
@@ -293,15 +286,14 @@ export class LeaseExpiry {
 
   #exactDelete(key: string): Uint8Array | null {
     const record = this.#replica.state.read(key);
-    this.#deletes ??= new ExactDeletes(this.#replica);
-    return record === null ? null : this.#deletes.command(key, record.value);
+    return record === null ? null : exactDeleteOf(key, record.value);
   }
 
   #deleteAll(keys: readonly string[]): void {
     if (!this.#hasOtherRegions) return keys.forEach((key) => this.#delete(key));
     for (const key of keys) {
       const command = this.#exactDelete(key);
-      if (command !== null && !this.#replica.proposals.add(command, null)) this.undoDeletes(1);
+      if (command !== null) this.#replica.proposals.add(command, null);
     }
     // The next step begins when this fence is applied.
     if (keys.length > 0) this.#propose((id) => ({ kind: 'fence', id }));

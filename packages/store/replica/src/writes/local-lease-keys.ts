@@ -17,7 +17,7 @@ const cachedReports = new WeakMap<Lease, LeaseKeys>();
 
 /** Lets a server authorize a renewal without a consistent read. Returns null if it needs that read. */
 export function localLeaseKeys(replica: ReplicaContext, request: ClientRequest): LocalLeaseKeys | null {
-  const leases = sharedLeasesOf(request, replica);
+  const leases = sharedLeasesOf(request);
   if (leases === null) return null;
   const { state } = replica;
   const authorizedAtMs = state.header.clusterMs;

@@ -1,10 +1,9 @@
 import type { ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
-import { ExactDeletes } from './exact-deletes.ts';
+import { exactDeleteOf } from './exact-deletes.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 
 /**
  * The maximum number of records that one tick scans, and of keys that it deletes. Together they take a few milliseconds
@@ -27,7 +26,6 @@ const globalVoteKey = /^skerry\/(?:lock|election)\/.*@global\/vote\//s;
  */
 export class LostLeases {
   readonly #replica: ReplicaContext;
-  #deletes: ExactDeletes | null = null;
   /** The result of `#lostLogs`, as text, for the current or last scan. A different result restarts the scan. */
   #scannedLogs = '';
   /** The storage key at which the scan continues, or null if no scan is running. */
@@ -45,7 +43,6 @@ export class LostLeases {
   onElected(): void {
     this.#scannedLogs = '';
     this.#cursor = null;
-    this.#deletes = null;
   }
 
   tick(): void {
@@ -92,23 +89,18 @@ export class LostLeases {
     const { state, nodeContext } = this.#replica;
     const { header, regions } = state;
     // A sole survivor keeps its leases across a new log, so only the log's own region knows which of them are lost.
-    const includesEndedLogs = !isAtLeast(nodeContext.versions.cluster, 4);
     const lost: Map<ReplicaId, string> = new Map();
-    for (const [origin, { region, applied, ended, endedAt }] of header.origins) {
+    for (const [origin, { region, applied }] of header.origins) {
       if (origin === header.origin) continue;
       if (regions.isEvicted(region)) lost.set(origin, 'evicted');
       else if (region === nodeContext.options.region) lost.set(origin, String(applied));
-      else if (includesEndedLogs && (ended || endedAt !== null)) lost.set(origin, 'ended');
     }
     return lost;
   }
 
   /** Proposes the delete. Returns false if the proposal queue rejects it. */
   #proposeDelete(key: string, value: Value): boolean {
-    const deletes = (this.#deletes ??= new ExactDeletes(this.#replica));
-    const command = deletes.command(key, value);
-    if (command === null || this.#replica.proposals.add(command, null)) return true;
-    deletes.sequence--;
-    return false;
+    const command = exactDeleteOf(key, value);
+    return command === null || this.#replica.proposals.add(command, null);
   }
 }

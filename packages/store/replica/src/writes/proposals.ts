@@ -1,4 +1,4 @@
-import { ByteReader, type ClientId, type NodeId, type ReplicaId } from '@skerry/base';
+import { ByteReader, type ClientId, type NodeId } from '@skerry/base';
 import { ClientSequenceMap } from '../turn/client-sequence-map.ts';
 import { ProposalBatching } from './proposal-batching.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
@@ -12,10 +12,8 @@ import type { ReplicaContext, ProposalQueue } from '../group/replica-context.ts'
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
 import { DecodeBudget, storedValuesCost, keysToDecode, readCost } from '../state/decode-budget.ts';
-import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
-import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
+import { commandsToFloor } from '../state/legacy/migration.ts';
 import type { EntryOutcome } from '../state/machine.ts';
-import { originOf } from '../state/regions/region-log.ts';
 import {
   commandBytes,
   commandHead,
@@ -26,7 +24,7 @@ import {
   promotedDot,
   type Command,
 } from '../state/command.ts';
-import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
+import { floorVersion, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
@@ -38,8 +36,6 @@ interface QueuedCommand {
   readonly command: Uint8Array;
   /** The command's kind and ID, or null if it has no ID. */
   readonly head: CommandHead | null;
-  /** The lease mark that the command's batch needs below cluster version 0.4; see {@link Leased}. */
-  readonly leased: Leased;
   /** The number of the `forward` message that carried the command, or 0. */
   readonly forwardNumber: number;
   /** The peer that forwarded the command, or null if it originated on this node. */
@@ -83,7 +79,9 @@ export class Proposals implements ProposalQueue {
   /** Commands that `LeaseExpiry` holds back until their leases are gone. They count toward `#outboxBytes`. */
   #heldBack: QueuedCommand[] = [];
   /** The latest cluster version that this leader has put into the log. */
-  #proposedVersion: ClusterVersion = initialVersion;
+  #proposedVersion: ClusterVersion = floorVersion;
+  /** The commands that must enter the log before any other of this term, because the partition is below the floor. */
+  #toFloor: Command[] = [];
 
   constructor(replica: ProposingReplica) {
     this.#replica = replica;
@@ -98,6 +96,7 @@ export class Proposals implements ProposalQueue {
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
   get hasWork(): boolean {
     const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
+    if (this.#toFloor.length > 0) return true;
     return this.#isOutboxDue || this.#lostLeases.isScanning || this.#expirySchedule.hasBacklog || isRunning || isNew;
   }
 
@@ -173,7 +172,8 @@ export class Proposals implements ProposalQueue {
 
   onElected(): void {
     this.#replica.nodeContext.counters.electionsWon++;
-    this.#proposedVersion = initialVersion;
+    this.#proposedVersion = floorVersion;
+    this.#toFloor = commandsToFloor(this.#replica.state.header);
     this.#lostLeases.onElected();
     this.#leaseExpiry.onElected();
     this.#pendingIds.clear();
@@ -188,6 +188,7 @@ export class Proposals implements ProposalQueue {
       if (write !== null) write.sends--;
       if (from !== null) this.#refuse(from, forwardNumber, [command]);
     }
+    this.#toFloor = [];
     this.#outbox = [];
     this.#expiries = [];
     this.#heldBack = [];
@@ -204,6 +205,7 @@ export class Proposals implements ProposalQueue {
   /** Proposes the commands in the outbox. Commands that Raft does not accept stay for a later turn. */
   propose(): void {
     const { state, nodeContext } = this.#replica;
+    if (!this.#proposeFloor()) return;
     if (this.#replica.isLeader) {
       this.#finalizeIfDue();
       this.#history.proposeIfDue();
@@ -231,24 +233,20 @@ export class Proposals implements ProposalQueue {
       let count = 0;
       let deleteBytes = 0;
       let revocations = 0;
-      const { leased } = this.#outbox[at] as QueuedCommand;
       const decoding = new DecodeBudget(state.values.records);
       while (at + count < this.#outbox.length && commands.length < batchCommandsMax) {
         const item = this.#outbox[at + count] as QueuedCommand;
         if (count > 0 && bytes + deleteBytes + item.command.length > batchBytesMax) break;
         if (item.head?.kind === 'leaseRevoke' && ++revocations > revocationsPerEntryMax) break;
-        if (!isSameLeased(item.leased, leased) || !decoding.tryCharge(item.keys, item.decodeBytes)) break;
+        if (!decoding.tryCharge(item.keys, item.decodeBytes)) break;
         if (item.head?.kind === 'leaseRevoke') deleteBytes += this.#addDeletes(commands, item.command, item.head);
         commands.push(item.command);
         count++;
         bytes += item.command.length;
         operations += item.operations;
       }
-      const proposed = this.#replica.driveRaft().propose(encodeBatch(this.#header(leased), commands));
-      if (!proposed.ok) {
-        expiry.undoDeletes(commands.length - count);
-        break;
-      }
+      const proposed = this.#replica.driveRaft().propose(encodeBatch(this.#header(), commands));
+      if (!proposed.ok) break;
       at += count;
       this.#outboxBytes -= bytes;
       this.#outboxOperations -= operations;
@@ -261,6 +259,12 @@ export class Proposals implements ProposalQueue {
 
   #restartWaitIfEmpty(): void {
     if (this.#outbox.length + this.#replica.writes.renewals.queuedCount === 0) this.renewalWait.recordSend();
+  }
+
+  /** Returns false while Raft refuses one of the commands. Whatever follows them in the log is applied at the floor. */
+  #proposeFloor(): boolean {
+    while (this.#toFloor.length > 0 && this.#append(this.#toFloor.slice(0, 1))) this.#toFloor.shift();
+    return this.#toFloor.length === 0;
   }
 
   /** Partition 0 commits the version that this node has decided or learned, and the other partitions follow it. */
@@ -327,30 +331,23 @@ export class Proposals implements ProposalQueue {
 
   /** Puts commands of the leader into one entry, so that they are applied together or not at all. */
   proposeTogether(commands: readonly Command[]): boolean {
+    return this.#proposeFloor() && this.#append(commands);
+  }
+
+  #append(commands: readonly Command[]): boolean {
     return this.#replica.driveRaft().propose(encodeBatch(this.#header(), commands.map(commandBytes))).ok;
   }
 
-  #header(leased: Leased = null): BatchHeader {
+  #header(): BatchHeader {
     const wallMs = Math.max(0, Math.floor(this.#replica.nodeContext.clocks.wallMs()));
     const { timing, replica, limits } = this.#replica.nodeContext.options;
     return {
       wallMs,
       clampMs: wallMs + timing.maxClockSkewMs,
       clusterMs: this.clusterMs(),
-      replica: leased === null ? replica : leaseMark(this.#origin(), leased),
+      replica,
       valueBytesMax: limits.valueBytesMax,
     };
-  }
-
-  /**
-   * The ID of this region's log. A log without one derives it from its first batch, which must then carry the leader's
-   * own replica ID.
-   */
-  #origin(): ReplicaId {
-    const { id, state, nodeContext } = this.#replica;
-    if (state.header.origin !== 0) return state.header.origin;
-    this.#replica.driveRaft().propose(encodeBatch(this.#header(), []));
-    return originOf(nodeContext.options.region, id, nodeContext.options.replica);
   }
 
   /** Queues a command that the leader itself issues. */
@@ -373,11 +370,11 @@ export class Proposals implements ProposalQueue {
    * Queues a command, and returns false if it is rejected. A duplicate of a command in the outbox or the log counts as
    * accepted, and is dropped.
    */
-  #enqueue(input: Omit<QueuedCommand, 'head' | 'leased' | 'keys'>): boolean {
+  #enqueue(input: Omit<QueuedCommand, 'head' | 'keys'>): boolean {
     const head = commandHead(input.command);
     if (head !== null && this.#pendingIds.get(head.kind)?.get(head) === true) return true;
     if (head === null && needsSafeEviction(this.#replica, input.command)) this.proposeOwn({ kind: 'safeEviction' });
-    const { reseeding, split, clusterVersion } = this.#replica.state.header;
+    const { reseeding, split } = this.#replica.state.header;
     if ((head !== null || isGlobalEntry(input.command)) && this.isLogRestored) return false;
     // Reseeding blocks writes, except for transaction steps while a split closes: reseeding waits for the split, and
     // the split for them.
@@ -395,17 +392,7 @@ export class Proposals implements ProposalQueue {
     const decodeBytes = input.decodeBytes + readCost(input.command, head?.kind, records) + historyBytes;
     const { forwardNumber, from, write, operations } = input;
     const command = head?.kind === 'leaseRenewals' ? this.#leaseExpiry.withoutEnding(input.command) : input.command;
-    const item = {
-      command,
-      forwardNumber,
-      from,
-      write,
-      operations,
-      head,
-      leased: isAtLeast(clusterVersion, 4) ? null : leasedIn(command, head?.kind),
-      keys,
-      decodeBytes,
-    };
+    const item = { command, forwardNumber, from, write, operations, head, keys, decodeBytes };
     this.#outboxBytes += item.command.length;
     this.#replica.nodeContext.schedule.markBusy(this.#replica.id);
     if (this.#leaseExpiry.holdsBack(item.command, head?.kind)) this.#heldBack.push(item);

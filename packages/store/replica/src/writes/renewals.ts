@@ -1,6 +1,5 @@
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import type { Renewal, RenewalsResult } from '../state/commands/renewals.ts';
 import { writeAnswer } from './answers.ts';
 import type { InternalCommandIds } from './internal-client.ts';
@@ -37,9 +36,8 @@ interface RenewalsParts {
  * The leases of a request that can share a command with others, or null. A shared renewal leaves no result under its own
  * write ID, so a caller that may ask for that result needs a command of its own (I8).
  */
-export function sharedLeasesOf(request: ClientRequest, { state }: ReplicaContext): readonly string[] | null {
+export function sharedLeasesOf(request: ClientRequest): readonly string[] | null {
   const { operation, id, timeoutMs, needsTicket = timeoutMs !== null } = request;
-  if (!isAtLeast(state.header.clusterVersion, 7)) return null;
   if (operation.kind === 'renewLeases') return operation.leases.length > 0 ? operation.leases : null;
   const isShared = operation.kind === 'leaseKeepAlive' && !needsTicket && id !== undefined;
   return isShared && id.idempotency === undefined ? [operation.lease] : null;

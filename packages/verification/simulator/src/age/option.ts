@@ -46,13 +46,9 @@ function shape(drawn: Plan, { random }: Drawing): Plan {
   const seasons = Array.from({ length: seasonsMax }, (_, season) => drawSeason(random, character, season));
   if (character.busyPartition !== null && !keepsLeaders && randomChance(random, 0.7))
     seasons[1]?.unshift(gapCycle(character.busyPartition));
-  const { finalizeShare, ...rest } = drawn;
   return {
-    ...rest,
+    ...drawn,
     ...layout,
-    // In a run without leader changes, finalize late, so that one leader also outlives the retention periods before the
-    // finalization.
-    ...(finalizeShare === undefined ? {} : { finalizeShare: keepsLeaders ? 0.9 : finalizeShare }),
     ...drawWorkload(random),
     accounts: layout.partitionCount > 1 && regionCount === 1 ? 3 : 0,
     spareCount: 0,

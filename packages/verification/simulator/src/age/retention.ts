@@ -3,7 +3,6 @@ import { isTombstone } from '@skerry/crdt';
 import { defaultLimits, defaultTiming } from '@skerry/replica';
 import { dayMs, hourMs, minuteMs } from './plan.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import { replicasIn, type Replica } from './replicas.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -14,16 +13,15 @@ const slackMs = 2 * minuteMs;
 interface Kind {
   readonly name: string;
   readonly keepMs: number;
-  readonly isSession?: true;
 }
 
 const tombstone: Kind = { name: 'tombstone', keepMs: defaultTiming.tombstoneKeepMs };
 
 /** The records that expire, by their letter in the replica's `store/keys.ts`. */
 const kinds: Readonly<Record<string, Kind>> = {
-  c: { name: 'session record', keepMs: defaultTiming.sessionIdleQuorumlessMs, isSession: true },
-  x: { name: 'session', keepMs: defaultTiming.sessionIdleMs, isSession: true },
-  z: { name: 'session with quorum-less writes', keepMs: defaultTiming.sessionIdleQuorumlessMs, isSession: true },
+  c: { name: 'session record', keepMs: defaultTiming.sessionIdleQuorumlessMs },
+  x: { name: 'session', keepMs: defaultTiming.sessionIdleMs },
+  z: { name: 'session with quorum-less writes', keepMs: defaultTiming.sessionIdleQuorumlessMs },
   v: { ...tombstone, name: 'tombstone index record' },
   o: { name: 'conflict', keepMs: defaultLimits.ledgerAgeMs },
   H: { name: 'history chunk', keepMs: defaultLimits.historyAgeMs },
@@ -41,11 +39,6 @@ export class RetentionChecker {
   readonly #timeline: Timeline;
   /** The {@link Timeline.countedMs} at which each record was first seen. */
   #firstSeenMs: Map<string, number> = new Map();
-  /**
-   * Extra time allowed for sessions. A session's timestamp comes from the partition whose cluster time is furthest
-   * ahead. A lagging partition keeps it longer by that gap, if it was created before cluster version 0.5.
-   */
-  #sessionDelayMs = 0;
 
   constructor(system: System, timeline: Timeline) {
     this.#system = system;
@@ -63,10 +56,6 @@ export class RetentionChecker {
    */
   onIdleTimeLost(): void {
     this.#firstSeenMs.clear();
-    for (const world of this.#system.machines.every(isFinalized) ? [] : this.#system.worlds) {
-      const times = replicasIn([world]).map(({ replica }) => replica.state.header.clusterMs);
-      this.#sessionDelayMs = Math.max(this.#sessionDelayMs, Math.max(...times) - Math.min(...times));
-    }
     this.scan();
   }
 
@@ -80,7 +69,7 @@ export class RetentionChecker {
         const id = `${name} ${key} ${crc32(value)}`;
         const sinceMs = this.#firstSeenMs.get(id) ?? countedMs;
         seen.set(id, sinceMs);
-        const ageMsMax = kind.keepMs + slackMs + (kind.isSession === true ? this.#sessionDelayMs : 0);
+        const ageMsMax = kind.keepMs + slackMs;
         if (problem !== null || countedMs - sinceMs <= ageMsMax) continue;
         const [age, limit] = [countedMs - sinceMs, kind.keepMs].map((ms) => (ms / hourMs).toFixed(1));
         problem = `${name} has kept the ${kind.name} ${JSON.stringify(key)} for ${age} hours instead of ${limit}`;

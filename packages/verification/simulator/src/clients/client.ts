@@ -106,7 +106,6 @@ export class Client implements Caller {
         id: { client: this.#id, sequence },
         answeredBelow: () => Math.min(sequences.next, ...sequences.open),
         timeoutMs: this.drawTimeoutMs(),
-        mayNeedUpgrade: operation.kind === 'update' && operation.change.type === 'map',
         pickNode: this.pickNode,
         onAnomaly: (message) => this.load.onAnomaly('I7', message),
         onEnd: (end) => {

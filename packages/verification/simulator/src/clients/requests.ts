@@ -58,7 +58,7 @@ export class Requests {
     const { world, timeoutMs = null, regions } = target;
     const random = this.#random;
     const id = { client: newClientId({ sessionStartMs: () => startWallMs }, random), sequence: 1 };
-    const call = { world, random, operation, id, answeredBelow: () => 1, timeoutMs, regions, mayNeedUpgrade: true };
+    const call = { world, random, operation, id, answeredBelow: () => 1, timeoutMs, regions };
     const partition = hashText(key) % world.plan.partitionCount;
     return this.#send(
       target,

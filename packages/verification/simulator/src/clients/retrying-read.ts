@@ -7,6 +7,14 @@ export function isHaltRefusal({ plan }: World, answer: Answer): boolean {
   return plan.halts !== undefined && answer.kind === 'error' && answer.code === 'NO_LEADER';
 }
 
+/** True if a call that waits for other regions was refused, because the regions have not agreed on their first voters. */
+export function isVoterRefusal(
+  { regions = 1 }: { readonly regions?: ClientRequest['regions'] | undefined },
+  answer: Answer,
+): boolean {
+  return regions !== 1 && answer.kind === 'error' && answer.code === 'UPGRADE_FIRST';
+}
+
 /** Retries a request until a node responds. Use it only for requests that are safe to repeat. */
 export function ask(options: {
   readonly world: World;
@@ -32,7 +40,10 @@ export function ask(options: {
     const handle = world.request(pickNode(world), request, {
       onAnswer: (answer, label, seen) => {
         if (over) return;
-        const isRefused = (answer.kind === 'error' && answer.code === 'OVERLOADED') || isHaltRefusal(world, answer);
+        const isRefused =
+          (answer.kind === 'error' && answer.code === 'OVERLOADED') ||
+          isHaltRefusal(world, answer) ||
+          isVoterRefusal(request, answer);
         if (!isRefused && onAnswer(answer, label, seen)) over = true;
         else again(attempt);
       },

@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, type NodeId, type SeededRandom } f
 import type { Answer, ProgramOperation, RequestHandle, Seen, WriteId, WriteOperation } from '@skerry/replica';
 import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
-import { isHaltRefusal } from './retrying-read.ts';
+import { isHaltRefusal, isVoterRefusal } from './retrying-read.ts';
 
 /** The outcome of a write, as its client saw it. */
 export type CallEnd =
@@ -32,8 +32,6 @@ export interface WriteCallOptions {
   readonly timeoutMs: number | null;
   /** The write waits for a majority of the regions. That may never come, so every attempt keeps its timeout. */
   readonly regions?: 'majority' | undefined;
-  /** True if a node may refuse the write until it knows that the cluster is finalized. */
-  readonly mayNeedUpgrade?: boolean;
   readonly pickNode: (world: World) => NodeId;
   readonly onEnd: (end: CallEnd) => void;
   /** Called for a response that no correct node would send. */
@@ -45,7 +43,6 @@ const refusals: Readonly<Record<string, SometimesName>> = {
   OVERLOADED: 'overloaded',
   STORAGE_FULL: 'storage full',
   PENDING_FULL: 'pending full',
-  UPGRADE_FIRST: 'write refused before the finalization',
 };
 
 /**
@@ -107,10 +104,14 @@ export class WriteCall {
   #answered(answer: Answer, { label, seen, attempt }: { label: string; seen: Seen | null; attempt: number }): void {
     if (this.#over) return;
     if (this.#isOfLostLife) return this.#end({ kind: 'unknown' });
-    const { world, onAnomaly, random, timeoutMs, mayNeedUpgrade = false } = this.#options;
+    const { world, onAnomaly, random, timeoutMs } = this.#options;
     if (answer.kind === 'error') {
-      const refusal = isHaltRefusal(world, answer) ? 'call refused during a halt' : refusals[answer.code];
-      if (refusal !== undefined && (mayNeedUpgrade || answer.code !== 'UPGRADE_FIRST')) {
+      const refusal = isHaltRefusal(world, answer)
+        ? 'call refused during a halt'
+        : isVoterRefusal(this.#options, answer)
+          ? 'write refused before the first voters'
+          : refusals[answer.code];
+      if (refusal !== undefined) {
         world.sometimes.saw(refusal);
         if (this.#attempts === 1 && !this.#resolving) return this.#end({ kind: 'noEffect' });
         return this.#againSoon(attempt);

@@ -3,7 +3,6 @@ import { checkExpiringReads, checkExpiry, type Isolation } from '@skerry/checker
 import type { Links } from '@skerry/testing/internal';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { Calls, type Key } from './calls.ts';
@@ -49,9 +48,6 @@ export class DeadlinesRun implements Workload {
     const someTime = (): Promise<void> => sleep(system, randomInt(random, 0, activeMs));
     await sleep(system, system.plan.calmMs ?? 0);
     this.#watches = new Watches(system, this.#calls, random);
-    // Before the finalization, a write with a deadline must be refused without a trace.
-    for (let left = 2; left > 0; left--) this.#follow(this.#stories.any());
-    await until(system, () => system.machines.some(isFinalized), system.plan.safetyMs);
     for (let left = storyCount; left > 0; left--) this.#follow(someTime().then(() => this.#stories.any()));
     for (let left = jumpCount; left > 0; left--) this.#follow(someTime().then(() => this.#jumpClocks()));
     await Promise.all([sleep(system, activeMs), cutsOff && system.links !== null && this.#partition(system.links)]);

@@ -5,7 +5,6 @@ import { startWallMs } from '@skerry/testing/internal';
 import type { Run } from '../framework/option.ts';
 import { sleep } from '../framework/time.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { World } from '../world.ts';
 import type { Calls, Change, Key, Via } from './calls.ts';
 import { longMs, typesOf } from './plan.ts';
@@ -194,10 +193,8 @@ export class Stories {
     return this.#system.plan.deadlines?.withMajorities === true && randomChance(this.#random, 0.3);
   }
 
-  /** Until the finalization, a value that expires just before the commit is still cleared, so the call is an ordinary one. */
   #withMajority(world: World, timeoutMs: number): Via {
-    const isReady = [...world.machines.values()].every((machine) => machine.core === null || isFinalized(machine));
-    return isReady ? { world, regions: 'majority', timeoutMs } : { world };
+    return { world, regions: 'majority', timeoutMs };
   }
 
   #read(key: Key): Promise<unknown> {

@@ -12,7 +12,6 @@ import { startWallMs, type Machine, type UserProcess } from '@skerry/testing/int
 import type { FaultControl } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
@@ -86,12 +85,10 @@ export class Fleet {
     });
   }
 
-  /** Runs a workload's preparation without random faults, once all regions know each other and accept delivery records. */
+  /** Runs a workload's preparation without random faults, once all regions know each other. */
   async prepare(faults: FaultControl, task: () => Promise<void>): Promise<void> {
-    const { worlds, machines, plan } = this.system;
-    const isReady = (machine: Machine): boolean =>
-      isFinalized(machine) && machine.core?.status.regions().length === worlds.length;
-    if (plan.finalizeShare !== undefined) await this.until(() => machines.some(isFinalized), plan.safetyMs);
+    const { worlds } = this.system;
+    const isReady = (machine: Machine): boolean => machine.core?.status.regions().length === worlds.length;
     const resume = faults.suspend();
     await this.until(() => worlds.flatMap(membersOf).every(isReady), Infinity);
     await task();

@@ -1,10 +1,9 @@
-import { asNewCluster } from '../framework/needs.ts';
 import type { Plan } from '../plan.ts';
 
-/** Delivery needs a finalized cluster, and room for the watches of its instances and for whole candidates. */
+/** Delivery needs room for the watches of its instances and for whole candidates. */
 export function fitDelivery(plan: Plan): Plan {
   const { requestsOpenMax: _requests, uncommittedBytesMax: _bytes, ...limits } = plan.limits;
-  return { ...asNewCluster(plan), limits };
+  return { ...plan, limits };
 }
 
 /** The regions other than the first, with one node each. */

@@ -121,7 +121,7 @@ function drawTypes(random: SeededRandom): Plan['types'] {
   ];
 }
 
-/** Some runs start at cluster version 0.3, like a cluster whose nodes have just been upgraded. */
+/** Some runs start at the floor, like a cluster whose nodes have just been upgraded. */
 function drawUpgrade(random: SeededRandom): Pick<Plan, 'finalizeShare'> {
   return randomChance(random, 0.4) ? { finalizeShare: randomInt(random, 0, 90) / 100 } : {};
 }

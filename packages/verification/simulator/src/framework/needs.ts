@@ -24,6 +24,6 @@ export function atLeast(plan: Plan, { regions = 1, nodes = 1, partitions = 1, sa
 
 /** Removes an upgrade that was merely drawn. `--upgrade` adds its own afterwards. */
 export function asNewCluster(plan: Plan): Plan {
-  const { finalizeShare: _share, initialRelease: _release, ...rest } = plan;
+  const { finalizeShare: _share, ...rest } = plan;
   return rest;
 }

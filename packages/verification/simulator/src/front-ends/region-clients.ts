@@ -20,8 +20,7 @@ import { Revisions } from './revisions.ts';
 const allKeys = { key: 'etcd/', end: 'etcd0' } as const;
 const timeoutMs = 400;
 /** Errors that a correct region gives to these calls. */
-const expectedErrors =
-  /^(?:HISTORY_DISABLED|HISTORY_TRIMMED|REVISION_UNKNOWN|UPGRADE_FIRST|NO_LEADER|OVERLOADED|STORAGE_FULL)\b/;
+const expectedErrors = /^(?:HISTORY_DISABLED|HISTORY_TRIMMED|REVISION_UNKNOWN|NO_LEADER|OVERLOADED|STORAGE_FULL)\b/;
 
 /** One region's clients. They use `program`, `range`, `changes` and `compact` as the front ends do. */
 export class RegionClients {

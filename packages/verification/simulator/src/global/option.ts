@@ -79,9 +79,7 @@ function draw(plan: Plan, drawing: Drawing): Plan {
   const { random, allows } = drawing;
   const count = plan.others.length + 1;
   const isOwn = hasOwnCluster(plan);
-  // Relays and non-voters need cluster version 0.5.
-  const isNew = isOwn && plan.finalizeShare === undefined;
-  const isRelayed = isNew && count > 2 && randomChance(random, 0.4);
+  const isRelayed = isOwn && count > 2 && randomChance(random, 0.4);
   // An option before this one may run the operator.
   const isStable = count === 1 || randomChance(random, 0.2) || plan.options.some(hasOperator);
   const changes = allowedChanges(plan, drawing, {
@@ -98,7 +96,7 @@ function draw(plan: Plan, drawing: Drawing): Plan {
     hotKeyCount: randomInt(random, 1, 4),
     deadlineChance: randomPick(random, [0, 0.1, 0.4]),
     shapes: isRelayed ? Array.from({ length: randomInt(random, 1, 2) }, drawShape) : [],
-    nonVoters: isNew ? laterFounders.slice(0, randomPick(random, [0, 0, 0, 1, 2])) : [],
+    nonVoters: isOwn ? laterFounders.slice(0, randomPick(random, [0, 0, 0, 1, 2])) : [],
     roleChanges: isOwn && !isStable ? randomPick(random, [0, 0, 1, 3]) : 0,
     forcesVoters: isOwn && !isStable && randomChance(random, 0.08),
     skewMsMax: isOwn && allows('clockJump') ? randomPick(random, [0, 0, 300, 15_000]) : 0,

@@ -5,7 +5,6 @@ import { membersOf, replicasIn } from '../age/replicas.ts';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';
 import type { World } from '../world.ts';
@@ -216,9 +215,7 @@ export class GlobalRun implements Workload {
     const [system, voters] = [this.#system, this.#voters];
     const { worlds, plan } = system;
     const isReady = (): boolean =>
-      !voters.isBusy &&
-      worlds.every((world) => world.isGone || this.#present.some((caller) => caller.world === world)) &&
-      membersOf(worlds.filter(({ isGone }) => !isGone)).every(isFinalized);
+      !voters.isBusy && worlds.every((world) => world.isGone || this.#present.some((caller) => caller.world === world));
     await until(system, isReady, patienceMs);
     // `--voters` forces them itself.
     const mayForce = voters.hasLosses && plan.voters === undefined;

@@ -4,10 +4,7 @@ import type { Machine } from '@skerry/testing/internal';
 
 /** The writes that one region's nodes received, which the history must attribute to them. */
 export class Writers {
-  /**
-   * True if a node of the region has run anti-entropy with another region. That can miss purges and, before the
-   * finalization, transfers values without their authors.
-   */
+  /** True if a node of the region has run anti-entropy with another region, which can miss purges. */
   hasExchanged = false;
   /** By key: the highest version below which a purge was acknowledged, or '' if none was. */
   readonly purges: Map<string, string> = new Map();

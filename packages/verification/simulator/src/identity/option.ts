@@ -42,7 +42,6 @@ function shape(plan: Plan, { random }: Drawing): Plan {
   return {
     ...withSites(plan, {
       sites,
-      release: randomChance(random, 0.25) ? 5 : 8,
       events: Array.from({ length: randomPick(random, [1, 1, 2]) }, () => randomPick(random, events)),
     }),
     partitionCount: randomChance(random, 0.25) ? 2 : 1,

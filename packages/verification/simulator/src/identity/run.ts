@@ -5,7 +5,7 @@ import { drive } from '../framework/time.ts';
 import { backupOf, loseDisks, type Disks } from '../faults/lost-disks.ts';
 import type { IdentityEvent, IdentityPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
-import { Finalizer, isFinalized } from '../upgrade.ts';
+import { Finalizer } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { IdentityJudge } from './judge.ts';
@@ -57,22 +57,13 @@ export class IdentityRun {
         this.#system.trace.line(`event ${event} ${cast.map(({ region }) => region).join(' ')}`);
         await this.#runWithFaults(event, cast);
         await this.#checkReplication();
-        if (randomChance(this.#random, 0.3)) await this.#finalize();
       }
-      await this.#finalize();
     } catch (error) {
       if (!(error instanceof Stalled)) throw error;
       this.violations.push({ invariant: 'liveness', message: error.message });
     }
     for (const site of this.#system.worlds) site.isGone = !this.#judge.members.includes(site);
     this.violations.push(...(await drive(this.#system, new Finalizer(this.#system).finish())));
-  }
-
-  async #finalize(): Promise<void> {
-    const { members } = this.#judge;
-    if (members.every(({ machines }) => [...machines.values()].every(isFinalized))) return;
-    await this.#sites.order(randomPick(this.#random, members), { kind: 'finalizeUpgrade' });
-    await this.#checkReplication();
   }
 
   /** The regions start in any order, and each writes before it has met the others. */

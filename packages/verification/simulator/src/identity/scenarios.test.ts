@@ -11,20 +11,19 @@ import { Sites } from './sites.ts';
 
 interface Options {
   readonly hasBroker?: boolean;
-  readonly release?: 5 | 6 | 7 | 8;
   /** The number of nodes at the first site. */
   readonly nodeCount?: number;
 }
 
 type Worlds = [World, World, World, World, World, ...World[]];
 
-function stage(layout: readonly string[], { hasBroker = false, release = 8, nodeCount = 1 }: Options = {}) {
+function stage(layout: readonly string[], { hasBroker = false, nodeCount = 1 }: Options = {}) {
   const random = new SeededRandom(1);
   const specs = layout.map((text, at) => {
     const [region = '', ...names] = text.split(/:? /);
     return { region: region.replace(':', ''), names, nodeCount: at === 0 ? nodeCount : 1 };
   });
-  const plan = withSites(basePlan(1), { sites: specs, release, events: [] });
+  const plan = withSites(basePlan(1), { sites: specs, events: [] });
   const system = new System(
     { ...plan, link: { ...plan.link, hasLog: hasBroker } },
     {
@@ -56,10 +55,9 @@ function stage(layout: readonly string[], { hasBroker = false, release = 8, node
 
 const three = ['a: b c', 'b: a c', 'c: a b'];
 const bothLinks = [{ hasBroker: false }, { hasBroker: true }];
-const linksAndVersions: Options[] = [...bothLinks, { release: 5 }];
 
 describe('two clusters with the same names', () => {
-  it.each(linksAndVersions)('exchange nothing at a reused address, and both say why (%j)', async (options) => {
+  it.each(bothLinks)('exchange nothing at a reused address, and both say why (%j)', async (options) => {
     const layout = ['north: south', 'south: north', 'north: south', 'south: north'];
     const { sites, worlds, found, keysAt, untilRefused } = stage(layout, { ...options, nodeCount: 3 });
     const [north, south, testNorth, testSouth] = worlds;
@@ -106,37 +104,34 @@ describe('two clusters with the same names', () => {
 });
 
 describe('a removed region', () => {
-  it.each(linksAndVersions)(
-    'stays stopped across restarts, and gives a rebuilt region nothing (%j)',
-    async (options) => {
-      const { sites, worlds, found, startAgain, untilStopped, keysAt, add } = stage(three, {
-        ...options,
-        nodeCount: 3,
-      });
-      const [a, b, c] = worlds;
-      await found([a, b, c]);
-      await sites.remove(a, [b, c]);
-      sites.start(a, { network: 'alone' });
-      await sites.write(a, 'late');
-      sites.start(a, { network: 'main' });
-      await untilStopped(a);
-      await sites.sleep(200);
-      sites.stop(a);
-      sites.links.cuts = [
-        [a, c],
-        [b, c],
-      ];
-      sites.start(a);
-      startAgain(b);
-      await sites.sleep(8_000);
-      expect([sites.isStopped(a), keysAt(b, 'late')]).toEqual([true, []]);
-      sites.links.cuts = [];
-      await sites.settle([b, c]);
-      await add(c, 'a');
-      await sites.settle([a, b, c]);
-      expect(keysAt(b, 'late')).toEqual(['late']);
-    },
-  );
+  it.each(bothLinks)('stays stopped across restarts, and gives a rebuilt region nothing (%j)', async (options) => {
+    const { sites, worlds, found, startAgain, untilStopped, keysAt, add } = stage(three, {
+      ...options,
+      nodeCount: 3,
+    });
+    const [a, b, c] = worlds;
+    await found([a, b, c]);
+    await sites.remove(a, [b, c]);
+    sites.start(a, { network: 'alone' });
+    await sites.write(a, 'late');
+    sites.start(a, { network: 'main' });
+    await untilStopped(a);
+    await sites.sleep(200);
+    sites.stop(a);
+    sites.links.cuts = [
+      [a, c],
+      [b, c],
+    ];
+    sites.start(a);
+    startAgain(b);
+    await sites.sleep(8_000);
+    expect([sites.isStopped(a), keysAt(b, 'late')]).toEqual([true, []]);
+    sites.links.cuts = [];
+    await sites.settle([b, c]);
+    await add(c, 'a');
+    await sites.settle([a, b, c]);
+    expect(keysAt(b, 'late')).toEqual(['late']);
+  });
 
   it('that reached a rebuilt region before either knew of the removal leaves a cluster that converges', async () => {
     const { sites, worlds, found, startAgain, untilStopped, keysAt } = stage(three);
@@ -169,21 +164,18 @@ describe('a removed region', () => {
     await sites.settle([a, b, c]);
   });
 
-  it.each([5, 6] as const)(
-    'is not admitted in place of a region that is added at another address (0.%i)',
-    async (release) => {
-      const { sites, worlds, found, untilStopped, add } = stage([...three, 'c: a b'], { release });
-      const [a, b, old, young] = worlds;
-      await found([a, b, old]);
-      await sites.remove(old, [a, b]);
-      sites.start(old);
-      await add(a, 'c', 'ws://young');
-      await sites.sleep(5_000);
-      sites.start(young, { urls: ['ws://young'] });
-      await sites.settle([a, b, young]);
-      await untilStopped(old);
-    },
-  );
+  it('is not admitted in place of a region that is added at another address', async () => {
+    const { sites, worlds, found, untilStopped, add } = stage([...three, 'c: a b']);
+    const [a, b, old, young] = worlds;
+    await found([a, b, old]);
+    await sites.remove(old, [a, b]);
+    sites.start(old);
+    await add(a, 'c', 'ws://young');
+    await sites.sleep(5_000);
+    sites.start(young, { urls: ['ws://young'] });
+    await sites.settle([a, b, young]);
+    await untilStopped(old);
+  });
 
   it('stays out, also with --restored, of a region that missed both the removal and the reuse', async () => {
     const layout = ['a: b c d', 'b: a c d', 'c: a b d', 'd: a b c', 'c: a b d'];

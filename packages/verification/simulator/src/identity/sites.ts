@@ -94,8 +94,6 @@ export class Sites {
   /** Stops, evicts and removes a region, and waits until the others have heard of that. */
   async remove(site: World, others: readonly World[]): Promise<void> {
     const { region } = site;
-    // Before cluster version 0.6, a removal ends only the lives whose reports were committed.
-    if (this.#system.plan.identity?.release === 5) await this.sleep(2_000);
     this.stop(site);
     const by = randomPick(this.#random, others);
     await this.order(by, { kind: 'evictRegion', region });

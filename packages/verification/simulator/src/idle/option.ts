@@ -29,7 +29,7 @@ function shape(plan: Plan, { random }: Drawing): Plan {
   const { logKeepEntries, snapshotChunkBytes } = { ...defaultLimits, ...plan.limits };
   return {
     ...asNewCluster(plan),
-    ...(randomChance(random, 0.3) && { initialRelease: 6, finalizeShare: randomInt(random, 10, 60) / 100 }),
+    ...(randomChance(random, 0.3) && { finalizeShare: randomInt(random, 10, 60) / 100 }),
     calmMs: 2_000,
     safetyMs: 10_000,
     nodeCount: otherCount === 0 ? randomPick(random, [3, 3, 3, 4, 5]) : 3,

@@ -47,7 +47,7 @@ function shape(plan: Plan, { random }: Drawing): Plan {
   const hasRegions = randomChance(random, 0.2);
   return {
     ...asNewCluster(plan),
-    ...(randomChance(random, 0.25) && { initialRelease: 5, finalizeShare: randomInt(random, 20, 100) / 100 }),
+    ...(randomChance(random, 0.25) && { finalizeShare: randomInt(random, 20, 100) / 100 }),
     calmMs: 0,
     safetyMs: 6_000,
     nodeCount: !hasRegions && randomChance(random, 0.15) ? 5 : 3,

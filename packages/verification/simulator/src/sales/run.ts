@@ -1,7 +1,6 @@
 import { randomInt, randomPick } from '@skerry/base';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { keys } from './books.ts';
@@ -42,9 +41,7 @@ export class SalesRun implements Workload {
     const somewhere = (delayMs: number, call: (world: World) => Promise<unknown>): void =>
       this.#spawn(randomPick(random, system.worlds), (world) => sleep(system, delayMs).then(() => call(world)));
     await sleep(system, system.plan.calmMs ?? 0);
-    // Before the finalization, the first delivery must be refused without a trace.
     somewhere(0, (world) => this.#deliver(world, deliveries[0] ?? 1));
-    await until(system, () => system.machines.some(isFinalized), system.plan.safetyMs);
     for (const amount of deliveries.slice(1))
       somewhere(randomInt(random, 0, activeMs), (world) => this.#deliver(world, amount));
     for (let left = gatherCount; left > 0; left--)

@@ -5,7 +5,6 @@ import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import { until } from '../framework/time.ts';
 import type { Plan } from '../plan.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers } from '../voters/callers.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
@@ -71,7 +70,6 @@ export class SessionsRun implements Workload {
     const [first, second] = worlds as [World, World];
     const process = this.#processIn(first);
     await process.sleep(placementMs);
-    while (!membersOf(worlds).every(isFinalized)) await process.sleep(100);
     const writer = await process.connect({ failover: false });
     links?.cut(first.region, second.region);
     for (let number = 1; number <= this.#plan.txnCount; number++) await this.#write(writer, `${number}`);

@@ -11,9 +11,8 @@ import type { World } from '../world.ts';
 interface ScriptedOptions
   extends Pick<Plan, 'timing'>, Partial<Pick<Plan, 'limits' | 'nodeCount' | 'partitionCount' | 'history'>> {
   readonly seed?: number;
-  /** If true, the regions start with the current cluster version. Otherwise they stay at `initialRelease`, by default 0.3. */
+  /** If true, the regions finalize by themselves. Otherwise they stay at the floor. */
   readonly isNew?: boolean;
-  readonly initialRelease?: number | undefined;
 }
 
 const delayMs = { min: 40, max: 40 };
@@ -31,7 +30,7 @@ export class ScriptedCluster {
     this.#random = new SeededRandom(seed);
     const plan: Plan = {
       ...asNewCluster(basePlan(seed)),
-      ...(!isNew && { finalizeShare: 1, initialRelease: options.initialRelease ?? 3 }),
+      ...(!isNew && { finalizeShare: 1 }),
       faults: new Set(),
       delayMs: { min: 0.1, max: 1 },
       syncMs: { min: 0.1, max: 3 },

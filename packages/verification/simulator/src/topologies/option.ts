@@ -51,7 +51,7 @@ function shape(plan: Plan, { random }: Drawing): Plan {
   const isUpgraded = randomChance(random, 0.3);
   return {
     ...asNewCluster(plan),
-    ...(isUpgraded && { initialRelease: 4, finalizeShare: randomInt(random, 0, 90) / 100 }),
+    ...(isUpgraded && { finalizeShare: randomInt(random, 0, 90) / 100 }),
     calmMs: randomPick(random, [0, 1_500]),
     safetyMs: randomInt(random, 4_000, 7_000),
     nodeCount: nodeCountOf(0),
@@ -90,7 +90,6 @@ function draw(plan: Plan, drawing: Drawing): Plan {
   const { random } = drawing;
   const count = plan.others.length + 1;
   const voterCount = Math.min(count, randomPick(random, [1, 2, 3, 3, 3, 5, count]));
-  const isUpgraded = plan.finalizeShare !== undefined;
   const allowed = events.filter((event) => isAllowed(event, plan, drawing));
   return {
     ...plan,
@@ -101,8 +100,7 @@ function draw(plan: Plan, drawing: Drawing): Plan {
       shapes: Array.from({ length: randomPick(random, [1, 1, 2, 3]) }, () => randomPick(random, shapes)),
       oneWayChance: randomPick(random, [0, 0.3, 1]),
       silentChance: randomPick(random, [0, 0.5, 1]),
-      // Non-voters need cluster version 0.5, so an upgraded cluster gets them only by commands.
-      nonVoters: isUpgraded ? [] : randomShuffle(random, [...Array(count).keys()]).slice(voterCount),
+      nonVoters: randomShuffle(random, [...Array(count).keys()]).slice(voterCount),
       events: Array.from({ length: randomPick(random, [0, 1, 1, 2, 2, 3]) }, () => randomPick(random, allowed)),
     },
   };

@@ -2,7 +2,6 @@ import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom }
 import type { Links } from '@skerry/testing/internal';
 import type { TopologiesPlan, TopologyShape } from '../plan-regions.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { World } from '../world.ts';
 
 interface TopologyOptions {
@@ -84,8 +83,6 @@ export class Topology {
     const { random } = this.#options;
     const { present } = this;
     const [root] = present.toSorted((a, b) => this.#neighborsOf(b).length - this.#neighborsOf(a).length) as [World];
-    // Nothing is relayed before cluster version 0.5, so the finalization needs one region that reaches all others.
-    if (this.#awaitsFinalization) for (const other of present) if (other !== root) this.#repair(root, other);
     const reached = new Set([root]);
     for (;;) {
       // The iteration includes the regions that it adds.
@@ -94,12 +91,6 @@ export class Topology {
       if (missing.length === 0) return;
       this.#repair(randomPick(random, [...reached]), randomPick(random, missing));
     }
-  }
-
-  /** False once two regions have the decision, which then survives the loss of one. */
-  get #awaitsFinalization(): boolean {
-    const finalized = this.present.filter(({ machines }) => [...machines.values()].some(isFinalized));
-    return this.#system.plan.finalizeShare !== undefined && finalized.length < 2;
   }
 
   #neighborsOf(world: World): World[] {

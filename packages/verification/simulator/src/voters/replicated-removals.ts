@@ -1,7 +1,6 @@
 import { randomChance, randomPick, type SeededRandom } from '@skerry/base';
 import type { CallOptions, Client } from '@skerry/client';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 
 type Result = Promise<{ readonly valid: boolean }>;
@@ -81,7 +80,7 @@ export class ReplicatedRemovals {
     const options = { regions: 'majority', blocking: false, timeoutMs: randomPick(random, [1_000, 3_000]) } as const;
     const { queue, trace } = this.#system;
     if (randomChance(random, 0.2)) return void (await this.#read(db, this.#removed.slice(-1), options));
-    const written = randomChance(random, 0.6) && !this.#removesAsPreviousRelease ? this.#written.pop() : undefined;
+    const written = randomChance(random, 0.6) ? this.#written.pop() : undefined;
     if (written === undefined) {
       const item = { key: `majority/removed${this.#nextKey++}`, kind: randomPick(random, kinds) };
       if ((await item.kind.write(db, item.key, options)).valid) this.#written.push(item);
@@ -89,14 +88,6 @@ export class ReplicatedRemovals {
       trace.line(`${written.kind.name} of ${written.key} acknowledged in ${db.home}`);
       this.#removed.push({ ...written, atMs: queue.nowMs });
     } else this.#written.push(written);
-  }
-
-  /** An upgraded cluster applies removals as 0.3 does until it is finalized. */
-  get #removesAsPreviousRelease(): boolean {
-    const { plan, worlds } = this.#system;
-    return (
-      plan.finalizeShare !== undefined && !worlds.every(({ machines }) => [...machines.values()].some(isFinalized))
-    );
   }
 
   /** Returns false if a read timed out. */

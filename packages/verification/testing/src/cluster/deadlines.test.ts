@@ -245,13 +245,6 @@ describe('in two regions', () => {
   });
 });
 
-test('before the upgrade is finalized, a deadline is refused and deletePrefix works', async () => {
-  const db = await (await startVirtualCluster({ release: 6 })).connect();
-  await db.set('a/1', 'v');
-  await expect(db.set('a/2', 'v', { ...hour, ...local })).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
-  expect(await db.deletePrefix('a/')).toMatchObject({ deleted: 1 });
-});
-
 describe('in a region that has missed a renewal by a majority', () => {
   const majority = { regions: 'majority' } as const;
   const briefly = { expiresInMs: 1_000 };

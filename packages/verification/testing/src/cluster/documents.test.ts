@@ -5,6 +5,7 @@ import type { ValueChange } from '@skerry/protocol';
 import { deflateRawSync } from 'node:zlib';
 import { ByteReader, ByteWriter } from '@skerry/base';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { useRulesOf } from '@skerry/replica/testing';
 import { startVirtualCluster, type VirtualCluster } from './virtual-cluster.ts';
 
 type Json = Record<string, unknown>;
@@ -131,8 +132,9 @@ test.for([
   [7, 'applied'],
   [8, 'NOT_FOUND'],
 ] as const)(
-  'at cluster version 0.%i, a late change with a long, compressed message gets %s',
+  'in a log of cluster version 0.%i, a late change with a long, compressed message gets %s',
   async ([release, result]) => {
+    useRulesOf(release);
     await using cluster = await startVirtualCluster({ release });
     const db = await cluster.connect();
     const document = db.document('d');
@@ -195,6 +197,7 @@ test("an evicted region's change goes to the ledger if its document was collecte
 });
 
 test('a document that took a change without its dependencies before the upgrade stays usable', async () => {
+  useRulesOf(6);
   await using cluster = await startVirtualCluster({ release: 6 });
   const db = await cluster.connect();
   const document = db.document('d');

@@ -46,7 +46,6 @@ describe('a region that a runaway writer in another region has filled', () => {
     { nodes: 3, partitions: 2, deletesIn: ['big'] },
     { nodes: 1, partitions: 1, deletesIn: ['small', 'big'] },
     { nodes: 1, partitions: 1, deletesIn: ['big'], restarts: true },
-    { nodes: 1, partitions: 1, deletesIn: ['big'], release: 6 as const },
   ])('keeps its leases, and takes writes again after the keys are deleted: %j', async (variant) => {
     const { nodes, deletesIn, restarts = false, ...options } = variant;
     const cluster = await start({ regions: { big: 1, small: nodes }, ...options }, ['small']);

@@ -153,12 +153,3 @@ test('a write without a quorum is superseded only if all of its fields lose', as
   await cluster.converged();
   expect((await us.map('partly').get()).value).toEqual({ a: 2, b: 1 });
 });
-
-test('a cluster below version 0.7 refuses a map, with or without a quorum', async () => {
-  const old = await startVirtualCluster({ release: 6 });
-  onTestFinished(() => old.close());
-  const db = await old.connect();
-  for (const consistent of [true, false])
-    await expect(db.map('k').update({ a: 1 }, { consistent })).rejects.toThrow('a map needs cluster version 0.7');
-  expect((await db.list('')).entries).toEqual([]);
-});

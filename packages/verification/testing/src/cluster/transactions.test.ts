@@ -185,10 +185,3 @@ test('the ticket of an undecided sale reports the branch that ran', async () => 
     { outcome: 'applied', succeeded: false, short: ['stock/tea'] },
   ]);
 });
-
-test('typed steps are refused until the cluster version is 0.7', async () => {
-  const cluster = await startVirtualCluster({ release: 6 });
-  onTestFinished(() => cluster.close());
-  const db = await cluster.connect();
-  await expect(sell(db, 1, 1)).rejects.toMatchObject({ code: 'UPGRADE_FIRST', definite: true });
-});

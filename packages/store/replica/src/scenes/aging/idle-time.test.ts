@@ -153,12 +153,9 @@ it("a lease does not expire early if the new leader's cluster time is hours ahea
   expect(stateOf(world, 0, 'n2').leases.find('l')).not.toBeNull();
 });
 
-describe.each<[string, WorldOptions]>([
-  ['a finalized cluster', {}],
-  ['a cluster of version 0.4', { initialRelease: 4 }],
-])('in %s with one busy and one idle partition', (_, version) => {
+describe('with one busy and one idle partition', () => {
   function twoDaysOfWritesTo(key: string, options: WorldOptions): World {
-    const world = filled({ ...version, ...options });
+    const world = filled(options);
     split(world, 2);
     world.until(() => isSplit(world, 2));
     // The idle partition has then expired all its sessions, and commits nothing more.

@@ -37,12 +37,9 @@ function idle(world: RegionsWorld, ms: number): void {
   world.run(2_500);
 }
 
-describe.each<[string, RegionsOptions]>([
-  ['a finalized cluster', {}],
-  ['a cluster of version 0.4', { upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 4 }],
-])('under one leader of %s', (_, options) => {
+describe('under one leader', () => {
   it('a lease still expires after the cluster was idle for a day, and an idle cluster then commits no more entries', () => {
-    const world = started(options);
+    const world = started();
     expectExpiry(world, 'first');
     idle(world, 25 * hourMs);
     expectExpiry(world, 'lock');
@@ -55,7 +52,7 @@ describe.each<[string, RegionsOptions]>([
   });
 
   it('a lease with 200 keys is revoked without conflicts, 31 days after the last leased key ended', () => {
-    const world = started(options);
+    const world = started();
     hold(world, 'lock', { ttlMs: 60_000 });
     world.ask('r1', revoke('lock'));
     idle(world, 31 * dayMs);
@@ -69,7 +66,7 @@ describe.each<[string, RegionsOptions]>([
   });
 
   it('evicting a region frees its locks, even 31 days after the previous eviction', () => {
-    const world = started({ ...options, nodes: [1, 1, 1] });
+    const world = started({ nodes: [1, 1, 1] });
     for (const region of ['r2', 'r3']) {
       hold(world, region, { region, ttlMs: 60_000 });
       world.until(() => see(world, region) !== null);
@@ -81,7 +78,7 @@ describe.each<[string, RegionsOptions]>([
   });
 
   it('leases keep expiring if sessions are kept for less than a second', () => {
-    const world = started({ ...options, timing: { sessionIdleMs: 400, sessionIdleQuorumlessMs: 800 } });
+    const world = started({ timing: { sessionIdleMs: 400, sessionIdleQuorumlessMs: 800 } });
     for (const key of ['a', 'b', 'c']) {
       // A skip gives the test's own client a new ID.
       idle(world, 60_000);
@@ -134,15 +131,6 @@ describe("the list of writer IDs in a partition's state header", () => {
     expect(sizes.at(-1)?.count).toBe(sizes[0]?.count);
     // Some numbers in the header gain a byte.
     expect(sizes.at(-1)!.bytes - sizes[1]!.bytes).toBeLessThan(8);
-  });
-
-  it('does not grow when lease expiry switches to a new internal client ID (before cluster version 0.5)', () => {
-    const world = started({ upgraded: ['r1', 'r2'] });
-    expectExpiry(world, 'first');
-    const before = writers(world, 'r2');
-    idle(world, 31 * dayMs);
-    expectExpiry(world, 'second');
-    expect(writers(world, 'r2')).toBe(before);
   });
 });
 

@@ -20,6 +20,7 @@ import {
 } from '../../testing/history.ts';
 import { setOn, split } from '../../testing/splits.ts';
 import { set, type World, type WorldOptions } from '../../testing/world.ts';
+import { useRulesOf } from '../../testing/older-data.ts';
 
 const nowOf = (world: World): number => 1_700_000_000_000 + world.nowMs;
 const put = (key: string, value: string): TxnOperation => ({ kind: 'set', key, value: utf8Encode(value) });
@@ -219,8 +220,9 @@ describe('a history that exceeds its budget', () => {
     expect(ask(status)).toMatchObject({ partitions: [{ oldestMs: 0 }] });
   });
 
-  it('is trimmed as in 0.7 until the upgrade is finalized', () => {
-    const { world, ask } = started({ nodeCount: 1, initialRelease: 7, limits: { historyBytesMax: 20_000 } });
+  it('is trimmed as in 0.7 in a log of that cluster version', () => {
+    useRulesOf(7);
+    const { world, ask } = started({ nodeCount: 1, limits: { historyBytesMax: 20_000 } });
     const random = new SeededRandom(6);
     for (const value of 'abc') ask(set('config', value));
     churn(ask, () => `session/${idOf(random)}`, 100);

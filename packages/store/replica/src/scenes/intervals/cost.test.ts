@@ -8,6 +8,7 @@ import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
 import { program, put } from '../../testing/programs.ts';
 import { countVisits } from '../../testing/visits.ts';
 import type { World, WorldOptions } from '../../testing/world.ts';
+import { useRulesOf } from '../../testing/older-data.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -96,8 +97,9 @@ describe('with 4,000 keys under a prefix', () => {
   });
 });
 
-it('until the upgrade is finalized, a limited read in a writing transaction scans the whole range, as in 0.4', () => {
-  const { ask } = withKeys(1_000, { initialRelease: 4 });
+it('in a log of cluster version 0.4, a limited read in a writing transaction scans the whole range', () => {
+  useRulesOf(4);
+  const { ask } = withKeys(1_000);
   const visits = countVisits();
   resultOf(ask, [put('other', 'x'), { kind: 'read', read: { ...app, limit: 1 } }]);
   expect(visits()).toBeGreaterThanOrEqual(1_000);

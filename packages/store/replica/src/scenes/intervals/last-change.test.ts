@@ -6,6 +6,7 @@ import { expiring } from '../../testing/deadlines.ts';
 import { answerOf } from '../../testing/history.ts';
 import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
 import type { WorldOptions } from '../../testing/world.ts';
+import { useRulesOf } from '../../testing/older-data.ts';
 
 function region(options: WorldOptions = {}) {
   const { world, ask } = withRevisions({ ...options, timing: { tombstoneKeepMs: 200 } });
@@ -47,8 +48,9 @@ describe("the last-change revision of a prefix (Consul's index)", () => {
     expect(indexOf('', ['a/', 'c/'])).toBe(deleted);
   });
 
-  it('is computed as in release 0.3 until the upgrade is finalized', () => {
-    const { put, erase, indexOf, markerCount } = region({ initialRelease: 3 });
+  it('is computed as in 0.3 in a log of that cluster version', () => {
+    useRulesOf(3);
+    const { put, erase, indexOf, markerCount } = region();
     put('app/a', 'other');
     const unrelated = erase('other');
     expect([indexOf('app/'), markerCount()]).toEqual([unrelated, 0]);

@@ -30,21 +30,18 @@ function renewInTurn(
 const commitMs = 8;
 
 describe('the renewals of a fleet', () => {
-  it.each([6, 7] as const)(
-    'share five entries a second, and as many syncs, at cluster version 0.%i',
-    (initialRelease) => {
-      const { world, leader, leases } = withLeases(500, 15_000, { initialRelease });
-      const batches = (): number => stateAt(world, leader).store.nextBatchId;
-      const before = { applied: stateAt(world, leader).applied, batches: batches() };
-      const longestMs = renewInTurn(world, leases, { everyMs: 4, count: 1_500 });
-      expect((stateAt(world, leader).applied - before.applied) / 6).toBeLessThanOrEqual(5.2);
-      expect((batches() - before.batches) / 6).toBeLessThanOrEqual(6.5);
-      expect(longestMs).toBeLessThanOrEqual(250 + commitMs);
-    },
-  );
+  it('share five entries a second, and as many syncs', () => {
+    const { world, leader, leases } = withLeases(500, 15_000);
+    const batches = (): number => stateAt(world, leader).store.nextBatchId;
+    const before = { applied: stateAt(world, leader).applied, batches: batches() };
+    const longestMs = renewInTurn(world, leases, { everyMs: 4, count: 1_500 });
+    expect((stateAt(world, leader).applied - before.applied) / 6).toBeLessThanOrEqual(5.2);
+    expect((batches() - before.batches) / 6).toBeLessThanOrEqual(6.5);
+    expect(longestMs).toBeLessThanOrEqual(250 + commitMs);
+  });
 
-  it.each([6, 7] as const)('wait for at most a twentieth of their TTL at cluster version 0.%i', (initialRelease) => {
-    const { world, leases } = withLeases(50, 2_000, { initialRelease });
+  it('wait for at most a twentieth of their TTL', () => {
+    const { world, leases } = withLeases(50, 2_000);
     const longestMs = renewInTurn(world, leases, { everyMs: 4, count: 250 });
     expect(longestMs).toBeGreaterThan(50);
     expect(longestMs).toBeLessThanOrEqual(100 + commitMs);

@@ -93,13 +93,6 @@ describe('the expiry of a renewed lease', () => {
     world.until(() => stateAt(world, follower) !== state);
     expect([expiryAt(world, follower), pagesAt(world, follower)]).toEqual([expiresMs, 1]);
   });
-
-  it('stays out of the table below cluster version 0.7', () => {
-    const { world, follower, leases } = withLeases(2, 15_000, { initialRelease: 6 });
-    world.settle(world.call(follower, renew('l0')));
-    expect(world.settle(world.call(follower, renewAll([...leases, 'x'])))).toMatchObject({ ended: ['x'] });
-    expect(pagesAt(world, follower)).toBe(0);
-  });
 });
 
 describe('a shared renewal', () => {

@@ -157,12 +157,6 @@ describe('a majority update in a region that has missed a renewal', () => {
     expect(settled(world, world.call('r3', addElement('k', 'new'), { ...majority, node }))).toMatchObject(kept);
   });
 
-  it('reads first before the upgrade is finalized, if the value is hidden already', () => {
-    const world = lagging({ upgraded: ['r1', 'r2', 'r3'], upgradedFrom: previousRelease });
-    world.run(2_000);
-    expect(settled(world, world.call('r3', addElement('k', 'new'), majority))).toMatchObject(kept);
-  });
-
   it('is never applied once its ticket has been resolved during the read', () => {
     const world = lagging();
     world.run(2_000);

@@ -39,12 +39,12 @@ function forget(world: RegionsWorld, region: string, key: string): void {
 }
 
 it.each([
-  ['fewer', 1, []],
-  ['more', 5, ['r1', 'r2']],
+  ['fewer', 1],
+  ['more', 5],
 ])(
   "I12: r2 keeps r1's writes when r1 is restored from a backup and, while isolated, writes %s entries than it lost",
-  (_, writes, upgraded) => {
-    const world = started(2, { upgraded });
+  (_, writes) => {
+    const world = started(2);
     const restore = backUp(world);
     const keys = ['a', 'b', 'c'];
     for (const key of keys) world.ask('r1', set(key, 'shared'));
@@ -55,11 +55,8 @@ it.each([
     forget(world, 'r2', 'by-r2');
     healed(world);
     expect(keys.map((key) => shown(world, key))).toEqual(keys.map(() => ['shared', 'shared']));
-    // In a finalized cluster, the new term has skipped the dots that r2 has.
-    const ledger = world.ask('r1', { kind: 'conflicts', prefix: 'alone0', limit: 10 });
-    expect({ ledger, alone: shown(world, 'alone0') }).toMatchObject(
-      upgraded.length === 0 ? { alone: ['1', '1'] } : { ledger: { entries: [{ key: 'alone0' }] } },
-    );
+    // The new term has skipped the dots that r2 has.
+    expect(shown(world, 'alone0')).toEqual(['1', '1']);
   },
 );
 

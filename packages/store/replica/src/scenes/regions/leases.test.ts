@@ -243,18 +243,15 @@ it('the keys that an eviction would delete can be listed beforehand', () => {
   expect([leased('r1'), leased('r3')]).toEqual([['lock'], []]);
 });
 
-it.each([[[]], [['r1', 'r2']]])(
-  'a backup marks a key that is leased in another region (regions upgraded from an earlier version: %j)',
-  (upgraded) => {
-    const world = started({ nodes: [1, 1], upgraded });
-    grant(world);
-    for (const operation of [onLease(set('leased', 'v')), set('plain', 'v')]) world.ask('r1', operation);
-    world.run(1_000);
-    const { stored } = world.world('r2').core('n1').status;
-    const entries = storedPartitions(stored).flatMap((partition) => [...storedEntries(stored, partition, '')]);
-    expect(entries.map(({ key, lease }) => [key, lease])).toEqual([
-      ['leased', 'remote'],
-      ['plain', null],
-    ]);
-  },
-);
+it('a backup marks a key that is leased in another region', () => {
+  const world = started({ nodes: [1, 1] });
+  grant(world);
+  for (const operation of [onLease(set('leased', 'v')), set('plain', 'v')]) world.ask('r1', operation);
+  world.run(1_000);
+  const { stored } = world.world('r2').core('n1').status;
+  const entries = storedPartitions(stored).flatMap((partition) => [...storedEntries(stored, partition, '')]);
+  expect(entries.map(({ key, lease }) => [key, lease])).toEqual([
+    ['leased', 'remote'],
+    ['plain', null],
+  ]);
+});

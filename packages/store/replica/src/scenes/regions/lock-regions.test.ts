@@ -242,20 +242,6 @@ describe('a change of a lock-region rule', () => {
     expect(accepting(world, 'k')).toEqual(region === 'any' ? ['r1', 'r2'] : ['r2']);
   });
 
-  it('waits for those reports as in 0.7, until the upgrade is finalized', () => {
-    const world = withRule(['', 'any'], 2, { upgraded: ['r1', 'r2'], upgradedFrom: 7 });
-    connectOnly(world);
-    report(world, 'r2');
-    expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
-    world.heal();
-    world.run(2_000);
-    expect(rules(world, 'r1')[0]?.pending).toContain('waiting for r2 to give up the prefix');
-    expect(world.ask('r1', finalize)).toEqual(done);
-    untilFinalized(world);
-    world.run(2_000);
-    expect(accepting(world, 'k')).toEqual(['r1']);
-  });
-
   it('is refused for a lease under the prefix, even if there are more leased keys than one command scans', () => {
     const world = withRule(['z/', 'r1'], 1);
     world.ask('r1', { kind: 'leaseGrant', lease: 'etcd.0', ttlMs: 600_000, key: '' });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { usesLegacyMerge } from '../../state/legacy/merge-rule.ts';
 import { del, evict, hasRecord, healed, connectOnly, started } from '../../testing/evictions.ts';
-import { markAsLegacy, withholdSwitch } from '../../testing/legacy-merge.ts';
+import { markAsLegacy } from '../../testing/older-data.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
@@ -55,28 +55,11 @@ describe('a new cluster', () => {
 });
 
 describe('a cluster whose data was written under the legacy merge rule', () => {
-  it('switches before its new leader applies a write, although a node is down', () => {
-    const release = withholdSwitch();
-    const world = new World({ partitionCount: 2 });
-    world.awaitLeader();
-    for (const key of [stays, goes]) world.settle(world.call('n1', set(key, 'x')));
-    expect(distinctRules(world)).toEqual(['legacy']);
-    for (const name of world.names) world.crash(name);
-    release();
-    for (const name of ['n1', 'n2']) world.start(name);
-    for (const key of [stays, goes]) world.settle(world.call('n1', set(key, 'y')));
-    expect(rules(world).slice(0, 2)).toEqual(['causal', 'causal']);
-    world.start('n3');
-    world.run(1_000);
-    expect([distinctRules(world), valueOf(world.settle(world.call('n3', get(stays))))]).toEqual([['causal'], 'y']);
-  });
-
   it.each([false, true])(
     'exchanges nothing with other regions before the switch (link with a log: %s)',
     (linkHasLog) => {
       const world = started(2, { linkHasLog });
-      const release = withholdSwitch();
-      markAsLegacy(world.world('r2'));
+      const release = markAsLegacy(world.world('r2'));
       const sentByR2: string[] = [];
       world.passes = (from, _to, { kind }) => {
         if (from === 'r2') sentByR2.push(kind);

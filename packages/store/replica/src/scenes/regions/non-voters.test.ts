@@ -172,15 +172,6 @@ describe("a region's role as voter or non-voter", () => {
     expect(setVoting(world, 'r1', ['r9', false])).toMatchObject({ code: 'REGION_UNKNOWN' });
   });
 
-  it('has no effect on voting before cluster version 0.5', () => {
-    const world = started(3, { nonVoters: ['r3'], upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 4 });
-    untilVoters(world, 'r1 r2 r3');
-    expect(setVoting(world, 'r1', ['r2', false])).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(write(world, 'r1', 'reachable')).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(world.ask('r1', finalize)).toEqual(done);
-    untilVoters(world, 'r1 r2');
-  });
-
   it('is unchanged when a non-voter forces lost voters out, and the non-voter takes over once no voter is left', () => {
     const world = started(3, { nonVoters: ['r3'] });
     untilVoters(world, 'r1 r2');

@@ -180,17 +180,4 @@ describe('relayed regions', () => {
     world.until(isUp);
     expect(world.ask('r3', set('k', 'v'), { regions: 'all' })).toMatchObject({ valid: true });
   });
-
-  it('get no relayed frames before cluster version 0.5', () => {
-    const world = new RegionsWorld({ nodes: [1, 1, 1], upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 4 });
-    const kinds = new Set<string>();
-    world.passes = (_from, _to, { kind }) => kinds.add(kind).size > 0;
-    world.run(2_000);
-    world.cut('r1', 'r3');
-    world.run(4_000);
-    expect([kinds.has('heartbeat'), kinds.has('beat'), kinds.has('parcels')]).toEqual([true, false, false]);
-    expect(statusOf(world, 'r1', 'r3').state).toBe('down');
-    expect(world.ask('r2', { kind: 'finalizeUpgrade' })).toMatchObject({ kind: 'done' });
-    world.until(() => statusOf(world, 'r1', 'r3').state === 'up', 5_000);
-  });
 });

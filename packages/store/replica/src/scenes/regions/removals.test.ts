@@ -204,16 +204,6 @@ describe('I19: a removal with `regions: majority` in a lagging region', () => {
     ]);
   });
 
-  it('misses writes that the region had not received, as in 0.3, until the upgrade is finalized', () => {
-    const world = withoutR3({ upgraded: ['r1', 'r2', 'r3'] });
-    world.ask('r1', set('k', 'v'), majority);
-    const call = world.call('r3', del('k'), majority);
-    world.run(300);
-    world.heal();
-    expect(world.settle(call)).toMatchObject({ valid: true });
-    expect(valueOf(world.ask('r3', get('k'), majority))).toBe('v');
-  });
-
   it('completes when it is retried with its idempotency key, and a further retry deletes nothing', () => {
     const world = withoutR3();
     const idempotency = { name: 'n', fingerprint: 'f', keepMs: 60_000, mode: 'write' } as const;

@@ -50,12 +50,6 @@ describe('removing a region', () => {
     expect(world.ask('r1', set('k', 'v'), { regions: 'all' })).toMatchObject({ valid: true });
   });
 
-  it('needs the cluster version 0.5', () => {
-    const world = new RegionsWorld({ nodes: [1, 1], upgraded: ['r1', 'r2'], upgradedFrom: 4 });
-    world.run(2_000);
-    expect(askToRemove(world, 'r1', 'r2')).toMatchObject({ code: 'UPGRADE_FIRST' });
-  });
-
   it('reaches all partitions and a region that was down, and outlasts restarts, settings and a later eviction', () => {
     const world = startedWithQuickVoters(5, { partitionCount: 2 });
     world.stopRegion('r5');

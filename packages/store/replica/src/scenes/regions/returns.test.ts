@@ -15,7 +15,7 @@ import {
   started,
   update,
 } from '../../testing/evictions.ts';
-import { markAsLegacy, withholdSwitch } from '../../testing/legacy-merge.ts';
+import { markAsLegacy } from '../../testing/older-data.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, versionIn } from '../../testing/world.ts';
 
@@ -298,8 +298,7 @@ describe('regions on the legacy merge rule', () => {
     const world = started(2, { nodes: [2, 2] });
     world.ask('r1', set('k', 'x'));
     deleteWhileEvicted(world, [set('mine', 'y')]);
-    const release = withholdSwitch();
-    markAsLegacy(world.world(late));
+    const release = markAsLegacy(world.world(late));
     world.heal();
     world.run(5_000);
     expect(shown(world, 'mine')).toEqual([null, 'y']);
@@ -328,8 +327,7 @@ describe('regions on the legacy merge rule', () => {
       evict(world, 'r1', 'r2', 'r3');
       world.ask('r1', del('k'));
       world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
-      const release = withholdSwitch();
-      markAsLegacy(r2);
+      const release = markAsLegacy(r2);
       const { origin, context, clock } = header(world, 'r2');
       const values = [{ key: 'third', value: null }];
       // Simulate that r2 has merged a page of r1's state, which lacks r3's write, and has collected later tombstones.

@@ -109,15 +109,6 @@ describe('large values on a slow line (I29)', () => {
     expect(sentBytes(world) / bytes).toBeLessThan(1.3);
   });
 
-  it('are sent whole to a region at cluster version 0.5', () => {
-    const world = started(fast, { upgraded: ['r1', 'r2'], upgradedFrom: 5 });
-    const kinds = new Set<string>();
-    world.passes = (_from, _to, message) => kinds.add(message.kind).size > 0;
-    write(world, 1);
-    converge(world);
-    expect([kinds.has('entries'), kinds.has('entryPart')]).toEqual([true, false]);
-  });
-
   it('fill a long, fast line sooner than the ten round trips of slow start', () => {
     const world = started({ kbitPerSecond: 100_000, roundTripMs: 700 });
     write(world, 12);

@@ -33,8 +33,7 @@ function surviveWithout(world: RegionsWorld, writes: readonly Operation[]): void
 const write = (world: RegionsWorld, operation: Operation): unknown => world.ask('r1', operation, { client: 'after' });
 
 it.each<[string, RegionsOptions]>([
-  ['a finalized cluster', {}],
-  ['a cluster that is not finalized', { upgraded: ['r1', 'r2'] }],
+  ['one partition', {}],
   ['several partitions and a link with a log', { partitionCount: 2, linkHasLog: true }],
 ])('a stale sole survivor keeps the writes that another region has, in %s', (_name, options) => {
   const world = started(2, { nodes: [3, 1], ...options });
@@ -50,27 +49,24 @@ it.each<[string, RegionsOptions]>([
 });
 
 it.each([
-  [3, 3, []],
-  [5, 1, ['r1', 'r2']],
-])(
-  '%i uncommitted writes of a deposed leader do not displace the %i of its successor (not finalized: %j)',
-  (stale, real, upgraded) => {
-    const world = started(2, { nodes: [3, 1], upgraded });
-    const r1 = world.world('r1');
-    world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
-    world.ask('r1', add(10_000));
-    world.run(1_000);
-    r1.passes = (from) => from !== 'n1';
-    for (let i = 0; i < stale; i++) world.call('r1', add(1), { client: `stale${i}` });
-    world.until(() => r1.core('n1').status.node().partitions[0]?.role !== 'leader');
-    world.run(20);
-    r1.passes = () => true;
-    surviveWithout(world, [add(100), ...Array.from({ length: real - 1 }, (_, i) => addElement('s', `${i}`))]);
-    healed(world);
-    expect(totals(world)).toEqual([10_100, 10_100]);
-    expect(elements(world, 'r1', 's') ?? []).toHaveLength(real - 1);
-  },
-);
+  [3, 3],
+  [5, 1],
+])('%i uncommitted writes of a deposed leader do not displace the %i of its successor', (stale, real) => {
+  const world = started(2, { nodes: [3, 1] });
+  const r1 = world.world('r1');
+  world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
+  world.ask('r1', add(10_000));
+  world.run(1_000);
+  r1.passes = (from) => from !== 'n1';
+  for (let i = 0; i < stale; i++) world.call('r1', add(1), { client: `stale${i}` });
+  world.until(() => r1.core('n1').status.node().partitions[0]?.role !== 'leader');
+  world.run(20);
+  r1.passes = () => true;
+  surviveWithout(world, [add(100), ...Array.from({ length: real - 1 }, (_, i) => addElement('s', `${i}`))]);
+  healed(world);
+  expect(totals(world)).toEqual([10_100, 10_100]);
+  expect(elements(world, 'r1', 's') ?? []).toHaveLength(real - 1);
+});
 
 it("a leader that is restarted as its region's sole survivor keeps a write that it acknowledged just before the crash", () => {
   const world = started(2, { nodes: [3, 1] });
@@ -104,20 +100,4 @@ it("a region's sole surviving node keeps the leases that it knows of, and delete
   expect(seen(world, 'unknown')).toEqual([null, null]);
   world.run(12_000);
   expect(seen(world, 'known')).toEqual([null, null]);
-});
-
-it("before the upgrade is finalized, a region's sole surviving node ends its leases only after their TTL, even across a restart", () => {
-  const world = started(2, { nodes: [3, 1], upgraded: ['r1', 'r2'] });
-  for (const operation of [grant('lock', 8_000), hold('lock'), grant('long', 3_600_000)]) world.ask('r1', operation);
-  world.run(1_000);
-  surviveWithout(world, []);
-  world.run(200);
-  world.world('r1').crash('n1');
-  world.world('r1').start('n1');
-  world.heal();
-  world.run(7_000);
-  expect(seen(world, 'lock')).toEqual(['held', 'held']);
-  world.run(4_000);
-  expect(seen(world, 'lock')).toEqual([null, null]);
-  expect(write(world, set('k', 'v'))).toMatchObject({ outcome: 'applied' });
 });

@@ -1,6 +1,5 @@
 import { regionId, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { features } from '../../state/features.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from '../../testing/upgrades.ts';
@@ -8,14 +7,14 @@ import { get, set, valueOf, World } from '../../testing/world.ts';
 import { handshakeFeatures } from '../../messages/announcement.ts';
 
 const all = ['r1', 'r2', 'r3'];
-const handshakeOf07 = [...features, 'release=0.7'];
+const handshakeOf08 = ['release=0.8'];
 
 describe('a new cluster', () => {
   it('of one node finalizes its cluster version by itself', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.run(100);
-    expect(world.core('n1').status.upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.8' });
+    expect(world.core('n1').status.upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.9' });
   });
 
   it('of several regions finalizes its cluster version by itself, once all of them have started', () => {
@@ -27,15 +26,22 @@ describe('a new cluster', () => {
     untilFinalized(world);
   });
 
+  it('starts at this release without its other regions, if its settings say that all are new', () => {
+    const world = new World({ initialRelease: 9, regions: [{ region: regionId('absent'), urls: [] }] });
+    world.awaitLeader();
+    world.run(100);
+    expect(world.core('n1').status.upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.9' });
+  });
+
   it('does not replicate with an older cluster until an operator finalizes the older one, and its status names the `clusterVersion` setting', () => {
     const world = started({ nodes: [1, 1], joined: 0, upgraded: ['r1'] });
     world.ask('r2', set('k', 'v'), { author: 'ann' });
     world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
     world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
     world.run(5_000);
-    expect([versionsIn(world, ['r1']), valueOf(world.ask('r1', get('k')))]).toEqual([[3], null]);
+    expect([versionsIn(world, ['r1']), valueOf(world.ask('r1', get('k')))]).toEqual([[8], null]);
     for (const region of world.regions)
-      expect(statusOf(world, region).regions[1]?.rejection).toMatch(/clusterVersion=0\.3/);
+      expect(statusOf(world, region).regions[1]?.rejection).toMatch(/clusterVersion=0\.8/);
     expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
     world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
   });
@@ -47,11 +53,11 @@ describe('an upgraded cluster', () => {
     (linkHasLog) => {
       const world = started({ upgraded: all, linkHasLog });
       world.run(3_000);
-      expect(versionsIn(world)).toEqual([3]);
+      expect(versionsIn(world)).toEqual([8]);
       expect(statusOf(world, 'r1')).toMatchObject({
         state: 'waiting',
         obstacles: [],
-        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.8' })) }, {}],
+        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.9' })) }, {}],
       });
       expect(world.ask('r2', finalize, { node: 'n2' })).toEqual({ kind: 'done' });
       untilFinalized(world);
@@ -71,18 +77,18 @@ describe('an upgraded cluster', () => {
       detail: expect.stringContaining(obstacle),
     });
     world.run(2_000);
-    expect(versionsIn(world)).toEqual([3]);
+    expect(versionsIn(world)).toEqual([8]);
   });
 
-  it('is not finalized while a node runs 0.7', () => {
+  it('is not finalized while a node runs 0.8', () => {
     const world = started({
       upgraded: all,
-      featuresOf: (_, node) => (node === 'n3' ? handshakeOf07 : handshakeFeatures),
+      featuresOf: (_, node) => (node === 'n3' ? handshakeOf08 : handshakeFeatures),
     });
     world.world('r2').pause('n3');
     world.until(() => ![null, 'n3'].includes(world.world('r2').leader()));
     world.world('r2').resume('n3');
-    const detail = expect.stringContaining('node n3 of r2 runs 0.7');
+    const detail = expect.stringContaining('node n3 of r2 runs 0.8');
     expect(world.ask('r1', finalize)).toMatchObject({ code: 'UPGRADE_FIRST', detail });
   });
 
@@ -102,7 +108,7 @@ describe('an upgraded cluster', () => {
     const world = started({ nodes: [1, 1], upgraded: ['r1'] });
     rebuild(world, 'r2');
     world.run(5_000);
-    expect([versionsIn(world), statusOf(world, 'r2').state]).toEqual([[3], 'waiting']);
+    expect([versionsIn(world), statusOf(world, 'r2').state]).toEqual([[8], 'waiting']);
     world.ask('r1', finalize);
     untilFinalized(world);
     world.ask('r1', set('k', 'v'), { author: 'ann' });
@@ -116,8 +122,8 @@ describe('a finalized cluster', () => {
   it('sends nothing to a node that was downgraded, until it is upgraded again', () => {
     let old: NodeId | null = null;
     const world = new World({
-      initialRelease: 3,
-      featuresOf: (node) => (node === old ? handshakeOf07 : handshakeFeatures),
+      initialRelease: 8,
+      featuresOf: (node) => (node === old ? handshakeOf08 : handshakeFeatures),
     });
     const leader = world.awaitLeader();
     world.run(500);

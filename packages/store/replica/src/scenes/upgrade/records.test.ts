@@ -1,22 +1,14 @@
-import { partitionId, regionId, toHex, utf8Encode } from '@skerry/base';
+import { partitionId, toHex, utf8Encode } from '@skerry/base';
 import type { Operation, TxnOperation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { decodeLogRecord } from '../../group/stored-log.ts';
 import { encodeLinkFrame } from '../../regions/link-message.ts';
-import { decodeBatch } from '../../state/batch.ts';
-import { attachmentWriter } from '../../state/legacy/attachments.ts';
-import { featuresLog } from '../../state/legacy/features-log.ts';
-import { markedBy } from '../../state/legacy/lease-mark.ts';
-import { voterRecordSlot } from '../../state/legacy/voter-slot.ts';
-import { decodeRegionEntry } from '../../state/regions/region-entry.ts';
 import { evict } from '../../testing/evictions.ts';
-import { changesOf, isInStoredHistory, type Ask } from '../../testing/history.ts';
+import { changesOf, type Ask } from '../../testing/history.ts';
 import { stateAt } from '../../testing/leases.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { put, txn } from '../../testing/spanning.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-const all = ['r1', 'r2', 'r3'];
 const leased = (key: string, lease = 'l'): TxnOperation => ({ kind: 'set', key, value: utf8Encode('v'), lease });
 
 function started(options: RegionsOptions = {}): RegionsWorld {
@@ -26,62 +18,10 @@ function started(options: RegionsOptions = {}): RegionsWorld {
   return world;
 }
 
-function finalize(world: RegionsWorld): void {
-  expect(world.ask('r1', { kind: 'finalizeUpgrade' })).toEqual({ kind: 'done' });
-  world.run(500);
-}
-
 const at =
   (world: RegionsWorld, region: string): Ask =>
   (operation, how) =>
     world.ask(region, operation, { client: region, ...how });
-
-/** Uses every fact that 0.3 disguises, and returns the disguises that are sent or stored meanwhile. */
-function disguisesOf(world: RegionsWorld, voting: boolean): string[] {
-  const found = new Set<string>();
-  const state = stateAt(world.world('r1'));
-  const { applied } = state;
-  world.passes = (_from, _to, message) => {
-    if (message.kind === 'pull' && message.origin === featuresLog) found.add('features log');
-    const entries = message.kind === 'entries' ? message.entries.map((bytes) => decodeRegionEntry(bytes)) : [];
-    if (entries.some(({ settled }) => settled.some(({ replica }) => replica === attachmentWriter)))
-      found.add('fake dots');
-    return true;
-  };
-  const ask = at(world, 'r1');
-  ask({ kind: 'leaseGrant', lease: 'l', ttlMs: 60_000, key: 'lock' });
-  ask(txn([leased('lock')]));
-  for (const value of ['secret', 'public']) ask(set('k', value), { author: 'ann' });
-  ask({ kind: 'purge', key: 'k' });
-  ask({ kind: 'forceVoters', region: regionId('r3'), voting });
-  world.run(3_000);
-  expect(changesOf(at(world, 'r2'), 'k')[0]).toMatchObject({ author: 'ann' });
-  expect(isInStoredHistory(world.world('r2'), 'n1', 'secret')).toBe(false);
-  if (markedBy('lock', state.read('lock')?.value ?? expect.unreachable()) !== null) found.add('lease mark');
-  if (state.placement.traitsOf(voterRecordSlot) !== null) found.add('fake member');
-  for (const { key, value } of world.world('r1').backup('n1')) {
-    const entry = key.startsWith('l/') ? decodeLogRecord(value) : null;
-    if (entry?.kind !== 'normal' || entry.index <= applied || entry.data.length === 0) continue;
-    if (
-      decodeBatch(entry.data).commands.some((one) => one.kind === 'memberTraits' && one.traits.node === voterRecordSlot)
-    )
-      found.add('fake member');
-  }
-  return [...found].toSorted();
-}
-
-it('an upgraded cluster writes 0.3-compatible encodings of newer data until it is finalized, and none afterwards', () => {
-  const world = started({ upgraded: all });
-  // Regions stop pulling the features log once they know each other's release, and a new leader does not know it yet.
-  world.stopRegion('r2');
-  world.startRegion('r2');
-  expect(disguisesOf(world, false)).toEqual(['fake dots', 'fake member', 'features log', 'lease mark']);
-  finalize(world);
-  world.stopRegion('r2');
-  world.startRegion('r2');
-  expect(disguisesOf(world, true)).toEqual([]);
-  expect(world.ask('r2', { kind: 'voters' })).toMatchObject({ version: 3 });
-});
 
 it('an entry with an unknown field is applied, and relayed unchanged', () => {
   const world = started();
@@ -152,16 +92,5 @@ describe('a register', () => {
     at(world, 'r2')(set('k', 'w'));
     world.until(() => world.isConverged());
     for (const region of world.regions) expect(stateAt(world.world(region)).read('k')?.attributes).toBeUndefined();
-  });
-
-  it('has the same digest with and without an author', () => {
-    const world = started({ nodes: [1, 1], upgraded: all });
-    world.passes = (_, to, { kind }) => to !== 'r1' || !['announcement', 'beat'].includes(kind);
-    expect(world.ask('r2', { kind: 'finalizeUpgrade' })).toEqual({ kind: 'done' });
-    at(world, 'r1')(written(), { author: 'ann' });
-    world.run(10_000);
-    const noteIn = (region: string) => stateAt(world.world(region)).read('k')?.attributes?.note?.author;
-    expect([noteIn('r1'), noteIn('r2')]).toEqual([undefined, 'ann']);
-    expect(stateAt(world.world('r1')).values.digests.root).toEqual(stateAt(world.world('r2')).values.digests.root);
   });
 });

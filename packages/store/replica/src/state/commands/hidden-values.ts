@@ -37,7 +37,7 @@ export function mustSpareHidden(machine: Machine, write: Write): boolean {
 }
 
 /** True if the write would remove content that it would keep, or be refused by, if the value were still visible. */
-export function clearsHidden(write: Write, stored: Value | null, timeMs: number): boolean {
+function clearsHidden(write: Write, stored: Value | null, timeMs: number): boolean {
   if (!isExpired(stored, timeMs)) return false;
   if (write.kind === 'set') return valueType(stored) !== 'register';
   return write.kind !== 'update' || write.request.action !== 'compact';

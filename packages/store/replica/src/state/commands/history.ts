@@ -1,6 +1,6 @@
 import { isTombstone, valueStamp, valueVersion } from '@skerry/crdt';
 import type { ReplicaId } from '@skerry/base';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { recordFeature, revisionsFeature } from '../features.ts';
 import { restoreGap, revisionByClock } from '../history/meta.ts';
@@ -116,7 +116,7 @@ export const historyCommands: ChangeDefinitions<HistoryCommand> = {
       const { meta, log } = values.history;
       const before = meta.revision;
       meta.revision += restoreGap;
-      if (isAtLeast(header.clusterVersion, 4)) {
+      if (hasRule(header.clusterVersion, 'revisionsSkipToClock')) {
         meta.revision = Math.max(meta.revision, revisionByClock(log.time.wallMs));
         header.revisionBeforeRestore = before;
       }

@@ -1,5 +1,5 @@
 import type { SessionSettings } from '@skerry/api';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { recordFeature, revisionsFeature } from '../features.ts';
 import { endLease, drainLeaseKeys } from '../leases/ending.ts';
@@ -76,7 +76,10 @@ export const leaseCommands: WriteDefinitions<LeaseCommand> = {
     answer(machine, { lease }) {
       const { leases: leaseTable, header } = machine;
       const found = leaseTable.find(lease);
-      if (found === null || (found.ttlMs === 0 && (found.keyless !== null || isAtLeast(header.clusterVersion, 7))))
+      if (
+        found === null ||
+        (found.ttlMs === 0 && (found.keyless !== null || hasRule(header.clusterVersion, 'expiredLeasesStayEnded')))
+      )
         return { kind: 'error', code: 'LEASE_NOT_FOUND' };
       leaseTable.extend(lease, found, header.clusterMs);
       return leaseResult(machine, found);

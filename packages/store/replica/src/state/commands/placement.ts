@@ -3,7 +3,7 @@ import { recordFeature, zonesFeature } from '../features.ts';
 import type { ChangeDefinitions } from '../machine.ts';
 import { rulesLayout, traitsLayout, type MemberPlacement, type PlacementRules } from '../cluster/placement.ts';
 import { count, list, node } from '../record.ts';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { moveVoterRecord } from '../legacy/voter-slot.ts';
 
 /** Changes to the placement table, which partition 0 stores. */
@@ -40,7 +40,7 @@ export const placementCommands: ChangeDefinitions<PlacementCommand> = {
       table.setTraits(traits.node, traits);
       recordFeature(zonesFeature, header);
       // A leader can propose the voter record in its old form just before it applies the finalization.
-      if (isAtLeast(header.clusterVersion, 4)) moveVoterRecord({ header, placement: table });
+      if (hasRule(header.clusterVersion, 'voterRecordInHeader')) moveVoterRecord({ header, placement: table });
       outcome.membersChanged = true;
     },
   },

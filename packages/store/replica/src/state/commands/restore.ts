@@ -13,7 +13,7 @@ import {
   type UpdateRequest,
   type WriteRequest,
 } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../record.ts';
@@ -124,7 +124,7 @@ function refusalOfBareDeadline(
   { key, mode, requests, expiresAtMs }: RestoreCommand,
 ): CommandResult | null {
   const isBare = mode === 'update' && requests.length === 0 && expiresAtMs !== undefined;
-  if (!isBare || !isAtLeast(machine.header.clusterVersion, 8)) return null;
+  if (!isBare || !hasRule(machine.header.clusterVersion, 'checksRestoredDeadline')) return null;
   return refusalOfDeadline(machine, key, valueAt(machine, key));
 }
 

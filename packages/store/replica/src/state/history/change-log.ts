@@ -2,7 +2,7 @@ import { compareText, emptyBytes, utf8Length } from '@skerry/base';
 import type { StorageRecord } from '../../ports/storage.ts';
 import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import {
   changeOverheadBytes,
@@ -85,7 +85,7 @@ export class ChangeLog {
 
   /** True if the log samples its changes, and is trimmed by prefix. */
   get isSampled(): boolean {
-    return isAtLeast(this.#header.clusterVersion, 8);
+    return hasRule(this.#header.clusterVersion, 'sampledHistory');
   }
 
   append(change: LoggedChange): void {

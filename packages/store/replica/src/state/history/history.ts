@@ -11,7 +11,7 @@ import {
   type Stamp,
   type Value,
 } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { Change } from '../values/feed.ts';
@@ -178,7 +178,7 @@ export class History {
     change.deletedAs = null;
     change.isExpiry = undefined;
     const { revision, previous } = change;
-    const bytes = isAtLeast(this.#header.clusterVersion, 8) ? registerValue(source.value) : null;
+    const bytes = hasRule(this.#header.clusterVersion, 'sampledHistory') ? registerValue(source.value) : null;
     change.keepsValue =
       bytes !== null && previous?.value != null && !isIndexed(change) && equalBytes(previous.value, bytes);
     return {
@@ -213,7 +213,7 @@ export class History {
    */
   #recordRemoval(key: string, revision: number, hadExpired = false): void {
     const { clusterVersion, split } = this.#header;
-    if (isAtLeast(clusterVersion, 4) && this.meta.isEnabled && split.modulus <= 1)
+    if (hasRule(clusterVersion, 'removalsByKey') && this.meta.isEnabled && split.modulus <= 1)
       this.removals.add(key, revision, hadExpired);
     else this.meta.lastRemoval = Math.max(this.meta.lastRemoval, revision);
   }

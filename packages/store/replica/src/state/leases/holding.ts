@@ -3,7 +3,7 @@ import type { Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import type { LeaseAttachment, KeyRecord } from '../values/key-record.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 
 /*
  * How puts, locks and unlocks change the lease of a key. The functions that compute the new attachment change nothing,
@@ -82,7 +82,7 @@ export function putRegister(
     readonly expiresAtMs?: number | undefined;
   },
 ): Stamp {
-  const isMarked = !isAtLeast(header.clusterVersion, 4) && lease !== null && !leases.releasesKeys(lease);
+  const isMarked = !hasRule(header.clusterVersion, 'valueAttributes') && lease !== null && !leases.releasesKeys(lease);
   const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;
   const result = values.write(key, { type: 'register', value, flags, expiresAtMs }, { lease, lockIndex }, stamp);
   assert('stamp' in result, 'a checked write of a register cannot fail', { key });

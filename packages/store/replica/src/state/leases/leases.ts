@@ -264,12 +264,6 @@ export class Leases {
     return Array.from(this.#store.scan({ from: this.#keys.lease(firstName), to }), ({ key }) => key.slice(from.length));
   }
 
-  /** The longest TTL of a client's lease, among those of at most `limitMs`; 0 if there is none. */
-  longestTtlMs(limitMs: number): number {
-    const ttls = this.namesFrom('').map((lease) => this.find(lease)?.ttlMs ?? 0);
-    return ttls.reduce((longest, ttlMs) => (ttlMs > limitMs ? longest : Math.max(longest, ttlMs)), 0);
-  }
-
   /** Expires all leases except the leader's notes. A renewal cannot extend them afterwards. */
   expireAll(clusterMs: number): void {
     const notes = new Set(this.namesFrom(internalLeasePrefix));

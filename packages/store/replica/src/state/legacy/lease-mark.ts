@@ -7,13 +7,10 @@ import type { Value } from '@skerry/crdt';
  */
 
 /**
- * The keys of a command that get the mark. A null `key` means all keys that it sets. Otherwise `key` is one leased key
- * of a transaction that also sets unleased ones. Null means that no key is marked.
+ * The mark: the `replica` field for the timestamps of a batch. A null `key` marks all keys that the batch sets. Otherwise `key` is
+ * one leased key of a transaction that also sets unleased ones.
  */
-export type Leased = { readonly key: string | null } | null;
-
-/** The mark: the `replica` field for the timestamps of a batch whose commands have the same `Leased`. */
-export function leaseMark(origin: ReplicaId, { key }: NonNullable<Leased>): ReplicaId {
+export function leaseMark(origin: ReplicaId, { key }: { readonly key: string | null }): ReplicaId {
   const seed = key === null ? `${origin}` : `${origin}/${key}`;
   return replicaId((hashText(`lease ${seed}`) & 0xffff) * 0x1_0000_0000 + hashText(`on ${seed}`));
 }

@@ -6,19 +6,10 @@ import type { VoterRecord } from '../regions/voter-record.ts';
 
 export const voterRecordSlot: MemberPlacement['node'] = nodeId('skerry.voting-regions');
 
-export function voterRecordTraits(stored: VoterRecord): MemberPlacement {
-  return { node: voterRecordSlot, zone: JSON.stringify(stored), weight: 0, copies: 0 };
-}
-
-export function voterRecordInSlot(placement: Placement): VoterRecord | undefined {
-  const traits = placement.traitsOf(voterRecordSlot);
-  return traits === null ? undefined : (JSON.parse(traits.zone) as VoterRecord);
-}
-
 /** Moves the record, if the slot has one, to the header. */
 export function moveVoterRecord(state: { header: { voters?: VoterRecord | undefined }; placement: Placement }): void {
-  const stored = voterRecordInSlot(state.placement);
-  if (stored === undefined) return;
-  state.header.voters = stored;
+  const traits = state.placement.traitsOf(voterRecordSlot);
+  if (traits === null) return;
+  state.header.voters = JSON.parse(traits.zone) as VoterRecord;
   state.placement.setTraits(voterRecordSlot, null);
 }

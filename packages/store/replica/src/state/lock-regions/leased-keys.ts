@@ -4,7 +4,7 @@ import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { Machine } from '../machine.ts';
 import { isGone } from '../regions/ended-logs.ts';
 import { bytesToDecode, mayBeLeased, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 
 /** The most records that one command reads from the index of leased keys, and again from the keys themselves. */
 export const leaseScanMax = 20_000;
@@ -35,7 +35,7 @@ export class LeasedKeys {
 
   constructor(machine: Machine) {
     this.#machine = machine;
-    this.#ignoresSystemKeys = isAtLeast(machine.header.clusterVersion, 8);
+    this.#ignoresSystemKeys = hasRule(machine.header.clusterVersion, 'lockRegionIgnoresSystemKeys');
   }
 
   /** A key that is attached to a lease of this region. */
@@ -78,7 +78,9 @@ export class LeasedKeys {
       if (this.#recordsLeft-- <= 0) return 'unknown';
       const key = name.slice(keys.userFrom.length);
       // Version 0.3 misses a register that hides another type, and all replicas must decide alike.
-      const isCandidate = isAtLeast(header.clusterVersion, 4) ? mayBeLeased(value) : bytesToDecode(value) === 0;
+      const isCandidate = hasRule(header.clusterVersion, 'findsHiddenLeasedKeys')
+        ? mayBeLeased(value)
+        : bytesToDecode(value) === 0;
       if (isCandidate && isLeased(key, viewKeyRecord(value)) && includes(key)) return { key };
     }
     return null;

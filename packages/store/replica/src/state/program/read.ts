@@ -1,5 +1,5 @@
 import type { IntervalRead, IntervalResult, KeyInterval } from '@skerry/api';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { IntervalCounts } from '../history/interval-counts.ts';
 import { revisionErrorOf, scanInOrder, type KeyStateScan, type OrderedScan } from '../history/interval-reader.ts';
 import { isPage, isWithoutValues, Selector } from '../history/selection.ts';
@@ -50,7 +50,7 @@ export function runRead(read: IntervalRead, context: Context): IntervalResult | 
  * depends on the node's index.
  */
 function maySkipKeys({ revision }: IntervalRead, { machine, budget }: Context): boolean {
-  return budget.isLocal || (revision === undefined && isAtLeast(machine.header.clusterVersion, 5));
+  return budget.isLocal || (revision === undefined && hasRule(machine.header.clusterVersion, 'countsSkipKeys'));
 }
 
 function* statesOf(read: IntervalRead, scan: Omit<OrderedScan, 'revision'>, context: Context): KeyStateScan {

@@ -1,6 +1,6 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Dot, Operation } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { GlobalMessage } from '../global/messages.ts';
 import type { Note } from '../history/note.ts';
 import type { PurgedKey } from '../history/purged-key.ts';
@@ -153,13 +153,13 @@ export class OwnLog {
       requires: this.#required,
       global: this.#global,
     };
-    if (isAtLeast(this.#header.clusterVersion, 4)) return { ...entry, fields };
+    if (hasRule(this.#header.clusterVersion, 'taggedRecords')) return { ...entry, fields };
     return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };
   }
 
   end(): void {
     const header = this.#header;
-    if (header.regions.size > 0 && isAtLeast(header.clusterVersion, 4)) header.dotTerm ??= header.term;
+    if (header.regions.size > 0 && hasRule(header.clusterVersion, 'skipsDots')) header.dotTerm ??= header.term;
     const own = this.#ownState();
     // Entries from before this region knew another region are counted but not stored. One batch can have both kinds.
     const unstoredCount = this.#entryCount - this.#entries.count;

@@ -1,5 +1,5 @@
 import { mergesByContent } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { EntryPosition } from './own-log.ts';
 import type { RegionEntry } from './region-entry.ts';
@@ -23,7 +23,9 @@ export function ownPartOf(
     effects,
     fields: entry.fields,
     settled: [...entry.settled, ...otherDots],
-    whole: isParticipant ? (entry.whole ?? writeSetOfEntry(entry, at, isAtLeast(header.clusterVersion, 7))) : undefined,
+    whole: isParticipant
+      ? (entry.whole ?? writeSetOfEntry(entry, at, hasRule(header.clusterVersion, 'mergingTransactions')))
+      : undefined,
   };
 }
 

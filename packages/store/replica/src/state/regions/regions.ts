@@ -3,7 +3,7 @@ import { CausalContext, compareStamps, stampAfter, stampMax, stampZero, type Dot
 import { Arrivals } from './arrivals.ts';
 import { isGone } from './ended-logs.ts';
 import { requestComparisons } from './uncompared.ts';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { remoteTxnFeature, recordFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import { fullyReplicatedLogs, retainsForEvicted, usesLegacyMerge } from '../legacy/merge-rule.ts';
@@ -130,7 +130,7 @@ export class Regions {
   discardHeld(origin: ReplicaId): void {
     const header = this.#header;
     const first = Math.min(this.applied(origin), this.sessionLimit(origin)) + 1;
-    if (isAtLeast(header.clusterVersion, 6) && this.arrivals.countOf(origin) > 0)
+    if (hasRule(header.clusterVersion, 'recordsDiscardedFrom') && this.arrivals.countOf(origin) > 0)
       header.discardedFrom = new Map(header.discardedFrom).set(origin, first);
     this.arrivals.discard(origin);
   }
@@ -148,7 +148,7 @@ export class Regions {
   /** Records that anti-entropy has merged a value from a region that had applied `positions`. */
   recordMergeFrom(positions: Positions): void {
     const header = this.#header;
-    if (!isAtLeast(header.clusterVersion, 4) || this.unreached(positions).size === 0) return;
+    if (!hasRule(header.clusterVersion, 'tracksStaleMerges') || this.unreached(positions).size === 0) return;
     const all = laterPositions(header.ahead?.positions ?? new Map(), positions);
     header.ahead = { positions: this.unreached(all), index: header.applied };
   }
@@ -282,7 +282,7 @@ export class Regions {
    */
   #impliedReport(region: RegionId): RegionReport | null {
     const header = this.#header;
-    if (!isAtLeast(header.clusterVersion, 6) || usesLegacyMerge(header)) return null;
+    if (!hasRule(header.clusterVersion, 'regionLives') || usesLegacyMerge(header)) return null;
     const [log, ...others] = [...header.origins].filter(([, state]) => state.region === region && !state.ended);
     return log === undefined || others.length > 0 ? null : { origin: log[0], head: 0, positions: new Map() };
   }
@@ -301,7 +301,7 @@ export class Regions {
   #advanceRemoval(region: RegionId): void {
     const header = this.#header;
     recordRemoval(header, region, nextRemoval(header, region));
-    if (this.#isFirstPartition && isAtLeast(header.clusterVersion, 6)) recordEarlierLives(header, region);
+    if (this.#isFirstPartition && hasRule(header.clusterVersion, 'regionLives')) recordEarlierLives(header, region);
   }
 
   /** True if this partition has applied exactly this much of another log, and all active regions have reported as much. */

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { compareStamps, isTombstone, valueStamp, type Stamp, type Value } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { StateHeader } from '../header.ts';
 
 /*
@@ -10,7 +10,7 @@ import type { StateHeader } from '../header.ts';
 
 /** Requests a comparison with every other region, because the partition may hold a value that they have discarded. */
 export function requestComparisons(header: StateHeader): void {
-  if (!isAtLeast(header.clusterVersion, 4) || header.regions.size === 0) return;
+  if (!hasRule(header.clusterVersion, 'tracksStaleMerges') || header.regions.size === 0) return;
   header.uncompared = new Map(Array.from(header.regions.keys(), (region) => [region, header.applied]));
 }
 

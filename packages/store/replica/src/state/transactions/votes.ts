@@ -1,6 +1,6 @@
 import { hasTypedSteps, type TxnOperation } from '@skerry/api';
 import { valueType, type Stamp } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
 import { storedValueAt, type Machine } from '../machine.ts';
 import { compareHolds } from '../program/conditions.ts';
@@ -59,7 +59,7 @@ export function stepsOf(operations: readonly CrossPartitionOperation[]): TxnOper
 /** Such a delete merges too, so other regions need a marker for it. */
 function deletesMergingValue(machine: Machine, steps: readonly TxnOperation[]): boolean {
   return (
-    isAtLeast(machine.header.clusterVersion, 7) &&
+    hasRule(machine.header.clusterVersion, 'mergingTransactions') &&
     steps.some(
       ({ kind, key }) => kind === 'delete' && (valueType(storedValueAt(machine, key)) ?? 'register') !== 'register',
     )
@@ -71,7 +71,11 @@ function deletesMergingValue(machine: Machine, steps: readonly TxnOperation[]): 
  * key's timestamp would never show that this part has arrived by anti-entropy.
  */
 function needsDeleteMarker({ header }: Machine, steps: readonly TxnOperation[]): boolean {
-  return isAtLeast(header.clusterVersion, 8) && header.regions.size > 0 && steps.some(({ kind }) => kind === 'delete');
+  return (
+    hasRule(header.clusterVersion, 'marksDeletes') &&
+    header.regions.size > 0 &&
+    steps.some(({ kind }) => kind === 'delete')
+  );
 }
 
 function tryOnRegisters(machine: Machine, steps: Branches<TxnOperation[]>, stamp: Stamp): TriedBranches {
@@ -115,6 +119,6 @@ function hasArrived({ regions }: Machine, operation: CrossPartitionOperation): b
 }
 
 export function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): Stamp {
-  if (lease === null || isAtLeast(header.clusterVersion, 4)) return stamp;
+  if (lease === null || hasRule(header.clusterVersion, 'valueAttributes')) return stamp;
   return { ...stamp, replica: leaseMark(header.origin, { key: null }) };
 }

@@ -6,7 +6,7 @@ import { flag, tagged } from '../tagged.ts';
 
 /**
  * Metadata about the write that a register (a last-writer-wins value) currently holds. A partition records it only
- * from the cluster version that introduced it (`isAtLeast`). Attributes travel to other regions with the value, in
+ * from the cluster version that introduced it. Attributes travel to other regions with the value, in
  * region logs and anti-entropy, but are not part of the digests that anti-entropy compares.
  */
 export interface Attributes {

@@ -16,7 +16,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import type { ConflictReason } from '@skerry/api';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { GlobalState } from '../global/global-state.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { encodeConflict, type ConflictRecord } from './ledger.ts';
@@ -59,7 +59,7 @@ export class ConflictRecorder {
     discarded: readonly Discarded[],
     { key, value, region, own, op }: { key: string; value: Value; region: RegionId; own: boolean; op?: Operation },
   ): void {
-    const recordsDeadlines = isAtLeast(this.#parts.header.clusterVersion, 8);
+    const recordsDeadlines = hasRule(this.#parts.header.clusterVersion, 'ledgerHasDeadlines');
     for (const { reason, loser, stamp, winnerStamp, field } of discarded) {
       if (this.#isGlobalSuccession(loser, value)) continue;
       const visible = field?.winner ?? visiblePart(value);

@@ -16,7 +16,7 @@ import {
   type JoinResult,
   type Value,
 } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { StateHeader } from '../header.ts';
 import { publishedValue, type KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
@@ -90,11 +90,11 @@ export function withoutStaleEffects(
   { own, other }: Sides,
 ): Sides & { readonly discarded: readonly Discarded[] } {
   const discarded: Discarded[] = [];
-  if (!isAtLeast(header.clusterVersion, 4)) return { own, other, discarded };
+  if (!hasRule(header.clusterVersion, 'tracksStaleMerges')) return { own, other, discarded };
   const mine = undoStaleWrites(own, { confirmed: header.context, other, seen: context, discarded });
   const theirs = undoStaleWrites(other, { confirmed: context, other: own, seen: header.context, discarded });
-  if (!isAtLeast(header.clusterVersion, 7)) return { own: mine, other: theirs, discarded };
-  const isBefore08 = !isAtLeast(header.clusterVersion, 8);
+  if (!hasRule(header.clusterVersion, 'checksDocumentOrigins')) return { own: mine, other: theirs, discarded };
+  const isBefore08 = !hasRule(header.clusterVersion, 'readsLongChangeHeaders');
   return {
     own: withoutCollectedEdits(mine, { value: theirs, seen: context, isBefore08 }, discarded),
     other: withoutCollectedEdits(theirs, { value: mine, seen: header.context, isBefore08 }, discarded),

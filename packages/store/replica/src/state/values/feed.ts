@@ -10,7 +10,7 @@ import {
   type Stamp,
   type Value,
 } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { readList } from '../fields.ts';
 import type { StateHeader } from '../header.ts';
 import { deadline } from '../record.ts';
@@ -65,7 +65,7 @@ export function isVisible(
   const mayBeResent = value === null && compareStamps(stamp, collected) <= 0;
   if (before === null) return !mayBeResent;
   // A resent tombstone can replace an older one, which an evicted region delivered after the collection.
-  if (mayBeResent && isTombstone(before) && isAtLeast(clusterVersion, 8)) return false;
+  if (mayBeResent && isTombstone(before) && hasRule(clusterVersion, 'hidesResentTombstones')) return false;
   if (compareStamps(valueVersion(before), stamp) !== 0) return true;
   const visible = visiblePart(before);
   if (visible === null) return value !== null;

@@ -19,7 +19,7 @@ import {
   type Stamp,
   type Value,
 } from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from '../promotion/promotion.ts';
@@ -142,7 +142,7 @@ export function removalOfOriginal(
     const body = alsoReplacing(current.value, op, first);
     return body && { ...op, body };
   }
-  if (!isAtLeast(known.clusterVersion, 4) || !known.takenAway.has(key, op)) return null;
+  if (!hasRule(known.clusterVersion, 'duplicatesDeleteOriginal') || !known.takenAway.has(key, op)) return null;
   const body = deleteOfOriginal(current.value, op, first);
   // With the lowest timestamp, this delete cannot turn a counter that was only reset into a deleted one.
   return body && { dot: op.dot, stamp: stampZero, body };

@@ -45,7 +45,7 @@ import { isGone, isReplaced } from '../regions/ended-logs.ts';
 import { recordFeaturesOf, safeEvictionFeature } from '../features.ts';
 import { GlobalState } from '../global/global-state.ts';
 import { History } from '../history/history.ts';
-import { isAtLeast } from '../cluster-version.ts';
+import { hasRule } from '../legacy/replay-rules.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from './attributes.ts';
 import { changeTo, dropIntermediate, isVisible, type AppliedChange } from './feed.ts';
@@ -160,9 +160,10 @@ export class Values {
       isGone: (log) => isGone(log, parts),
       // Anti-entropy can bring a partition its first bounded counter before it has switched to the feature.
       mayReturn: (log) =>
-        (isAtLeast(parts.header.clusterVersion, 8) || parts.header.features.has(safeEvictionFeature)) &&
+        (hasRule(parts.header.clusterVersion, 'keepsEvictedShares') ||
+          parts.header.features.has(safeEvictionFeature)) &&
         !isReplaced(log, parts),
-      repeatsDemand: () => isAtLeast(parts.header.clusterVersion, 7),
+      repeatsDemand: () => hasRule(parts.header.clusterVersion, 'repeatsDemand'),
     };
     this.log = new RegionLog(parts.keys, parts.store);
     this.own = new OwnLog(this.log, parts);
@@ -303,7 +304,7 @@ export class Values {
     const { header, leases } = this.#parts;
     const kept = lease === null && current !== null ? this.keptSession(current, current.value) : null;
     const name = lease === null ? kept : typeof lease === 'string' ? lease : lease.lease;
-    return name !== null && isAtLeast(header.clusterVersion, 4) && !leases.releasesKeys(name);
+    return name !== null && hasRule(header.clusterVersion, 'valueAttributes') && !leases.releasesKeys(name);
   }
 
   /** Promotes a pending write whose dot is new: assigns its final timestamp, merges it and returns its receipt. */
@@ -326,8 +327,12 @@ export class Values {
     const { clusterVersion, context } = this.#parts.header;
     return (
       op.body.type === 'document' &&
-      isAtLeast(clusterVersion, 7) &&
-      editsCollectedDocument(op, { value, seen: context, isBefore08: !isAtLeast(clusterVersion, 8) })
+      hasRule(clusterVersion, 'checksDocumentOrigins') &&
+      editsCollectedDocument(op, {
+        value,
+        seen: context,
+        isBefore08: !hasRule(clusterVersion, 'readsLongChangeHeaders'),
+      })
     );
   }
 
@@ -465,7 +470,7 @@ export class Values {
   /** Joins only the writes that need none of the checks for duplicate and late writes. */
   #runsOf({ effects }: RegionEntry): Iterable<Run> {
     const { header } = this.#parts;
-    if (effects.length < 2 || !isAtLeast(header.clusterVersion, 7)) return effects;
+    if (effects.length < 2 || !hasRule(header.clusterVersion, 'joinsRemoteWrites')) return effects;
     return runsOf(effects, ({ dot, stamp }) => !header.context.has(dot) && compareStamps(stamp, header.collected) > 0);
   }
 
@@ -508,7 +513,8 @@ export class Values {
 
   endRemote({ entry, firstChange }: OpenRemoteEntry): readonly SettledWrite[] {
     const { header } = this.#parts;
-    if (entry.effects.length > 1 && isAtLeast(header.clusterVersion, 7)) dropIntermediate(this.#changes, firstChange);
+    if (entry.effects.length > 1 && hasRule(header.clusterVersion, 'joinsRemoteWrites'))
+      dropIntermediate(this.#changes, firstChange);
     this.history.endRevision();
     for (const dot of entry.settled) header.context.add(dot);
     if (entry.fields?.global?.kind === 'commit') this.global.onPrefixAdvanced(entry.fields.global.dot.replica);
@@ -630,7 +636,7 @@ export class Values {
         given: isNewest ? givenStampIfChanged(op, given) : retainedGivenStamp(value, current),
         attributes:
           keptAttributes(value, current) ??
-          (isAtLeast(header.clusterVersion, 4)
+          (hasRule(header.clusterVersion, 'valueAttributes')
             ? attributesOfWrite(value, { dot: op.dot, note: this.history.note, isLeased })
             : undefined),
       },
@@ -690,7 +696,7 @@ export class Values {
     const { header } = this.#parts;
     const register = before.parts[0];
     if (register?.type !== 'register' || register.value === null || header.context.has(register.dot)) return;
-    if (isAtLeast(header.clusterVersion, 5) && !sameRegister(after, before))
+    if (hasRule(header.clusterVersion, 'recordsDisplaced') && !sameRegister(after, before))
       header.takenAway.recordDiscarded(register.dot);
   }
 
