@@ -1,7 +1,11 @@
-import { regionId } from '@skerry/base';
+import type { ValueChange } from '@skerry/api';
+import { regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
+import { expiring } from '../../testing/deadlines.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
+import { txn } from '../../testing/spanning.ts';
+import { add, alone, update } from '../../testing/typed-steps.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
 /** Three new regions, of which r3 has never run. */
@@ -13,6 +17,36 @@ function withoutR3(): RegionsWorld {
 }
 
 const missing = 'r3 has not connected; start it, or if it will never run: skerry region evict r3 --force';
+
+it('a region that has never met its peers accepts every type and deadlines, and merges them later', () => {
+  const world = new RegionsWorld({ nodes: [3, 1] });
+  world.stopRegion('r2');
+  const bytes = utf8Encode('v');
+  const changes: ValueChange[] = [
+    { type: 'counter', action: 'add', amount: 1 },
+    { type: 'boundedCounter', action: 'add', amount: 1 },
+    { type: 'set', action: 'add', element: bytes },
+    { type: 'flag', action: 'enable' },
+    { type: 'multiRegister', value: bytes, context: null },
+    { type: 'document', action: 'change', bytes, operations: 1 },
+    { type: 'map', action: 'update', fields: utf8Encode('{"a":1}') },
+  ];
+  const writes = [true, false].flatMap((consistent) => [
+    expiring(60_000, set(`expiring-${consistent}`, 'v', consistent)),
+    ...changes.map((change) => ({ ...alone(update(`${change.type}-${consistent}`, change)), consistent })),
+  ]);
+  for (const write of writes) expect(world.ask('r1', write)).toMatchObject({ valid: true });
+  expect(world.ask('r1', txn([add('in-txn', 1)]))).toMatchObject({ succeeded: true });
+
+  world.startRegion('r2');
+  const listing = (region: string): unknown =>
+    world.ask(region, { kind: 'list', prefix: '', after: '', limit: 100, consistent: true });
+  world.until(() => world.isConverged());
+  expect(listing('r2')).toMatchObject({ entries: { length: writes.length + 1 } });
+  expect(listing('r2')).toEqual(listing('r1'));
+  world.run(61_000);
+  expect(listing('r2')).toMatchObject({ entries: { length: writes.length - 1 } });
+});
 
 describe('while the first voters are not agreed', () => {
   it('the status of the voters names the missing region and the way out', () => {
@@ -39,7 +73,7 @@ describe('while the first voters are not agreed', () => {
     const calls = [r1.call('n1', set('k', 'first'), { regions: 'majority' }), r1.call('n1', set('k', 'second'))];
     const local = r1.call('n1', set('local', 'v', false));
     world.run(1_000);
-    expect([calls[1]?.answer, local.answer]).toMatchObject([undefined, { outcome: 'applied' }]);
+    expect([calls[1]?.answer, local.answer]).toMatchObject([undefined, { valid: true }]);
     world.startRegion('r3');
     world.until(() => calls.every(({ answer }) => answer !== undefined));
     expect(calls.map(({ answer }) => answer)).toMatchObject([{ valid: true }, { valid: true }]);

@@ -58,7 +58,7 @@ describe('a cluster that 0.8 created', () => {
 
 describe('a cluster of version 0.8', () => {
   it.each([false, true])('gives its version to a node with an empty disk (started with --join: %s)', (join) => {
-    const world = createdBy08({ nodes: [8] });
+    const world = createdBy08({ nodes: [3] });
     const region = world.world('r1');
     // All nodes restart, so that no leader remembers what the lost disk had acknowledged.
     world.stopRegion('r1');

@@ -41,7 +41,7 @@ describe.each([1, 3, 4, 5, 6, 7])('data of 0.%i', (release) => {
     world.run(1_000);
     const { status } = world.core('n1');
     expect(valueOf(world.settle(world.call('n1', get(goes, false))))).toBe('old');
-    expect(world.settle(world.call('n1', set(stays, 'pending', false)))).toMatchObject({ outcome: 'applied' });
+    expect(world.settle(world.call('n1', set(stays, 'pending', false)))).toMatchObject({ valid: true });
     expect([awaitsFloorAt(world, 'n1'), status.migratedFrom]).toEqual([[true, true], null]);
     expect(status.upgradeStatus().obstacles[0]).toMatch(/the migration of .* waits for a majority/);
 
