@@ -75,6 +75,11 @@ catalog:
   yaml: 2.9.1
   zod: 4.7.4
 
+# The benchmark's client of NATS KV would bring a second copy of nats.js.
+overrides:
+  '@nats-io/kv>@nats-io/jetstream': 3.5.0
+  '@nats-io/kv>@nats-io/nats-core': 3.5.0
+
 ignoredBuiltDependencies:
   - lmdb
   - msgpackr-extract
