@@ -10,7 +10,7 @@ import { ReportWriter } from './test/support/vitest/report-writer.ts';
  *   *.system.test.ts          CI                    real sockets, disks, timers and programs
  *   *.timed.system.test.ts    CI                    the same; npm run soak also asserts their times
  *   *.check.test.ts           CI, npm run check     repository rules
- *   *.release.test.ts         npm run test:release  scale, real faults, third-party programs, older releases, more seeds
+ *   *.release.test.ts         npm run test:release  scale, real faults, third-party programs, the previous release, more seeds
  *   *.soak.test.ts            npm run soak          random search, and wall-clock limits
  *   *.compat.test.ts          npm run compat        third-party etcd and Consul software; it runs all tests in test/compat
  *

@@ -10,7 +10,7 @@ import { root } from './process.mjs';
 import { countsByFile } from './report.mjs';
 import { runCounted } from './steps.mjs';
 import { filesOfKind, readmeExamples } from './test-files.mjs';
-import { buildReleases } from './tiers.mjs';
+import { buildPreviousRelease } from './tiers.mjs';
 import { vitestReport } from './vitest.mjs';
 
 /**
@@ -71,8 +71,11 @@ export function releaseParts() {
       prepare: async (files) => installCompatPrograms(await programsNeededBy(files)),
     },
     versions: {
-      ...ofFiles(/^test\/integration\/versions\//, 'programs, nodes and data of the earlier releases'),
-      prepare: () => buildReleases([]),
+      ...ofFiles(
+        /^test\/integration\/versions\//,
+        'the programs of the previous release, and the migration of older data',
+      ),
+      prepare: () => buildPreviousRelease(),
     },
     faults: ofFiles(/^test\/integration\/scenarios\//, 'the fault scenarios that CI does not run'),
     fleet: ofFiles(

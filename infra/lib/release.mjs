@@ -1,4 +1,4 @@
-// `npm run test:release`: scale, real faults, third-party programs, older releases and more seeds.
+// `npm run test:release`: scale, real faults, third-party programs, the previous release and more seeds.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { addCounts, noTests } from './counts.mjs';

@@ -102,21 +102,20 @@ function systemSteps({ needsPrograms }) {
     },
   ];
   return [
-    ['build of the previous release', () => buildReleases(['previous'], { isRequired: needsPrograms })],
+    ['build of the previous release', () => buildPreviousRelease({ isRequired: needsPrograms })],
     ['system tests', () => vitest([...ciProjects, ...remainingFiles('system')])],
     ...(missing.length > 0 ? [missingStep] : []),
   ];
 }
 
 /**
- * Builds earlier releases from the git history before the tests need them, so that no compiler runs beside a cluster.
- * @param {readonly string[]} names An empty list builds all.
+ * Builds the previous release from the git history before the tests need it, so that no compiler runs beside a cluster.
  * @param {{ isRequired?: boolean }} [options] Whether a release that is not in the history is a failure.
  * @returns {Promise<Counts>}
  */
-export async function buildReleases(names, { isRequired = false } = {}) {
-  const program = await compileTestProgram('scenarios', 'build-releases');
-  const code = await run(process.execPath, [program, ...(isRequired ? ['--required'] : []), ...names]);
+export async function buildPreviousRelease({ isRequired = false } = {}) {
+  const program = await compileTestProgram('scenarios', 'build-previous');
+  const code = await run(process.execPath, [program, ...(isRequired ? ['--required'] : [])]);
   return { ...noTests, failed: code === 0 ? 0 : 1 };
 }
 

@@ -35,7 +35,6 @@ import { lostRegion } from './faults/lost-region.ts';
 import { loudClient } from './scale/loud-client.ts';
 import { manySockets } from './scale/many-sockets.ts';
 import { membership } from './faults/membership.ts';
-import { migration } from './upgrades/migration.ts';
 import { mixedBuilds } from './upgrades/mixed-builds.ts';
 import { mixedRegions } from './upgrades/mixed-regions.ts';
 import { mixedVersions } from './upgrades/mixed-versions.ts';
@@ -64,7 +63,6 @@ import { split } from './scale/split.ts';
 import { starved } from './faults/starved.ts';
 import { stayHome } from './faults/stay-home.ts';
 import { twoSurvivors } from './faults/two-survivors.ts';
-import { unsupportedVersion } from './upgrades/unsupported-version.ts';
 import { upgradeHandles } from './upgrades/upgrade-handles.ts';
 import { wideAreaLines } from './faults/wide-area-lines/scenario.ts';
 
@@ -119,9 +117,7 @@ export const scenarios: readonly Scenario[] = [
   mixedBuilds,
   mixedRegions,
   finalizedUpgrade,
-  unsupportedVersion,
   upgradeHandles,
-  migration,
   membership,
   lostFolders,
   brokerFaults,

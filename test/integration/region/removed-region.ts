@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadConnect, type Release } from '../../support/harness/builds.ts';
+import { loadConnect, previousRelease } from '../../support/harness/builds.ts';
 import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import { skerry } from '../../support/harness/in-process.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
@@ -81,7 +81,7 @@ class Removal {
     }
   }
 
-  async losesItsClients(release: Release): Promise<void> {
+  async losesItsClients(): Promise<void> {
     const endpoints = [this.#third.clientUrl, this.#first.clientUrl];
     const writeWith = async (open: typeof connect, key: string): Promise<void> => {
       const db: Client = await open({ endpoints, region: 'region-3' });
@@ -89,7 +89,7 @@ class Removal {
       await db.set(key, 'moved');
       expect(await valueAt(this.#first, key)).toBe('moved');
     };
-    await Promise.all([writeWith(connect, 'current'), writeWith(await loadConnect(release), 'earlier')]);
+    await Promise.all([writeWith(connect, 'current'), writeWith(await loadConnect(previousRelease), 'earlier')]);
   }
 
   /** The removed region restarts meanwhile, so only its own disk can tell it of the removal. */
@@ -146,7 +146,7 @@ class Removal {
 }
 
 /** Declares the test of a region's removal for one kind of link. */
-export function testRegionRemoval(link: LinkKind, earlierClient: Release): void {
+export function testRegionRemoval(link: LinkKind): void {
   // NATS needs a real nats-server.
   test.skipIf(link === 'nats' && !hasNatsServer)(
     `I28: over the link ${link}, a removed region stops, gives its data to nobody, and cannot stand in for a new region of its name (skipped without nats-server)`,
@@ -165,7 +165,7 @@ export function testRegionRemoval(link: LinkKind, earlierClient: Release): void 
       await removal.replicatesAroundABrokenLink();
       await removal.leavesAllLists();
       await removal.stopsWhenItIsStartedAgain();
-      await removal.losesItsClients(earlierClient);
+      await removal.losesItsClients();
       await removal.givesNothingToARebuiltRegion();
       await removal.cannotStandInForItsSuccessor(link);
     },

@@ -52,8 +52,6 @@ interface MatrixOptions {
   readonly isOfPrefix?: boolean;
   /** By default, a JSON Schema requires an integer. */
   readonly rule?: Rule;
-  /** The client of an earlier release. */
-  readonly connectEarlier?: typeof connect;
 }
 
 interface Matrix {
@@ -81,7 +79,7 @@ async function setRecord({ clientUrl }: RegionNode, { format, schema }: Rule): P
 
 /** I21: each way refuses an invalid value and takes a valid one, at a node that is healthy, then has no quorum, and then restarts without one. */
 export async function runMatrix(servers: Skerry, options: MatrixOptions): Promise<void> {
-  const { ways, connectEarlier, rule = integerRule } = options;
+  const { ways, rule = integerRule } = options;
   const matrix: Matrix = { ways, rule };
   const region = servers.region();
   const node = options.node ?? (region.nodes[0] as RegionNode);
@@ -90,10 +88,9 @@ export async function runMatrix(servers: Skerry, options: MatrixOptions): Promis
   await prepareRollbacks(admin, matrix);
   const addresses = await addressesOf(servers, node, ways);
   const run = async (state: State): Promise<void> => {
-    const db = await (connectEarlier ?? connect)({ endpoints: [node.clientUrl], discover: false });
-    const code = connectEarlier === undefined ? 'SCHEMA_VIOLATION' : 'BAD_REQUEST';
+    const db = await connect({ endpoints: [node.clientUrl], discover: false });
     try {
-      await expectOutcomes({ ...addresses, db, code, valid: rule.valid }, matrix, state);
+      await expectOutcomes({ ...addresses, db, valid: rule.valid }, matrix, state);
     } finally {
       await db.close();
     }
@@ -130,7 +127,7 @@ async function addressesOf(
   servers: Skerry,
   node: RegionNode,
   ways: readonly Way[],
-): Promise<Omit<Target, 'db' | 'code' | 'timeoutMs' | 'valid'>> {
+): Promise<Omit<Target, 'db' | 'timeoutMs' | 'valid'>> {
   const urlOf = (port: 'etcd' | 'consul'): string =>
     ways.some(({ api }) => api === port) ? `http://${servers.endpointOf(port, node)}` : '';
   const urls = { clientUrl: node.clientUrl, etcdUrl: urlOf('etcd'), consulUrl: urlOf('consul') };

@@ -3,10 +3,8 @@ import { skerry } from '../../support/harness/in-process.ts';
 
 /** One node, through each of its APIs. */
 export interface Target {
-  /** Pinned to the node. It may be the client of an earlier release. */
+  /** Pinned to the node. */
   readonly db: Client;
-  /** The error code with which `db` gets a violation. */
-  readonly code: 'SCHEMA_VIOLATION' | 'BAD_REQUEST';
   readonly clientUrl: string;
   readonly etcdUrl: string;
   readonly consulUrl: string;
@@ -56,13 +54,13 @@ function client(
   ) => Promise<{ valid: boolean; timeout: boolean }>,
   details: Details = {},
 ): Way {
-  const write: Way['write'] = async ({ db, code, timeoutMs, valid }, key, value) => {
+  const write: Way['write'] = async ({ db, timeoutMs, valid }, key, value) => {
     try {
       const response = await send(db, { key, value, valid }, { blocking: false, timeoutMs });
       return response.valid ? 'accepted' : response.timeout ? 'unavailable' : `unexpected: ${JSON.stringify(response)}`;
     } catch (error) {
       const failure = error as Error & { code?: string; definite?: boolean };
-      if (failure.code === code && failure.definite === true && violation.test(failure.message))
+      if (failure.code === 'SCHEMA_VIOLATION' && failure.definite === true && violation.test(failure.message))
         return refusal(failure.message);
       return failure.code === 'TIMEOUT' ? 'unavailable' : `unexpected: ${failure.message}`;
     }

@@ -1,18 +1,17 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { binOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
 import { skerryBin, startAgent } from '../../support/harness/cli.ts';
 import { outputOf } from '../../support/harness/program.ts';
 import { freePorts } from '../../support/ports.ts';
 import { startRegion } from './regions.ts';
-import { earlierVersions } from './service.ts';
 
 // Skipped where the release cannot be built, as in a shallow clone.
-test.skipIf(whyNoBuilds(...earlierVersions) !== null).each(earlierVersions)(
-  'agents of %s and of this version can alternate on one directory without switching files or reloading (skipped without the git history)',
-  async (release) => {
-    const earlier = await binOf(release);
+test.skipIf(whyNoBuilds(previousRelease) !== null)(
+  'agents of the previous release and of this version can alternate on one directory without switching files or reloading (skipped without the git history)',
+  async () => {
+    const earlier = await binOf(previousRelease);
     const region = await startRegion({ nodes: 1, settings: { partitions: 1 } });
     const db = await region.client();
     const online = ['--endpoint', region.nodes[0]?.clientUrl ?? ''];

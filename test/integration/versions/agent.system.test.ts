@@ -31,7 +31,7 @@ test('an agent takes over a directory of version 0.4 without switching files or 
 });
 
 /** A commit before the release wrote `agent-0.5-*`. */
-const fixtures = ['agent-0.5', 'release-0.5-agent', 'release-0.6-agent', 'release-0.7-agent'];
+const fixtures = ['agent-0.5', 'release-0.5-agent', 'release-0.6-agent', 'release-0.7-agent', 'release-0.8-agent'];
 
 test.each(fixtures.flatMap((fixture) => layouts.map((layout) => `${fixture}-${layout}`)))(
   'an offline agent reverts an unfinished rollout to the stored configuration in the directory %s',
@@ -58,7 +58,7 @@ test.each(fixtures)(
 );
 
 /** A commit before the release wrote `agent-0.6-cache`, with the content that `recordAgentCache` describes. */
-test.each(['agent-0.6-cache', 'release-0.6-agent-cache', 'release-0.7-agent-cache'])(
+test.each(['agent-0.6-cache', 'release-0.6-agent-cache', 'release-0.7-agent-cache', 'release-0.8-agent-cache'])(
   'an offline agent fills an empty directory from the cache %s, and decrypts its secret',
   async (fixture) => {
     const root = temporaryDirectory();
@@ -76,6 +76,7 @@ test.each([
   ['agent-0.6-volume', 'expects cluster skerry-faults'],
   ['release-0.6-agent-volume', 'expects cluster skerry-faults'],
   ['release-0.7-agent-volume', 'expects cluster skerry-faults'],
+  ['release-0.8-agent-volume', 'expects cluster skerry-faults'],
 ])('an agent keeps the files of the directory %s when another cluster responds', async (fixture, cause) => {
   const root = temporaryDirectory();
   const dir = unpackAgent(fixture, root);

@@ -16,6 +16,7 @@ test.each([
   'release-0.5-binding/cache',
   'release-0.6-binding/cache',
   'release-0.7-binding/cache',
+  'release-0.8-binding/cache',
 ])(
   'the configuration cache %s survives an empty cluster, and is loaded without an update',
   { timeout: 60_000 },

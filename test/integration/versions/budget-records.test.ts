@@ -40,7 +40,6 @@ test('the queue, claims, failure marks and reports of version 0.6 keep their nam
   expect(reports.filter((report) => report?.hasSlot)).toMatchObject([{ starting: true, restartMs: 5_500 }]);
   expect(reports.filter((report) => !report?.hasSlot)).toMatchObject([{ waiting: 'failure', maxUnavailable: 1 }]);
   expect(records.filter(({ key }) => !isLeasedReport(key)).map(({ name }) => name)).toEqual(['seen']);
-  // The cleanup of 0.5 deletes any other report whose name has a second segment.
   expect(records.filter(({ name }) => name.includes('/') && !name.startsWith('instance/'))).toEqual([]);
 });
 
@@ -56,7 +55,6 @@ test('the harm marks and the records of reloads of version 0.7 keep their names 
   expect(under(keys.harm(harmful, '')).map((value) => readHarmMark(value))).toMatchObject([
     { name: 'web-2', region: 'r1', afterMs: 4_001 },
   ]);
-  // An instance of 0.6 reads a harm mark as a failure mark.
   expect(under(keys.mark(harmful, '')).map((value) => readFailureMark(value))).toMatchObject([{ failures: 6 }]);
   expect(reports).toMatchObject([{ state: 'healthy', waiting: 'failure', waitCause: 'harm' }]);
   expect(records.filter(({ key }) => !isLeasedReport(key))).toEqual([]);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { binOf, loadConnect, releases, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
 import { skerryBin } from '../../support/harness/cli.ts';
 import { TwoRegions } from '../region/two-regions.ts';
 import { runCli } from './folders.ts';
@@ -8,9 +8,9 @@ import { startRegion } from './regions.ts';
 
 const local = { consistent: false } as const;
 const keysOf = (prefix: string): string[] => Array.from({ length: 8 }, (_, at) => `${prefix}${at}`);
-const noBuilds = whyNoBuilds(...releases);
+const noBuilds = whyNoBuilds(previousRelease);
 
-// Skipped where the releases cannot be built, as in a shallow clone.
+// Skipped where the release cannot be built, as in a shallow clone.
 describe.skipIf(noBuilds !== null)(
   'against nodes of this version that forward requests (skipped without the git history)',
   { timeout: 300_000 },
@@ -21,9 +21,9 @@ describe.skipIf(noBuilds !== null)(
     });
     afterAll(() => regions.stop());
 
-    test.each(releases)('a client of %s reads its own writes, and is told when it is behind', async (release) => {
-      const open = await loadConnect(release);
-      const prefix = `${release}/`;
+    test('a client of the previous release reads its own writes, and is told when it is behind', async () => {
+      const open = await loadConnect(previousRelease);
+      const prefix = 'shop/';
       const keys = keysOf(prefix);
       const west = await regions.client('west', {}, open);
       for (const key of keys) {
@@ -54,11 +54,11 @@ describe.skipIf(noBuilds !== null)(
   },
 );
 
-// Skipped where the releases cannot be built, as in a shallow clone.
-test.skipIf(noBuilds !== null).each(releases)(
-  'the CLI of %s reads, writes, shows the status and saves a backup on a finalized node (skipped without the git history)',
-  async (release) => {
-    const [bin, region] = [await binOf(release), await startRegion({ nodes: 1 })];
+// Skipped where the release cannot be built, as in a shallow clone.
+test.skipIf(noBuilds !== null)(
+  'the CLI of the previous release reads, writes, shows the status and saves a backup on a finalized node (skipped without the git history)',
+  async () => {
+    const [bin, region] = [await binOf(previousRelease), await startRegion({ nodes: 1 })];
     const run = (line: string): Promise<string> => runCli(bin, region, line.split(' '));
     await runCli(skerryBin, region, ['upgrade', 'finalize']);
     await run('kv set shop/mode fast');
@@ -66,8 +66,6 @@ test.skipIf(noBuilds !== null).each(releases)(
     expect((await run('kv get shop/mode')).trim()).toBe('fast');
     expect(await run('kv ls shop/')).toContain('shop/mode');
     expect(await run('status')).toContain('leader');
-    // Backups came with 0.2.
-    if (release === '0.1') return;
     const backup = join(region.folder, 'backup.jsonl');
     await run(`backup save ${backup}`);
     await run('kv set shop/mode slow');

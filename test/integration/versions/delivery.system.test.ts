@@ -9,16 +9,16 @@ import { outputIn } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Region } from '../../support/harness/region.ts';
 import { deliveryRegion, lease, listingsOf, unpackAgent, type Recorded } from './delivery.ts';
-import { fixturePath, readJson, unpack } from './folders.ts';
+import { fixturePath, readJson, releasesFrom, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
-import { startRegion } from './regions.ts';
+import { floor, startRegion } from './regions.ts';
 
 const options = { ...deliveryRegion, launcher: inThisProcess };
 
 const run = (region: Region, line: string, token = bootstrapToken): Promise<string> =>
   outputIn(region, [...line.split(' '), '--access-token', token]);
 
-describe.each(['0.4', '0.5', '0.6', '0.7'])('data written by version %s', { timeout: 120_000 }, (release) => {
+describe.each(releasesFrom('0.4'))('data written by version %s', { timeout: 120_000 }, (release) => {
   const fixture = `release-${release}-delivery`;
   const { user, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const pipeline = { bin: skerryBin, accessToken: user.accessToken };
@@ -50,7 +50,7 @@ describe.each(['0.4', '0.5', '0.6', '0.7'])('data written by version %s', { time
     await region.ready();
     expect(await listingsOf((line) => run(region, line))).toMatchObject(listings);
     const status: unknown = JSON.parse(await run(region, 'upgrade status -o json'));
-    expect(status).toMatchObject({ state: 'waiting', clusterVersion: release });
+    expect(status).toMatchObject({ state: 'waiting', clusterVersion: floor });
     await expectRelease(region, 1);
 
     await run(region, 'upgrade finalize');

@@ -15,6 +15,7 @@ import { runAs, setUpDelivery } from '../../scenarios/lib/delivery.ts';
 import type { Author } from '../../scenarios/lib/feature-load.ts';
 import { askOnce } from '../../scenarios/lib/kept-extras.ts';
 import { OpenRollout } from '../../scenarios/lib/open-rollout.ts';
+import { programsOf, type Release } from '../../support/harness/builds.ts';
 import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
 import { fixturePath, pack, readJson, writeJson } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
@@ -54,9 +55,10 @@ export async function listingsOf(run: (line: string) => Promise<string>): Promis
 }
 
 /** The agent is killed while it runs the candidate of the open rollout. */
-export async function recordDelivery(fixture: string, bin: string): Promise<void> {
+export async function recordDelivery(fixture: string, release: Release): Promise<void> {
+  const { bin, connect } = await programsOf(release);
   mkdirSync(fixturePath(fixture));
-  await withRegion({ ...deliveryRegion, bin }, async (region) => {
+  await withRegion({ ...deliveryRegion, bin, connect }, async (region) => {
     const operator = { bin, accessToken: bootstrapToken };
     const user = await setUpDelivery(region, operator);
     await askOnce(region, { kind: 'leaseGrant', ...lease, ttlMs: 24 * 3_600_000 }, user.accessToken);

@@ -4,7 +4,7 @@ import { readJson, unpack } from './folders.ts';
 import { mapsRegion } from './maps.ts';
 import { startRegion } from './regions.ts';
 
-const fixtures = ['format-9-documents', 'release-0.7-documents'];
+const fixtures = ['format-9-documents', 'release-0.7-documents', 'release-0.8-documents'];
 
 test.each(fixtures)(
   "the compaction of %s still tells a change of its own history from one of the key's deleted document",

@@ -1,7 +1,8 @@
 // The fixtures `*-documents`: a node with a compacted document, whose chunk has an index of its changes.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadDocumentEngine } from '../../../packages/store/crdt/src/index.ts';
+import * as crdt from '../../../packages/store/crdt/src/index.ts';
+import { importOf, thisVersion } from '../../support/harness/builds.ts';
 import { withRegion } from '../../support/harness/region.ts';
 import { fixturePath, pack, runCli } from './folders.ts';
 import { mapsRegion } from './maps.ts';
@@ -14,6 +15,8 @@ export async function recordDocuments(fixture: string, version: Version): Promis
   await withRegion({ ...mapsRegion, bin, connect }, async (region) => {
     await runCli(bin, region, ['upgrade', 'finalize']);
     const db = await region.client();
+    const { loadDocumentEngine } =
+      version === thisVersion ? crdt : ((await importOf(version, 'crdt', 'index')) as typeof crdt);
     const engine = await loadDocumentEngine();
     const changes: Record<string, unknown> = {};
     // Each document gets a change that is not written: one before the delete, and one after the recreation.

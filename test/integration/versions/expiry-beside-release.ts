@@ -1,4 +1,4 @@
-// Programs of an earlier release against a cluster that has deadlines. Those of 0.6 know none.
+// The client and the agent of the previous release follow an expiry in a cluster of this version.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
@@ -7,9 +7,7 @@ import { binOf, loadConnect, type Release } from '../../support/harness/builds.t
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { skerryBin, startAgent } from '../../support/harness/cli.ts';
 import type { Cluster } from '../../support/harness/cluster.ts';
-import { outputIn } from '../../support/harness/in-process.ts';
 import type { Region } from '../../support/harness/region.ts';
-import { runCli } from './folders.ts';
 
 const eventually = { timeout: 30_000 };
 const hourMs = 3_600_000;
@@ -63,44 +61,4 @@ export async function expectExpiryFollowed(cluster: Cluster, release: Release): 
   await cluster.heal();
   await expectSeen('sale', ['sale', 'none', 'sale']);
   await watch.return();
-}
-
-/** Neither a backup, a restore nor a prefix rollback by 0.6 makes a session permanent. */
-export async function expectDeadlinesPreserved(region: Region): Promise<void> {
-  const [bin, db] = [await binOf('0.6'), await region.client()];
-  const file = join(temporaryDirectory(), 'backup.jsonl');
-  const stored = async (): Promise<unknown[]> =>
-    (await db.list('app/', { withExpired: true })).entries.map(({ key, expiresAtMs }) => [key, expiresAtMs]);
-  await db.set('app/mode', 'fast');
-  await db.set('app/hidden', 'v', { expiresAtMs: Date.now() - hourMs });
-  const { expiresAtMs } = await db.set('app/session', 'v', { expiresInMs: hourMs });
-  const time = Date.now();
-  expect(await runCli(bin, region, ['backup', 'save', file, '--prefix', 'app/'])).toContain('saved 3 keys');
-  for (const name of ['mode', 'hidden', 'session']) await db.delete(`app/${name}`);
-
-  const restore = ['backup', 'restore', file, '--prefix', 'app/', '--mode', 'merge'];
-  expect(await runCli(bin, region, restore)).toBe('restored 1 key; 2 skipped (attached to a lease)\n');
-  const { skipped } = await (await releasedClient(region, '0.6')).rollback('app/', { prefix: true, time });
-  expect(skipped).toContainEqual({ key: 'app/session', reason: 'leased' });
-  expect(await stored()).toEqual([['app/mode', undefined]]);
-
-  expect(await outputIn(region, restore)).toBe('restored 1 key; 1 already existed; 1 skipped (expired)\n');
-  expect(await stored()).toEqual([
-    ['app/mode', undefined],
-    ['app/session', expiresAtMs ?? 'a deadline'],
-  ]);
-}
-
-/** Below cluster version 0.7, every node refuses a deadline, whichever release it runs, and writes nothing. */
-export async function expectDeadlinesRefused(region: Region): Promise<void> {
-  for (const node of region.nodes) {
-    const db = await region.pinned(node);
-    for (const consistent of [true, false])
-      await expect(db.set('session', 'v', { expiresInMs: hourMs, consistent })).rejects.toMatchObject({
-        code: 'UPGRADE_FIRST',
-      });
-    expect((await db.list('session', { withExpired: true })).entries).toEqual([]);
-    expect((await db.status()).acceptsDeadlines).toBeUndefined();
-    await db.close();
-  }
 }

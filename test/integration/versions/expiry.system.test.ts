@@ -7,7 +7,7 @@ import { deadlineMs, expiryRegion, names } from './expiry.ts';
 import { fixturePath, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
-const fixtures = ['format-9-expiry', 'release-0.7-expiry'];
+const fixtures = ['format-9-expiry', 'release-0.7-expiry', 'release-0.8-expiry'];
 
 test.each(fixtures)('the deadlines of %s are read from a data directory, a backup and an export', async (fixture) => {
   const region = await startRegion({ ...expiryRegion, folder: unpack(fixture), launcher: inThisProcess });

@@ -1,22 +1,23 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { releases } from '../../support/harness/builds.ts';
 import { leaseProblems } from '../../scenarios/lib/kept-extras.ts';
 import { missing, type Kept } from '../../scenarios/lib/kept.ts';
+import { thisVersion } from '../../support/harness/builds.ts';
 import { outputIn } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Region, RegionOptions } from '../../support/harness/region.ts';
-import { fixturePath, readJson, settings, unpack } from './folders.ts';
-import { startRegion } from './regions.ts';
-import { accessRegion, contentsOf, type Contents, type Tokens } from './releases.ts';
+import { contentsOf, expectContents, type Contents } from './contents.ts';
+import { fixturePath, readJson, releasesFrom, settings, unpack } from './folders.ts';
+import { expectClusterVersion, floor, startRegion } from './regions.ts';
+import { accessRegion, type Tokens } from './releases.ts';
 
 const open = (fixture: string, options: RegionOptions): Promise<Region> =>
   startRegion({ ...options, folder: unpack(fixture), launcher: inThisProcess });
 
 /** Compatibility: the stored data of every release keeps working. `formats.system.test.ts` explains how to add a release. */
 describe('stored data', { timeout: 120_000 }, () => {
-  test.each(releases)(
-    'of version %s opens with all its content on every node, before and after finalizing, and takes new writes',
+  test.each(releasesFrom('0.1'))(
+    'of version %s opens at the floor with all its content on every node, keeps it when it is finalized, and takes new writes',
     async (release) => {
       const partitions = release === '0.1' ? 2 : 4;
       const fixture = `release-${release}`;
@@ -24,18 +25,11 @@ describe('stored data', { timeout: 120_000 }, () => {
       const region = await open(fixture, { settings });
       expect(await missing(region, kept)).toEqual([]);
       for (const status of await region.settled()) expect(status.partitions).toHaveLength(partitions);
-      const expectContents = async (): Promise<void> => {
-        for (const node of region.nodes) {
-          const { keys, conflicts } = await contentsOf(await region.pinned(node));
-          // The pending write came after the contents were recorded, and `missing` has checked it.
-          const recorded = keys.filter(({ key }) => key !== kept.pending.key);
-          expect({ keys: recorded, conflicts }).toEqual(readJson<Contents>(fixture, 'contents.json'));
-        }
-      };
-      await expectContents();
+      await expectClusterVersion(region.nodes, floor);
+      await expectContents(region, fixture);
       await region.nodes[0]?.order('/admin/upgrade', { finalize: true });
-      await region.settled();
-      await expectContents();
+      await expectClusterVersion(region.nodes, thisVersion);
+      await expectContents(region, fixture);
       expect(await leaseProblems(region)).toEqual([]);
       const db = await region.client();
       await db.set('kept/promoted', 'again');
@@ -45,7 +39,7 @@ describe('stored data', { timeout: 120_000 }, () => {
     },
   );
 
-  test.each(releases.filter((release) => release !== '0.1'))(
+  test.each(releasesFrom('0.2'))(
     'of version %s keeps its roles and tokens in force, and its backup restores every value',
     async (release) => {
       const fixture = `release-${release}-access`;

@@ -12,6 +12,13 @@ const passing = ['data.mdb-lock', 'LOCK'];
 /** Few log entries are kept, so that the data directories also exercise snapshots and log compaction. */
 export const settings: NonNullable<RegionOptions['settings']> = { partitions: 2, limits: { logKeepEntries: 20 } };
 
+const recordedReleases = ['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7', '0.8'];
+
+/** The recorded releases, beginning with `first`. */
+export function releasesFrom(first: string): string[] {
+  return recordedReleases.slice(recordedReleases.indexOf(first));
+}
+
 /** The directory of a fixture: `release-VERSION` was written by a release, and `format-NUMBER` by a commit between releases. */
 export function fixturePath(fixture: string): string {
   return join(home, fixture);

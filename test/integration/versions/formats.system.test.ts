@@ -11,7 +11,7 @@ import { recordExpiry } from './expiry.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordGlobalCalls } from './global-calls.ts';
 import { recordMaps } from './maps.ts';
-import { recordFrames } from './record-frames.ts';
+import { expectClusterVersion, floor } from './regions.ts';
 import { recordRelease } from './releases.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
 
@@ -26,10 +26,9 @@ afterEach(async () => {
 /*
  * To add the fixtures of a release:
  *
- * 1. List the release in `test/support/harness/builds.ts`.
- * 2. Run this file with `SKERRY_RECORD_FIXTURE=VERSION`, which records them with that release's own programs.
- * 3. Add them to the tables of the system tests in this directory.
- * 4. Run this file with `SKERRY_RECORD_FIXTURE=frames-VERSION`, which records the client protocol for `frames.test.ts`.
+ * 1. Make it the previous release in `test/support/harness/builds.ts`.
+ * 2. Run this file with `SKERRY_RECORD_FIXTURE=VERSION`, which records them and the frames with that release's own programs.
+ * 3. Add them to `recordedReleases` in `folders.ts`, and to the other tables of the tests in this directory.
  *
  * For a new format between releases, give a name such as `format-9-NAME` instead, which records linked regions of this version.
  * A name that ends in `-expiry` records values with deadlines, and `-maps` or `-documents` records values of that type.
@@ -40,7 +39,6 @@ const wanted = process.env['SKERRY_RECORD_FIXTURE'];
 if (wanted !== undefined) test(`the fixture ${wanted} is recorded`, () => record(wanted), 600_000);
 
 function record(name: string): Promise<void> {
-  if (name.startsWith('frames-')) return recordFrames(name.slice('frames-'.length) as Release);
   if (name.endsWith('-expiry')) return recordExpiry(name, thisVersion);
   if (name.endsWith('-documents')) return recordDocuments(name, thisVersion);
   if (name.endsWith('-global')) return recordGlobalCalls(name, thisVersion);
@@ -61,6 +59,7 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
       ]);
       region.requireNoCrash();
       expect(lost).toEqual([]);
+      await expectClusterVersion(region.nodes, floor);
       const db = await region.client();
       // What a newer build writes comes after all that the older one wrote.
       await db.set('kept/promoted', 'anew');

@@ -2,10 +2,10 @@ import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { thisBuild } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
 import { unpackWire, type Wire } from '../../../packages/store/protocol/src/wire.ts';
-import { previousRelease, releases } from '../../support/harness/builds.ts';
+import { previousRelease } from '../../support/harness/builds.ts';
 import { alterations, decode, outcomeOf, readFrames, replaceAt, valueAt, type RecordedFrame } from './frames.ts';
 
-/* Compares the client protocol's codec with the recorded behavior of each release. `formats.system.test.ts` records the fixtures. */
+/* Compares the client protocol's codec with the recorded behavior of the previous release. `formats.system.test.ts` records the fixtures. */
 
 /** Repeats the alterations whose recorded outcome passes `isChecked`, and describes those that have another outcome today. */
 function changedOutcomes(frames: readonly RecordedFrame[], isChecked: (outcome: string) => boolean): string[] {
@@ -27,8 +27,8 @@ function changedOutcomes(frames: readonly RecordedFrame[], isChecked: (outcome: 
   return changes;
 }
 
-describe.each(releases)('the frames of %s', (release) => {
-  const frames = readFrames(release);
+describe(`the frames of ${previousRelease}`, () => {
+  const frames = readFrames(previousRelease);
 
   test('decode to the same messages', () => {
     for (const { sender, frame, message } of frames) expect(decode(thisBuild, sender, frame)).toStrictEqual([message]);
@@ -42,8 +42,8 @@ describe.each(releases)('the frames of %s', (release) => {
   test('are accepted with every altered field that the release accepted', () => {
     expect(changedOutcomes(frames, (outcome) => outcome === 'ok')).toEqual([]);
   });
-});
 
-test(`every altered field that ${previousRelease} refused is refused with the same code`, () => {
-  expect(changedOutcomes(readFrames(previousRelease), (outcome) => outcome !== 'ok')).toEqual([]);
+  test('are refused with the same code for every altered field that the release refused', () => {
+    expect(changedOutcomes(frames, (outcome) => outcome !== 'ok')).toEqual([]);
+  });
 });

@@ -1,20 +1,19 @@
 import { join } from 'node:path';
 import { earlierVerdicts, plan } from '@skerry/delivery';
 import { describe, expect, test } from 'vitest';
-import type { CommandResult } from '../../support/harness/cli.ts';
-import { outputIn, skerry } from '../../support/harness/in-process.ts';
+import { outputIn } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { deliveryRegion } from './delivery.ts';
-import { fixturePath, readJson, unpack } from './folders.ts';
+import { fixturePath, readJson, releasesFrom, unpack } from './folders.ts';
 import type { Recorded } from './guards.ts';
 import { bootstrapToken } from './linked-regions.ts';
-import { startRegion } from './regions.ts';
+import { floor, startRegion } from './regions.ts';
 
 const run = (region: Region, line: string): Promise<string> =>
   outputIn(region, [...line.split(' '), '--access-token', bootstrapToken]);
 
-describe.each(['0.6', '0.7'])('the change rules, bypass rights and dotenv schemas of %s', (release) => {
+describe.each(releasesFrom('0.6'))('the change rules, bypass rights and dotenv schemas of %s', (release) => {
   const fixture = `release-${release}-guards`;
   const { token, rules } = readJson<Recorded>(fixture, 'recorded.json');
 
@@ -42,25 +41,12 @@ describe.each(['0.6', '0.7'])('the change rules, bypass rights and dotenv schema
     await run(region, 'protect set more --keys more/**');
     await db.deleteChangeRule({ kind: 'protection', name: 'more' });
     const status: unknown = JSON.parse(await run(region, 'upgrade status -o json'));
-    expect(status).toMatchObject({ state: 'waiting', clusterVersion: release });
+    expect(status).toMatchObject({ state: 'waiting', clusterVersion: floor });
 
     const accessToken = (await run(region, 'access token create bob --role more')).trim();
     const bypassOnly = await region.client(region.nodes, { accessToken });
-    const write = (): Promise<unknown> => bypassOnly.set('more/key', 'A=1', { bypass: 'incident' });
-    const finalize = (): Promise<CommandResult> =>
-      skerry(region.nodes[0]?.clientUrl ?? '', ['upgrade', 'finalize', '--access-token', bootstrapToken]);
-    // From cluster version 0.7, a bypass needs no right to write.
-    if (release === '0.6') {
-      await expect(write()).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
-      expect(await finalize()).toMatchObject({
-        code: 0,
-        err: expect.stringMatching(
-          /^Warning: .* the role more gains rights .* change the keys under "more\/" with a bypass/m,
-        ),
-      });
-    }
-    expect(await write()).toMatchObject({ valid: true });
-    expect(await finalize()).toMatchObject({ code: 0, err: '' });
+    expect(await bypassOnly.set('more/key', 'A=1', { bypass: 'incident' })).toMatchObject({ valid: true });
+    await run(region, 'upgrade finalize');
     await expectEnforced(region);
   });
 

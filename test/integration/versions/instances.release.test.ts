@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { bindConfig } from '@skerry/config';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { binOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { skerryBin, startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
 import type { Program } from '../../support/harness/program.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { startRegion } from './regions.ts';
-import { earlierVersions, librariesOf, schema } from './service.ts';
+import { librariesOf, schema } from './service.ts';
 
 const prefix = ['shop/default/', 'shop/{region}/'];
 const patience = { timeout: 30_000 };
@@ -26,12 +26,12 @@ function runAgent(region: Region, bin: string, flags: string): Program {
   return killedAtEnd(startAgent(flags.split(' '), optionsFor(region, bin)));
 }
 
-// Skipped where the releases cannot be built, as in a shallow clone.
-describe.skipIf(whyNoBuilds(...earlierVersions) !== null).each(earlierVersions)(
-  'instances of %s (skipped without the git history)',
-  (release) => {
+// Skipped where the release cannot be built, as in a shallow clone.
+describe.skipIf(whyNoBuilds(previousRelease) !== null)(
+  'instances of the previous release (skipped without the git history)',
+  () => {
     test('and of this version take part in a rollout of several layers and partitions', async () => {
-      const [previous, libraries] = [await binOf(release), await librariesOf(release)];
+      const [previous, libraries] = [await binOf(previousRelease), await librariesOf(previousRelease)];
       const region = await startRegion({ nodes: 1, settings: { partitions: 4 } });
       const apply = async (value: number, flags = ''): Promise<void> => {
         for (const layer of ['default', region.name]) {
@@ -75,7 +75,7 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null).each(earlierVersions)(
       await (await bindConfig(db, { prefix, schema, cache })).close();
       const offline = (): Promise<never> => Promise.reject(new Error('offline'));
       const config = await (
-        await librariesOf(release)
+        await librariesOf(previousRelease)
       ).bindConfig(offline, { prefix, schema, cache, startTimeoutMs: 100 });
       await config.close();
       expect([config.value, config.origin]).toEqual([{ port: 80 }, 'cache']);

@@ -27,18 +27,3 @@ test('a backup restores issuers and role bindings, and a JWT maps to the same id
   });
   expect(JSON.parse((await run('access self -o json', token)).out)).toMatchObject(self);
 });
-
-test('a restore below cluster version 0.4 names the issuer and binding that it leaves out, and a later merge adds them', async () => {
-  const secure = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.3' });
-  onTestFinished(() => secure.region.stop());
-  const run = (line: string) =>
-    skerry(secure.server.clientUrl, line.split(' '), { env: { SKERRY_ACCESS_TOKEN: bootstrapToken } });
-  const merge = `backup restore ${backup} --mode merge --with-access`;
-  expect(await run(merge)).toEqual({
-    code: 4,
-    out: 'restored 0 keys\nrestored 1 role, 0 tokens\n',
-    err: expect.stringMatching(/issuer corp was not restored: UPGRADE_FIRST.+\n.+binding of-corp was not restored/),
-  });
-  await run('upgrade finalize');
-  expect(await run(merge)).toMatchObject({ code: 0, out: expect.stringContaining('1 issuer, 1 binding') });
-});

@@ -8,8 +8,8 @@ import { outputIn } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken, leases, linkedRegions, listingsOf, type Recorded } from './linked-regions.ts';
-import { startRegion } from './regions.ts';
-import { storedHeader } from './stored-header.ts';
+import { expectClusterVersion, floor, startRegion } from './regions.ts';
+import { storedPartition } from './stored-partition.ts';
 
 const asOperator = { accessToken: bootstrapToken };
 const everywhere = { regions: 'all' } as const;
@@ -24,6 +24,7 @@ const fixtures = [
   { fixture: 'format-9-lives', hasRoles: true },
   { fixture: 'release-0.6-regions', hasRoles: true },
   { fixture: 'release-0.7-regions', hasRoles: true },
+  { fixture: 'release-0.8-regions', hasRoles: true },
 ];
 
 describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
@@ -34,9 +35,11 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
     // The settings still name the removed region, so the listings show whether its removal is remembered.
     const cluster = cleanedUp(await Cluster.plan({ ...options, folder: unpack(fixture), launcher: inThisProcess }));
     const regions = cluster.regions.slice(0, listings.length);
-    for (const { nodes } of regions) nodes[0]!.start();
+    // Each region migrates before the next one starts.
     for (const [index, region] of regions.entries()) {
+      region.nodes[0]!.start();
       await region.ready();
+      await expectClusterVersion(region.nodes, floor);
       expect(await listingsOf((args) => outputIn(region, args))).toMatchObject(listings[index]!);
     }
     const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
@@ -104,6 +107,6 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
 });
 
 test('the regions of release-0.6-regions have a record of the life that the removal ended', async () => {
-  const { removedLives = [] } = await storedHeader(join(unpack('release-0.6-regions'), 'region-1', 'region-1-1'), 0);
-  expect([...removedLives]).toMatchObject([['region-5', { generation: 1, lives: { length: 1 } }]]);
+  const { header } = await storedPartition(join(unpack('release-0.6-regions'), 'region-1', 'region-1-1'), 0);
+  expect([...(header.removedLives ?? [])]).toMatchObject([['region-5', { generation: 1, lives: { length: 1 } }]]);
 });

@@ -50,8 +50,7 @@ export async function recordLinkedRegions(fixture: string, release: Release | nu
   const bin = release === null ? skerryBin : await binOf(release);
   // The data keeps these addresses, so they are outside the range from which other tests take their ports.
   const ports = [1, 2, 3, 4, 5].map((region) => [0, 1, 2].map((use) => 10_700 + 10 * region + use));
-  const hasRoles = release === null || release >= '0.5';
-  await withCluster({ ...linkedRegions(hasRoles), bin, ports }, async (cluster) => {
+  await withCluster({ ...linkedRegions(true), bin, ports }, async (cluster) => {
     const first = cluster.region(0);
     const skerry = (line: string, ...rest: string[]): Promise<string> =>
       runCli(bin, first, [...line.split(' '), ...rest, '--access-token', bootstrapToken]);
@@ -62,11 +61,9 @@ export async function recordLinkedRegions(fixture: string, release: Release | nu
     await skerry('lock-region set shop/ region-1');
     await skerry('lock-region set shop/jobs/ region-2');
     await cluster.level();
-    if (hasRoles) {
-      await cluster.region(4).stop();
-      await skerry('region evict region-5 --yes');
-      await skerry('region remove region-5');
-    }
+    await cluster.region(4).stop();
+    await skerry('region evict region-5 --yes');
+    await skerry('region remove region-5');
     const regions = cluster.regions.slice(0, 4);
     const fencingToken = await fill(cluster, release, tokens);
     await cluster.level();

@@ -4,14 +4,14 @@ import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { readJson, unpack } from './folders.ts';
 import { discarded, survivingRegion, type Sessions } from './lost-region.ts';
 import { startRegion } from './regions.ts';
-import { storedHeader } from './stored-header.ts';
+import { storedPartition } from './stored-partition.ts';
 
-test.each(['release-0.6-discarded', 'release-0.7-discarded'])(
+test.each(['release-0.6-discarded', 'release-0.7-discarded', 'release-0.8-discarded'])(
   'the region of %s marks a session that saw its discarded entry as behind, before and after finalizing',
   async (fixture) => {
     const folder = unpack(fixture);
-    const { discardedFrom } = await storedHeader(join(folder, 'region-2-1'), discarded.partition);
-    expect(discardedFrom?.size).toBe(1);
+    const { header } = await storedPartition(join(folder, 'region-2-1'), discarded.partition);
+    expect(header.discardedFrom?.size).toBe(1);
 
     const region = await startRegion({ ...survivingRegion, folder, launcher: inThisProcess });
     const { before, after } = readJson<Sessions>(fixture, 'recorded.json');

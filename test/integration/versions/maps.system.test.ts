@@ -7,7 +7,7 @@ import { fixturePath, unpack } from './folders.ts';
 import { mapsRegion } from './maps.ts';
 import { startRegion } from './regions.ts';
 
-const fixtures = ['format-9-maps', 'release-0.7-maps'];
+const fixtures = ['format-9-maps', 'release-0.7-maps', 'release-0.8-maps'];
 
 test.each(fixtures)('the maps of %s are read from a data directory, a backup and an export', async (fixture) => {
   const region = await startRegion({ ...mapsRegion, folder: unpack(fixture), launcher: inThisProcess });

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
@@ -12,6 +12,7 @@ import { alterations, decode, fixtureOf, lineOf, outcomeOf, replaceAt, type Reco
 
 /** Records frames with a release's own layouts and codec. It fails unless they cover every case of those layouts. */
 export async function recordFrames(release: Release): Promise<void> {
+  if (existsSync(fixtureOf(release))) return;
   const build = await buildOf(release);
   const frames = senders.flatMap((sender) => framesOf(build, sender));
   writeFileSync(fixtureOf(release), gzipSync(frames.map(lineOf).join(''), { level: 9 }));
@@ -20,9 +21,8 @@ export async function recordFrames(release: Release): Promise<void> {
 async function buildOf(release: Release): Promise<Build> {
   // Build once, before the imports run concurrently.
   await checkoutOf(release);
-  const modules = ['index', 'codec', 'layouts'].map((name) => importOf(release, 'protocol', name));
-  if (release !== '0.1' && release !== '0.2')
-    modules.push(importOf(release, 'protocol', 'program-layouts'), importOf(release, 'api', 'index'));
+  const modules = ['index', 'codec', 'layouts', 'program-layouts'].map((name) => importOf(release, 'protocol', name));
+  modules.push(importOf(release, 'api', 'index'));
   return Object.assign({}, ...(await Promise.all(modules))) as Build;
 }
 

@@ -1,27 +1,26 @@
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { binOf, type Release } from '../../support/harness/builds.ts';
+import { programsOf, type Release } from '../../support/harness/builds.ts';
 import { addLeaseAndConflict } from '../../scenarios/lib/kept-extras.ts';
 import { fill, largeValue } from '../../scenarios/lib/kept.ts';
 import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
-import { recordAgentCache, recordAgentDirectories } from './agent-directories.ts';
+import { recordAgentCache, recordAgentDirectory, recordSecretDirectory } from './agent-directories.ts';
+import { contentsOf } from './contents.ts';
 import { recordDelivery } from './delivery.ts';
 import { recordDocuments } from './documents.ts';
 import { recordExpiry } from './expiry.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';
+import { recordGlobalCalls } from './global-calls.ts';
 import { recordGuards } from './guards.ts';
+import { recordKilled } from './killed.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
+import { recordLocalBackups } from './local-backups.ts';
 import { recordLostRegion } from './lost-region.ts';
 import { recordMaps } from './maps.ts';
+import { recordFrames } from './record-frames.ts';
 import { recordManifest } from './repository.ts';
 import { librariesOf, schema } from './service.ts';
-
-/** Every key and ledger entry of a region, in a form that can be stored as JSON. */
-export interface Contents {
-  readonly keys: readonly { key: string; version: string; value: unknown; view: unknown }[];
-  readonly conflicts: readonly unknown[];
-}
 
 /** The secrets of the tokens in an access fixture. They are valid nowhere else. */
 export type Tokens = Readonly<Record<'admin' | 'reader' | 'revoked', string>>;
@@ -29,74 +28,64 @@ export type Tokens = Readonly<Record<'admin' | 'reader' | 'revoked', string>>;
 /** Access rules have a region of their own, because they would make every other check need a token. */
 export const accessRegion: RegionOptions = { nodes: 1, settings: { partitions: 1 } };
 
-/** Reads from the local state of the client's node. */
-export async function contentsOf(db: Client): Promise<Contents> {
-  const keys = [];
-  for await (const { key, version, value, view } of db.entries('', { consistent: false }))
-    keys.push({ key, version, value, view: view ?? null });
-  const { entries } = await db.conflicts('');
-  const conflicts = entries.map(({ key, loser, loserVersion, winner, winnerVersion }) => ({
-    key,
-    loser,
-    loserVersion,
-    winner,
-    winnerVersion,
-  }));
-  return JSON.parse(JSON.stringify({ keys, conflicts }, toJson)) as Contents;
-}
+/** The recorder of each fixture of a release, by the end of the fixture's name. */
+const recorders: Readonly<Record<string, (fixture: string, release: Release) => Promise<void>>> = {
+  '': recordRegion,
+  '-access': recordAccess,
+  '-regions': recordLinkedRegions,
+  '-killed': (fixture, release) => recordKilled(fixture, release, release),
+  '-killed-unfinalized': (fixture, release) => recordKilled(fixture, release, oldestClusterVersions[release]),
+  '-local': recordLocalBackups,
+  '-delivery': recordDelivery,
+  '-manifest': recordManifest,
+  '-agent-link': (fixture, release) => recordAgentDirectory(fixture, release, 'link'),
+  '-agent-volume': (fixture, release) => recordAgentDirectory(fixture, release, 'volume'),
+  '-agent-secrets': recordSecretDirectory,
+  '-agent-cache': recordAgentCache,
+  '-binding': recordBindingCache,
+  '-guards': recordGuards,
+  '-discarded': recordLostRegion,
+  '-expiry': recordExpiry,
+  '-maps': recordMaps,
+  '-documents': recordDocuments,
+  '-global': recordGlobalCalls,
+};
 
-function toJson(name: string, value: unknown): unknown {
-  // The clients that recorded the fixtures lack this field. `actual` and `map` hold the same fact.
-  if (name === 'valueType') return undefined;
-  if (typeof value === 'bigint') return String(value);
-  return value instanceof Uint8Array ? { hex: Buffer.from(value).toString('hex') } : value;
-}
+/** The lowest cluster version at which a release runs. */
+const oldestClusterVersions: Readonly<Record<Release, string>> = { '0.8': '0.3' };
 
-/** Builds a release, fills a region of it, and stores the data directories that it leaves behind in `testdata`. */
+/** Records the fixtures of a release that `testdata` lacks, with that release's own programs. */
 export async function recordRelease(release: Release): Promise<void> {
-  const bin = await binOf(release);
-  const fixture = `release-${release}`;
-  const directory = fixturePath(fixture);
-  mkdirSync(directory);
+  for (const [suffix, record] of Object.entries(recorders)) {
+    const fixture = `release-${release}${suffix}`;
+    if (!existsSync(fixturePath(fixture))) await record(fixture, release);
+  }
+  await recordFrames(release);
+}
+
+async function recordRegion(fixture: string, release: Release): Promise<void> {
+  const programs = await programsOf(release);
+  mkdirSync(fixturePath(fixture));
   // Small journal files make the node move records to its database, where large values are compressed.
-  const options = { bin, settings: release === '0.1' ? settings : { ...settings, journalFileBytes: 65_536 } };
-  await withRegion(options, async (region) => {
+  await withRegion({ ...programs, settings: { ...settings, journalFileBytes: 65_536 } }, async (region) => {
     const db = await region.client();
-    await addValues(db, release);
+    await addValues(db);
     await addLeaseAndConflict(region);
     const kept = await fill(region, async () => {
       writeJson(fixture, 'contents.json', await contentsOf(db));
-      if (release !== '0.1') await runCli(bin, region, ['backup', 'save', join(directory, 'backup.jsonl')]);
+      await runCli(programs.bin, region, ['backup', 'save', join(fixturePath(fixture), 'backup.jsonl')]);
     });
     await region.stop();
     pack(region, fixture);
     writeJson(fixture, 'kept.json', kept);
   });
-  if (release >= '0.2') await recordAccess(bin, `${fixture}-access`);
-  if (release >= '0.3') await recordLinkedRegions(`${fixture}-regions`, release);
-  if (release >= '0.4') await recordDelivery(`${fixture}-delivery`, bin);
-  if (release >= '0.5') {
-    await recordManifest(`${fixture}-manifest`, release);
-    await recordAgentDirectories(`${fixture}-agent`, bin);
-    await recordBindingCache(`${fixture}-binding`, release);
-  }
-  if (release >= '0.6') {
-    await recordAgentCache(`${fixture}-agent-cache`, bin);
-    await recordGuards(`${fixture}-guards`, release);
-    await recordLostRegion(`${fixture}-discarded`, release);
-  }
-  if (release >= '0.7') {
-    await recordExpiry(`${fixture}-expiry`, release);
-    await recordMaps(`${fixture}-maps`, release);
-    await recordDocuments(`${fixture}-documents`, release);
-  }
 }
 
 /** `binding-cache.system.test.ts` describes the content. */
 async function recordBindingCache(fixture: string, release: Release): Promise<void> {
   const { connect, bindConfig } = await librariesOf(release);
   mkdirSync(fixturePath(fixture));
-  await withRegion({ name: 'north', nodes: 1, bin: await binOf(release) }, async (region) => {
+  await withRegion({ name: 'north', nodes: 1, ...(await programsOf(release)) }, async (region) => {
     const db = await connect({ endpoints: region.nodes.map(({ clientUrl }) => clientUrl) });
     await db.set('shop/default/port', '80');
     await db.set('shop/default/mode', '"slow"');
@@ -107,7 +96,7 @@ async function recordBindingCache(fixture: string, release: Release): Promise<vo
   });
 }
 
-async function addValues(db: Client, release: Release): Promise<void> {
+async function addValues(db: Client): Promise<void> {
   await db.set('more/bytes', Uint8Array.of(0xff, 0, 0xfe));
   await db.set('more/empty', '');
   await db.set('more/zürich\n東京', 'ünïcödé');
@@ -117,7 +106,6 @@ async function addValues(db: Client, release: Release): Promise<void> {
   const note = db.document<{ lines: string[]; nested: { price: number; none: null } }>('more/document');
   await note.change((draft) => void Object.assign(draft, { lines: ['bread'], nested: { price: 1.5, none: null } }));
   await note.change((draft) => void draft.lines.push('milk'));
-  if (release === '0.1') return;
   await db.set('more/compressed', largeValue);
   await db.boundedCounter('more/stock').add(5);
   await db.boundedCounter('more/stock').take(2);
@@ -127,7 +115,8 @@ async function addValues(db: Client, release: Release): Promise<void> {
   await db.txn({ then: writes });
 }
 
-async function recordAccess(bin: string, fixture: string): Promise<void> {
+async function recordAccess(fixture: string, release: Release): Promise<void> {
+  const { bin } = await programsOf(release);
   const bootstrapToken = 'only-while-recording';
   const small = { ...accessRegion.settings, journalFileBytes: 65_536, bootstrapToken };
   await withRegion({ ...accessRegion, bin, settings: small }, async (region) => {

@@ -3,11 +3,11 @@ import { recordKey } from '@skerry/delivery-records';
 import { describe, expect, test } from 'vitest';
 import { outputIn } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
-import { fixturePath, readJson, unpack } from './folders.ts';
+import { fixturePath, readJson, releasesFrom, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 import { startRepository, withSchemas } from './repository.ts';
 
-describe.each(['0.5', '0.6', '0.7'])('the repository of %s', (release) => {
+describe.each(releasesFrom('0.5'))('the repository of %s', (release) => {
   const fixture = `release-${release}-manifest`;
   const { token, hash } = readJson<{ token: string; hash: string }>(fixture, 'recorded.json');
 

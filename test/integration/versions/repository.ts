@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { deliveryPrefix } from '@skerry/delivery-records';
 import { binOf, thisVersion, type Release } from '../../support/harness/builds.ts';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
@@ -25,8 +24,6 @@ interface Repository {
   readonly agent: (version: Version, flags: string) => Program;
   /** Commits `config/app.json` with one field, and a schema that requires it. Returns the commit's hash. */
   readonly commit: (manifest: string, field: string) => string;
-  /** Every key and record, with its version. Reports and probes change by themselves. */
-  readonly state: () => Promise<unknown>;
   /** The one field that a value of `shop/app.json` needs at present. */
   readonly required: () => Promise<string | undefined>;
 }
@@ -65,18 +62,11 @@ export async function startRepository(options: RegionOptions, earlier: readonly 
       git(line);
     return git('rev-parse HEAD').trim();
   };
-  const state = async (): Promise<unknown> => {
-    const pages = await Promise.all(['', deliveryPrefix].map((prefix) => db.list(prefix, { limit: 1_000 })));
-    const entries = pages.flatMap((page) => page.entries);
-    return entries.flatMap(({ key, version }) =>
-      /delivery\/report\/|controller\/(ping|probe)$/.test(key) ? [] : { key, version },
-    );
-  };
   const required = async (): Promise<string | undefined> => {
     const [result] = await db.validate([{ key: 'shop/app.json', value: '{}' }]);
     return /old|next/.exec(result?.violations[0]?.message ?? '')?.[0];
   };
-  return { region, db, cwd, run, agent, commit, state, required };
+  return { region, db, cwd, run, agent, commit, required };
 }
 
 /** Records a node and its backup, after a token with the action `schema` has applied a manifest whose schema requires the field `old`. */

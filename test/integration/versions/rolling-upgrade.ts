@@ -1,44 +1,33 @@
 import { expect } from 'vitest';
-import { binOf, previousRelease } from '../../support/harness/builds.ts';
+import { binOf, previousRelease, thisVersion } from '../../support/harness/builds.ts';
 import { missing, type Kept } from '../../scenarios/lib/kept.ts';
 import { restartOn } from '../../scenarios/lib/rolling-upgrade.ts';
 import { cleanedUp } from '../../support/harness/cleanup.ts';
 import { skerryBin } from '../../support/harness/cli.ts';
-import { Cluster } from '../../support/harness/cluster.ts';
+import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { Callers } from './callers.ts';
-import { expectDeadlinesRefused, expectExpiryFollowed } from './expiry-beside-release.ts';
-import { expectGlobalCallsRefused, expectGlobalKeysFollowed } from './global-calls.ts';
-import { expectMapsRefused } from './maps-beside-release.ts';
+import { expectExpiryFollowed } from './expiry-beside-release.ts';
 import { readJson, runCli, settings, unpack } from './folders.ts';
-import { startRegion } from './regions.ts';
+import { expectClusterVersion, startRegion } from './regions.ts';
 
 const eventually = { timeout: 30_000 };
 
 export const upgrade = (region: Region, line: string): Promise<string> =>
   runCli(skerryBin, region, ['upgrade', ...line.split(' ')]);
 
-/** The cluster version that each node reports. */
-function versionsIn({ nodes }: Region): Promise<string[]> {
-  return Promise.all(nodes.map(async (node) => `0.${await node.metric('skerry_cluster_version')}`));
-}
-
 /** Replicas compare the hashes of what they write (I36), so this fails if the two releases apply an entry differently. */
 async function expectOneState({ nodes }: Region): Promise<void> {
   for (const node of nodes) expect(await node.metric('skerry_hash_mismatches_total'), node.name).toBe(0);
 }
 
-/**
- * Upgrades and finalizes three nodes of the previous release under load, and takes one back and forward on the way. They have
- * the data that the release of their cluster version wrote, and were never finalized since.
- */
-export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
-  const [previous, fixture] = [await binOf(previousRelease), `release-${clusterVersion}`];
+/** Upgrades and finalizes three nodes of the previous release under load, and takes one back and forward on the way. */
+export async function upgradeUnderLoad(): Promise<void> {
+  const [previous, fixture] = [await binOf(previousRelease), `release-${previousRelease}`];
   const region = await startRegion({ bin: previous, folder: unpack(fixture), settings });
-  const hasValueFeatures = clusterVersion >= '0.7';
-  const callers = await Callers.start(region, { hasValueFeatures });
+  const callers = await Callers.start(region);
   const restart = async (bin: string, node: RegionNode): Promise<void> => {
     await expectOneState(region);
     await restartOn(bin, node);
@@ -50,19 +39,13 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   const returning = await region.leader();
   await restart(previous, returning);
   await expect(upgrade(region, 'finalize')).rejects.toThrow(
-    new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.7`),
+    new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs ${previousRelease}`),
   );
-  await expectGlobalCallsRefused(region);
-  if (!hasValueFeatures) {
-    await expectDeadlinesRefused(region);
-    await expectMapsRefused(region);
-    await expectTypedStepsRefused(region);
-  }
   await restart(skerryBin, returning);
-  expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
+  await expectClusterVersion(region.nodes, previousRelease);
 
-  expect(await upgrade(region, 'finalize')).toBe('The cluster version is 0.8: the upgrade is finalized.\n');
-  await expect.poll(() => versionsIn(region), eventually).toEqual(['0.8', '0.8', '0.8']);
+  expect(await upgrade(region, 'finalize')).toBe(`The cluster version is ${thisVersion}: the upgrade is finalized.\n`);
+  await expectClusterVersion(region.nodes, thisVersion);
   await callers.progress();
 
   await callers.finish();
@@ -72,9 +55,9 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
 }
 
 /** A region of the previous release relays for two new ones, is rejected once they have finalized, and is then upgraded. */
-export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion: string): Promise<void> {
+export async function upgradeLastRegion(link: LinkKind): Promise<void> {
   const bin = await binOf(previousRelease);
-  const ofRegion = (name: string) => (name === 'region-2' ? { bin, settings: { clusterVersion } } : {});
+  const ofRegion = (name: string) => (name === 'region-2' ? { bin } : {});
   const cluster = cleanedUp(await Cluster.start({ sizes: [1, 1, 1], link, settings: { partitions: 1 }, ofRegion }));
   const [first, old, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
   const clientIn = (region: Region) => region.client(region.nodes, { failover: false });
@@ -86,7 +69,10 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   await expect
     .poll(async () => (await far.history('k')).entries, eventually)
     .toMatchObject([{ value: 'second', region: 'region-1', message: 'relayed' }, { purged: true }]);
-  expect(JSON.parse(await upgrade(first, 'status -o json'))).toMatchObject({ state: 'waiting', clusterVersion });
+  expect(JSON.parse(await upgrade(first, 'status -o json'))).toMatchObject({
+    state: 'waiting',
+    clusterVersion: previousRelease,
+  });
   await cluster.heal();
   await cluster.joined();
 
@@ -100,13 +86,15 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   for (const db of [near, far]) await db.evictRegion(old.name);
   await upgrade(first, 'finalize');
   await near.set('new', 'v', { message: 'finalized' });
-  await expect.poll(() => versionsIn(third), eventually).toEqual(['0.8']);
+  await expectClusterVersion(third.nodes, thisVersion);
   late.start();
   await old.ready();
   const inOld = await clientIn(old);
   await inOld.set('old', 'v');
   const told = link === 'direct' ? [node, late] : [node];
-  await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.8')));
+  await until('the rejection', () =>
+    told.every(({ log }) => log.includes(`upgrade all of its nodes to ${thisVersion}`)),
+  );
   expect((await near.get('old')).value).toBeNull();
   // Over NATS, the old region reads the other's stream from the broker by itself.
   if (link === 'direct') expect((await inOld.get('new')).value).toBeNull();
@@ -117,22 +105,5 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
     .poll(async () => (await inOld.history('new')).entries, eventually)
     .toMatchObject([{ message: 'finalized' }]);
   await expectExpiryFollowed(cluster, previousRelease);
-  await expectGlobalKeysFollowed(cluster, previousRelease);
   for (const region of cluster.regions) region.requireNoCrash();
-}
-
-/** Below cluster version 0.7, no node may apply the steps that it knows, and drop the others. */
-async function expectTypedStepsRefused(region: Region): Promise<void> {
-  for (const node of region.nodes) {
-    const db = await region.pinned(node);
-    const sale = db.txn({
-      then: [
-        { set: 'sale/order', value: 'paid' },
-        { counter: 'sale/sold', add: 1 },
-      ],
-    });
-    await expect(sale).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect((await db.list('sale/')).entries).toEqual([]);
-    await db.close();
-  }
 }

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
-import { whyNoBuilds } from '../../support/harness/builds.ts';
+import { previousRelease, thisVersion, whyNoBuilds } from '../../support/harness/builds.ts';
 import type { Program } from '../../support/harness/program.ts';
-import { earlierVersions, Service, startNode, type Version } from './service.ts';
+import { Service, startNode, type Version } from './service.ts';
 
 /** One line for each path in a JSON value, with its type. The elements of an array share a path. */
 function fieldsOf(value: unknown, path: string): string[] {
-  // A controller of 0.4 loses the duration of a failure in a race.
-  if (value === null) return [`${path}: ${path.endsWith('.afterMs') ? 'number' : 'null'}`];
+  if (value === null) return [`${path}: null`];
   if (Array.isArray(value)) return [`${path}: array`, ...value.flatMap((item) => fieldsOf(item, `${path}[]`))];
   if (typeof value !== 'object') return [`${path}: ${typeof value}`];
   return [`${path}: object`, ...Object.entries(value).flatMap(([name, item]) => fieldsOf(item, `${path}.${name}`))];
@@ -63,13 +62,12 @@ async function outputFields(version: Version): Promise<Set<string>> {
   return fields;
 }
 
-// Skipped where the releases cannot be built, as in a shallow clone.
-test.skipIf(whyNoBuilds(...earlierVersions) !== null)(
-  'the JSON output of rollouts keeps every field, type and exit code of the earlier releases (skipped without the git history)',
+// Skipped where the release cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds(previousRelease) !== null)(
+  'the JSON output of rollouts keeps every field, type and exit code of the previous release (skipped without the git history)',
   async () => {
-    const previous: string[] = [];
-    for (const version of earlierVersions) previous.push(...(await outputFields(version)));
-    const current = await outputFields('0.8');
+    const previous = [...(await outputFields(previousRelease))];
+    const current = await outputFields(thisVersion);
     expect(previous).toEqual(
       expect.arrayContaining([
         'apply that is promoted.rollout.untested[]: string',
@@ -77,6 +75,8 @@ test.skipIf(whyNoBuilds(...earlierVersions) !== null)(
         'status while held.open.changes[].key: string',
       ]),
     );
-    expect(previous.filter((field) => !current.has(field))).toEqual([]);
+    // These fields described only instances and clusters that this version does not run with.
+    const removed = /\.(unconfirmed|isSupported):/;
+    expect(previous.filter((field) => !current.has(field) && !removed.test(field))).toEqual([]);
   },
 );

@@ -15,8 +15,8 @@ const manifestBackup = join(directory, 'manifest-backup.jsonl');
 const record = recordKey('apply', 'shop/');
 const recordValue = Uint8Array.of(0xff, 0, 1);
 
-async function start(settings: Record<string, unknown> = {}) {
-  const secure = await SecureRegion.start(['a'], { partitions: 2, ...settings });
+async function start() {
+  const secure = await SecureRegion.start(['a'], { partitions: 2 });
   const { clientUrl } = secure.server;
   const db = await connect({ endpoints: [clientUrl], accessToken: bootstrapToken });
   onTestFinished(async () => {
@@ -78,16 +78,10 @@ test.each(['--mode merge', '--mode rewind --yes', '--as new'])(
   },
 );
 
-test('a restore that may not write schemas, for lack of finalization or permission, writes the keys and exits with 4, and a later merge completes it', async () => {
-  const { secure, run, restore } = await start({ clusterVersion: '0.3' });
+test('a restore that may not write schemas writes the keys and exits with 4, and a later merge completes it', async () => {
+  const { secure, restore } = await start();
   const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
   const merge = '--mode merge --prefix shop/';
-  expect(await restore(merge)).toMatchObject({
-    code: 4,
-    out: 'restored 2 keys\n',
-    err: expect.stringContaining('skerry upgrade finalize'),
-  });
-  await run('upgrade finalize');
   expect(await restore(merge, token)).toMatchObject({
     code: 4,
     out: expect.stringContaining('restored 1 apply record'),
@@ -119,26 +113,10 @@ test("a backup restores a manifest's schemas after the values, and the commands 
   expect((await run('kv history shop/invalid')).out).toContain('(secret; use --show-secrets)');
 });
 
-test('schema records and the action "schema" need cluster version 0.5, and a restore reports that', async () => {
-  const { secure, db, run, restore } = await start({ clusterVersion: '0.4' });
-  const finalize = /cluster version 0\.5.+skerry upgrade finalize/;
+test('a restore writes schema records only with the action "schema"', async () => {
+  const { secure, restore } = await start();
   const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
   const merge = '--mode merge --prefix shop/';
-  expect(await restore(merge, token, manifestBackup)).toMatchObject({
-    code: 4,
-    err: expect.stringMatching(finalize),
-  });
-  expect((await db.list(recordKey('schema', 'shop/'))).entries).toEqual([]);
-  expect(await run('access role set a --allow schema:')).toMatchObject({
-    code: 2,
-    err: expect.stringMatching(finalize),
-  });
-  expect(await restore(`${merge} --with-access`, bootstrapToken, manifestBackup)).toMatchObject({
-    code: 4,
-    err: expect.stringContaining('role deploy was restored without the action "schema"'),
-  });
-  expect((await run('access ls')).out).toMatch(/deploy +shop\/ +read write +-/);
-  await run('upgrade finalize');
   expect(await restore(merge, token, manifestBackup)).toMatchObject({
     code: 4,
     err: expect.stringMatching(/schema record of "shop\/" was not restored: FORBIDDEN.*"schema"/),

@@ -1,4 +1,4 @@
-// A service whose instances, operators and nodes can each be of another release.
+// A service whose instances, operators and nodes can each be of this version or of the previous release.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -7,7 +7,14 @@ import { bindConfig } from '@skerry/config';
 import type { RolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/delivery-records';
 import { expect, onTestFinished } from 'vitest';
-import { binOf, checkoutOf, loadConnect, thisVersion, type Release } from '../../support/harness/builds.ts';
+import {
+  binOf,
+  checkoutOf,
+  loadConnect,
+  previousRelease,
+  thisVersion,
+  type Release,
+} from '../../support/harness/builds.ts';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { skerryBin, startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
 import { outputOf, type Program } from '../../support/harness/program.ts';
@@ -17,9 +24,7 @@ import { packagePath } from '../../support/package-path.mjs';
 
 export type Version = Release | typeof thisVersion;
 
-/** The releases that have agents, bindings and rollouts. */
-export const earlierVersions = ['0.4', '0.5', '0.6', '0.7'] as const;
-export const versions: readonly Version[] = [...earlierVersions, thisVersion];
+export const versions: readonly Version[] = [previousRelease, thisVersion];
 export const patience = { timeout: 60_000, interval: 200 };
 export const schema = {
   '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
@@ -59,36 +64,30 @@ export async function startNode(version: Version): Promise<Region> {
 export interface Instance {
   /** The values of `default/app` that it has loaded, in order. */
   readonly loads: () => string[];
-  readonly stop: () => Promise<unknown>;
 }
 
 export interface BindingOptions {
   readonly name?: string;
-  /** The directories below the prefix. The default is `default` alone. */
-  readonly layers?: readonly string[];
-  /** The default is the region of the service. */
-  readonly home?: Region;
   readonly isHealthy?: (app: string | undefined) => boolean;
 }
 
-/** The prefix `NAME/`. It begins with the value `1` in `default/app`. */
+/** The prefix `shop/`. It begins with the value `1` in `default/app`. */
 export class Service {
-  readonly prefix: string;
+  readonly prefix = 'shop/';
   readonly #region: Region;
   readonly #binOf: (version: Version) => string;
   readonly #directory: string;
   #db: Promise<Client> | null = null;
 
-  private constructor(region: Region, name: string, bins: (version: Version) => string) {
-    this.prefix = `${name}/`;
+  private constructor(region: Region, bins: (version: Version) => string) {
     this.#region = region;
     this.#binOf = bins;
-    this.#directory = join(region.folder, `service-${name}`);
+    this.#directory = join(region.folder, 'service');
   }
 
-  static async in(region: Region, name = 'shop'): Promise<Service> {
-    const service = new Service(region, name, await binsOf(versions));
-    await outputOf(service.apply('0.4', '1'));
+  static async in(region: Region): Promise<Service> {
+    const service = new Service(region, await binsOf(versions));
+    await outputOf(service.apply(previousRelease, '1'));
     return service;
   }
 
@@ -136,27 +135,14 @@ export class Service {
     writeFileSync(join(this.#directory, `open-${stage}`), '');
   }
 
-  /** The values of the rollout records and reports, by their names within the prefix. */
-  async records(): Promise<Record<'rollout' | 'report', Record<string, string>>> {
-    const db = await (this.#db ??= this.#region.client());
-    const read = async (under: string): Promise<Record<string, string>> => {
-      const { entries } = await db.list(under, { limit: 1_000 });
-      return Object.fromEntries(entries.map(({ key, value }) => [key.slice(under.length), value ?? '']));
-    };
-    return {
-      rollout: await read(recordKey('rollout', this.prefix)),
-      report: await read(recordKey('report', this.prefix)),
-    };
-  }
-
   /** Starts an agent with a health check, and waits for its report. */
   async agent(version: Version): Promise<Instance> {
     const name = `agent-${version}`;
     const commands = ['--health', 'true', '--reload', `(cat ${name}/default/app; echo) >> ${name}.loads`];
     const flags = `--prefix ${this.prefix} --dir ${name} --instance ${name}`.split(' ');
-    const agent = killedAtEnd(startAgent([...flags, ...commands], this.#optionsOf(version)));
+    killedAtEnd(startAgent([...flags, ...commands], this.#optionsOf(version)));
     await this.#awaitReport(name);
-    return { loads: () => this.lines(`${name}.loads`), stop: () => agent.kill() };
+    return { loads: () => this.lines(`${name}.loads`) };
   }
 
   /** Starts an agent that supervises a command, and so has a budget of one. The command needs half a second to start. */
@@ -169,9 +155,9 @@ export class Service {
     ].join('\n');
     const flags = `--prefix ${this.prefix} --dir ${name} --instance ${name} --min-healthy 1s`.split(' ');
     const command = ['--health', `test -e ${name}.ready`, '--', 'sh', '-c', script];
-    const agent = killedAtEnd(startAgent([...flags, ...command], this.#optionsOf(version)));
+    killedAtEnd(startAgent([...flags, ...command], this.#optionsOf(version)));
     await this.#awaitReport(name);
-    return { loads: () => this.lines(`${name}.loads`), stop: () => agent.kill() };
+    return { loads: () => this.lines(`${name}.loads`) };
   }
 
   /** The lines of a file that the instances append to. In `outages`, each supervised command notes when it is `up` and `down`. */
@@ -181,11 +167,11 @@ export class Service {
 
   /** Starts a binding with a health check and a client of its own release, and waits for its report. */
   async binding(version: Version, options: BindingOptions = {}): Promise<Instance> {
-    const { name = `binding-${version}`, layers = ['default'], home = this.#region, isHealthy = () => true } = options;
+    const { name = `binding-${version}`, isHealthy = () => true } = options;
     const { bindConfig: bind, connect: open } = await librariesOf(version);
     const loads: string[] = [];
-    const config = await bind(() => open({ endpoints: endpointsOf(home) }), {
-      prefix: layers.map((layer) => `${this.prefix}${layer}/`),
+    const config = await bind(() => open({ endpoints: endpointsOf(this.#region) }), {
+      prefix: `${this.prefix}default/`,
       schema,
       format: 'text',
       startTimeoutMs: patience.timeout,
@@ -196,7 +182,7 @@ export class Service {
     load(config.value);
     config.onChange(load);
     await this.#awaitReport(name);
-    return { loads: () => loads, stop: () => config.close() };
+    return { loads: () => loads };
   }
 
   /** An agent and a binding of each release. */
@@ -218,8 +204,9 @@ export class Service {
   }
 
   async #reports(): Promise<{ readonly state: string; readonly rollout: string | null }[]> {
-    const reports = Object.entries((await this.records()).report).filter(([name]) => name.startsWith('instance/'));
-    return reports.map(([, value]) => JSON.parse(value));
+    const db = await (this.#db ??= this.#region.client());
+    const { entries } = await db.list(`${recordKey('report', this.prefix)}instance/`);
+    return entries.map(({ value }) => JSON.parse(value ?? ''));
   }
 
   /** The flag `--gate` gets its command here. The command ends itself with its controller, because a kill does not reach it. */

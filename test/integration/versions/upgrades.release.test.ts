@@ -1,10 +1,8 @@
 import { describe, test } from 'vitest';
 import { besideReleased } from '../../scenarios/scale/beside-released.ts';
 import { finalizedUpgrade } from '../../scenarios/upgrades/finalized-upgrade.ts';
-import { migration } from '../../scenarios/upgrades/migration.ts';
 import { mixedBuilds } from '../../scenarios/upgrades/mixed-builds.ts';
 import { mixedRegions } from '../../scenarios/upgrades/mixed-regions.ts';
-import { unsupportedVersion } from '../../scenarios/upgrades/unsupported-version.ts';
 import { upgradeHandles } from '../../scenarios/upgrades/upgrade-handles.ts';
 import { runCheck, runShort } from '../scenarios/run-check.ts';
 
@@ -17,11 +15,5 @@ describe('an upgrade', () => {
     await runShort(context, finalizedUpgrade, { trials: 1, link: 'nats' });
   });
   test('keeps tickets, receipts and leases valid', (context) => runCheck(context, upgradeHandles, 1));
-  test('is required of nodes and regions of 0.1 to 0.6, which are rejected with that reason', (context) =>
-    runCheck(context, unsupportedVersion, 1));
-  test.for(['0.5', '0.6'])('is required of a region of %s over NATS too', async (only, context) => {
-    await runShort(context, unsupportedVersion, { trials: 1, link: 'nats', only });
-  });
-  test('of the data format loses nothing when it is interrupted', (context) => runCheck(context, migration, 10));
   test('can be benchmarked against the previous release', (context) => runCheck(context, besideReleased, 1));
 });

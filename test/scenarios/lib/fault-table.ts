@@ -12,16 +12,7 @@ export const faultTable: Readonly<Record<string, readonly string[]>> = {
   F10: ['membership'],
   F11: ['broker-faults'],
   F12: ['odd-clients', 'many-sockets'],
-  F13: [
-    'mixed-versions',
-    'mixed-builds',
-    'mixed-regions',
-    'finalized-upgrade',
-    'unsupported-version',
-    'upgrade-handles',
-    'migration',
-    'rolling-restart',
-  ],
+  F13: ['mixed-versions', 'mixed-builds', 'mixed-regions', 'finalized-upgrade', 'upgrade-handles', 'rolling-restart'],
   F14: ['starved', 'overload'],
   F15: ['lost-region', 'region-stop', 'region-detection', 'datacenter-outage'],
 };

@@ -3,7 +3,7 @@ import { lock } from '@skerry/recipes';
 import type { Cluster } from '../../support/harness/cluster.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
-import { loadConnect, releases } from '../../support/harness/builds.ts';
+import { loadConnect, previousRelease } from '../../support/harness/builds.ts';
 
 /** With less rest, the callers saturate two cores, and every restart takes much longer. */
 const restMs = 250;
@@ -17,7 +17,7 @@ export interface Author {
 
 /**
  * Callers in every region that use history, authors, majority reads and writes, leases, one global lock and the schema of
- * `setUpDelivery`, and tolerate no failure. The writers of the other regions use the clients of the last two releases.
+ * `setUpDelivery`, and tolerate no failure. The writers of the other regions use the client of the previous release.
  */
 export class FeatureLoad {
   readonly problems: string[] = [];
@@ -45,8 +45,7 @@ export class FeatureLoad {
     for (const [index, region] of this.#cluster.regions.entries()) {
       const { name } = region;
       const db = await this.#connect(region, connect);
-      const release = index === 0 ? undefined : releases.at(-index);
-      const writer = release === undefined ? db : await this.#connect(region, await loadConnect(release));
+      const writer = index === 0 ? db : await this.#connect(region, await loadConnect(previousRelease));
       const lease = await db.lease(ttlMs, { key: `leased/${name}` });
       lease.lost.addEventListener('abort', () => this.#isStopped || this.problems.push(`${name} lost its lease`));
       this.#loop(`writer in ${name}`, (round) => this.#write(writer, `load/${name}/${round}`));

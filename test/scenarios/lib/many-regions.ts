@@ -9,7 +9,7 @@ import { changeOf, PacedWriter, ViewWatcher } from './paced-writers.ts';
 
 export interface ManyRegionsOptions extends Pick<ClusterOptions, 'link' | 'bin' | 'folder' | 'nodeArgs'> {
   readonly count: number;
-  /** The first regions vote, and the others do not. Release 0.4 needs `count` here. */
+  /** The first regions vote, and the others do not. */
   readonly voterCount: number;
 }
 

@@ -15,7 +15,7 @@ const patienceMs = 120_000;
 const upgraded = { bin: skerryBin, args: ['--replication', '3'] };
 
 /**
- * One partition that the previous release filled splits into eight on five nodes, while clients of this version and of 0.1 keep
+ * One partition that the previous release filled splits into eight on five nodes, while clients of both versions keep
  * working. The short variant uses only this version, so that it needs neither the git history nor the network.
  */
 export const split: Scenario = {
@@ -23,11 +23,11 @@ export const split: Scenario = {
   summary: `one partition with ${keyCount} keys, stored by version ${previousRelease}, splits to ${partitions} and spreads over five nodes, under load: no call fails`,
   trials: 1,
   run: async ({ say, short = false }) => {
-    const skipped = short ? null : whyNoBuilds('0.1', previousRelease);
+    const skipped = short ? null : whyNoBuilds(previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const count = short ? keyCount / 20 : keyCount;
     const bin = short ? skerryBin : await binOf(previousRelease);
-    const connectProgram = short ? connect : await loadConnect('0.1');
+    const connectProgram = short ? connect : await loadConnect(previousRelease);
     return withRegion({ bin, spares: 2, settings: { partitions: 1 } }, async (region) => {
       await fill(await region.client(), count);
       for (const node of region.running) {

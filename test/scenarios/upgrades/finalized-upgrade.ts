@@ -93,18 +93,18 @@ async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Prom
     for (const region of cluster.regions) {
       await restart(region.nodes[index] as RegionNode, skerryBin);
       if (index < 2 || region !== first) continue;
-      // The command names the old nodes in a mixed region, and in one whose nodes all consider 0.7 finalized.
-      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.7/]);
+      // The command names the old nodes in a mixed region, and in one whose nodes all consider their own release finalized.
+      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.8/]);
     }
-  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.7, and all nodes run 0\.8\./]);
+  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.8, and all nodes run 0\.9\./]);
   await expectCli(first, 'status', [0, /waits to be finalized.*skerry upgrade finalize/]);
 
   const returning = await second.leader();
   await restart(returning, await binOf(previousRelease));
-  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.7`)]);
+  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.8`)]);
   await restart(returning, skerryBin);
 
-  await expectCli(last, 'upgrade finalize', [0, /^The cluster version is 0\.8: the upgrade is finalized\.\n$/]);
+  await expectCli(last, 'upgrade finalize', [0, /^The cluster version is 0\.9: the upgrade is finalized\.\n$/]);
   await load.progress();
   for (const region of cluster.regions) await expectCli(region, 'upgrade status', [0, /the upgrade is finalized/]);
   problems.push(...(await rollout.complete()));

@@ -69,8 +69,6 @@ async function run(
   const problems = [...rounds.problems, ...(await missing(first, kept))];
   const [here, there] = await Promise.all([first, second].map(keptIn));
   if (here !== there) problems.push(`the data of ${previousRelease} is ${here} in one region, ${there} in the other`);
-  for (const { name, log } of cluster.nodes)
-    if (log.includes('runs version 0.')) problems.push(`${name} mistook ${previousRelease} for an earlier release`);
   return report([{ name: 'writes and deletes', value: rounds.writes, unit: 'count' }], problems.slice(0, 20));
 }
 

@@ -2,36 +2,22 @@ import type { Client } from '@skerry/client';
 import { skerryBin } from '../../support/harness/cli.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
-import {
-  binOf,
-  loadConnect,
-  previousRelease,
-  releases,
-  whyNoBuilds,
-  type Release,
-} from '../../support/harness/builds.ts';
+import { binOf, loadConnect, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
 import { report, type Scenario } from '../lib/scenario.ts';
 
 const bootstrapToken = 'the-bootstrap-token-of-this-scenario';
 const leasedKey = 'shop/leased';
 
-/** Fault F13: tickets, receipts and leases that a release gave out keep working during and after the upgrade. */
+/** Fault F13: tickets, receipts and leases that the previous release gave out keep working during and after the upgrade. */
 export const upgradeHandles: Scenario = {
   name: 'upgrade-handles',
-  summary: 'tickets, receipts and leases of every release survive the upgrade',
+  summary: `tickets, receipts and leases of ${previousRelease} survive the upgrade`,
   trials: 1,
-  run: async ({ say }) => {
-    const skipped = whyNoBuilds(...releases);
+  run: async () => {
+    const skipped = whyNoBuilds(previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    const violations: string[] = [];
-    for (const release of releases) {
-      say(`upgrading from ${release}`);
-      // Version 0.1 has no access control.
-      const settings = release === '0.1' ? { partitions: 2 } : { partitions: 2, bootstrapToken };
-      const found = await withRegion({ bin: await binOf(release), settings }, (region) => upgrade(region, release));
-      violations.push(...found.map((violation) => `from ${release}: ${violation}`));
-    }
-    return report([{ name: 'releases upgraded', value: releases.length, unit: 'count' }], violations);
+    const options = { bin: await binOf(previousRelease), settings: { partitions: 2, bootstrapToken } };
+    return report([], await withRegion(options, upgrade));
   },
 };
 
@@ -40,12 +26,12 @@ interface Ticket {
   readonly ticket: string;
 }
 
-async function upgrade(region: Region, release: Release): Promise<string[]> {
+async function upgrade(region: Region): Promise<string[]> {
   const [first] = region.nodes as [RegionNode];
-  const access = release === '0.1' ? {} : { accessToken: await createToken(first, 'shop') };
-  const otherToken = release === '0.1' ? null : await createToken(first, 'other');
+  const access = { accessToken: await createToken(first, 'shop') };
+  const otherToken = await createToken(first, 'other');
   const endpoints = region.nodes.map(({ clientUrl }) => clientUrl);
-  const connectOld = await loadConnect(release);
+  const connectOld = await loadConnect(previousRelease);
   const old = await connectOld({ endpoints, ...access });
   try {
     const lease = await old.lease(20_000, { key: 'shop/lock' });
@@ -58,22 +44,18 @@ async function upgrade(region: Region, release: Release): Promise<string[]> {
     );
 
     const violations: string[] = [];
-    // Nodes of earlier releases cannot run beside this version, so they all restart together.
-    for (const nodes of release === previousRelease ? region.nodes.map((node) => [node]) : [region.nodes]) {
-      await Promise.all(nodes.map((node) => node.stop()));
-      for (const node of nodes) node.start({ bin: skerryBin });
+    for (const node of region.nodes) {
+      await node.stop();
+      node.start({ bin: skerryBin });
       await region.ready();
-      const db = await region.client(nodes, { ...access, discover: false });
+      const db = await region.client([node], { ...access, discover: false });
       const problems = await problemsOf(db, { receipt, ticket: tickets.pop() as Ticket, lease: lease.id });
-      // The lease handle of 0.1 cannot wait for a renewal.
-      if (!(release === '0.1' ? lease.held : await lease.renewed())) problems.push('the old client lost its lease');
-      violations.push(...problems.map((problem) => `after ${nodes.map(({ name }) => name).join()}: ${problem}`));
+      if (!(await lease.renewed())) problems.push('the old client lost its lease');
+      violations.push(...problems.map((problem) => `after ${node.name}: ${problem}`));
     }
-    if (otherToken !== null) {
-      const other = await region.client(region.nodes, { accessToken: otherToken });
-      const attached = await other.set('other/key', 'x', { lease: lease.id }).catch(() => null);
-      if (attached !== null) violations.push('another token attached a key to the lease');
-    }
+    const other = await region.client(region.nodes, { accessToken: otherToken });
+    const attached = await other.set('other/key', 'x', { lease: lease.id }).catch(() => null);
+    if (attached !== null) violations.push('another token attached a key to the lease');
     await lease.revoke();
     if ((await old.get(leasedKey)).value !== null) violations.push('the key outlives its lease');
     return violations;

@@ -9,24 +9,13 @@ import { skerryBin } from './cli.ts';
 import { createTestDirectory, removeTestDirectory } from '../directories.mjs';
 import { packagePath } from '../package-path.mjs';
 
-/** The commit from which each release is built. */
-const commits = {
-  '0.1': '23cddb24bbc71edfeb503204a2451a2ed75e7e01',
-  '0.2': '2370f032337e342f4a7ab84a535093d050d45c79',
-  '0.3': '2dd01220bfe9140d9848df700ab84b69e6115a18',
-  '0.4': 'a1783d9a42f11aefa8802824596f87cdae528a66',
-  '0.5': '35f64d05f88a34671c13fd62c6fff4d7ecd5911d',
-  '0.6': 'ba651f456a76d31678db0f2b732b628e99c22152',
-  '0.7': '7fe1fce50bf62bc2e89a8e89a6a576031a1711a9',
-  '0.8': '99827127173b8fe54e33116de772204a48b5b5f4',
-} as const;
+/** The only release whose programs must work together with this version. Older releases are tested only by their recorded data. */
+export const previousRelease = '0.8';
 
-export type Release = keyof typeof commits;
+export type Release = typeof previousRelease;
 
-export const releases: readonly Release[] = Object.keys(commits) as Release[];
-
-/** The only release whose nodes and regions must work together with this version. */
-export const previousRelease = '0.8' satisfies Release;
+/** The commit from which the release is built. */
+const commits: Readonly<Record<Release, string>> = { '0.8': '99827127173b8fe54e33116de772204a48b5b5f4' };
 
 /** The version of this checkout. */
 export const thisVersion = '0.9';
@@ -40,20 +29,18 @@ const downloads = join(thisCheckout, '.cache');
 
 const directoryOf = (release: Release): string => join(cache, `${release}-${commits[release].slice(0, 12)}`);
 
-/** The reason why one of these releases cannot be built here, or null if all are cached or in the git history. */
-export function whyNoBuilds(...needed: readonly Release[]): string | null {
-  for (const release of needed) {
-    if (existsSync(directoryOf(release))) continue;
-    if (spawnSync('git', ['cat-file', '-e', `${commits[release]}^{commit}`], { cwd: thisCheckout }).status !== 0)
-      return `version ${release} cannot be built, because commit ${commits[release]} is not in the git history`;
-  }
-  return null;
+/** The reason why a release cannot be built here, or null if it is cached or in the git history. */
+export function whyNoBuilds(release: Release): string | null {
+  if (existsSync(directoryOf(release))) return null;
+  const { status } = spawnSync('git', ['cat-file', '-e', `${commits[release]}^{commit}`], { cwd: thisCheckout });
+  return status === 0
+    ? null
+    : `version ${release} cannot be built, because commit ${commits[release]} is not in the git history`;
 }
 
 /** Resolves to the `skerry` command of a release. The first call builds it, and later runs find it in the cache. */
 export async function binOf(release: Release): Promise<string> {
-  // A bundle starts several times as fast as the modules, but 0.1 has none.
-  return join(await checkoutOf(release), release === '0.1' ? 'packages/cli/bin/skerry.mjs' : 'dist/skerry/skerry.cjs');
+  return join(await checkoutOf(release), 'dist/skerry/skerry.cjs');
 }
 
 /** Resolves to the directory of a release's built checkout. */
@@ -73,7 +60,7 @@ async function build(release: Release): Promise<void> {
     await run('sh', ['-c', 'git archive "$1" | tar x -C "$2"', 'sh', commits[release], temporary], {
       cwd: thisCheckout,
     });
-    await compile(release, temporary);
+    await compile(temporary);
     // `mv` works across file systems, and the rename is atomic, so an interrupted build is never used.
     await run('mv', [temporary, join(staging, 'checkout')]);
     if (!existsSync(directoryOf(release))) renameSync(join(staging, 'checkout'), directoryOf(release));
@@ -84,24 +71,14 @@ async function build(release: Release): Promise<void> {
 }
 
 /** Runs the steps of the release's `npm run build`, except for the type check, which it has passed and which takes the longest. */
-async function compile(release: Release, cwd: string): Promise<void> {
-  // Releases since 0.3 keep their downloads in `.cache`, and the earlier ones follow the environment.
+async function compile(cwd: string): Promise<void> {
   symlinkSync(downloads, join(cwd, '.cache'));
-  const env = {
-    ...process.env,
-    npm_config_cache: join(downloads, 'npm'),
-    npm_config_store_dir: join(downloads, 'pnpm', 'store'),
-    XDG_CACHE_HOME: downloads,
-    XDG_DATA_HOME: downloads,
-    XDG_STATE_HOME: downloads,
-    // The compiler is a Go program that frees little.
-    GOGC: '400',
-  };
+  // The compiler is a Go program that frees little.
+  const env = { ...process.env, GOGC: '400' };
   const node = (...args: string[]): Promise<unknown> => run(process.execPath, args, { cwd, env });
   await node('-e', "import('./infra/lib/install.mjs').then(({ install }) => install())");
   unlinkSync(join(cwd, '.cache'));
   await node('node_modules/typescript/bin/tsc', '-b', '--noCheck');
-  if (release === '0.1') return;
   await node('-e', "import('./infra/lib/console.mjs').then(({ buildConsole }) => buildConsole()).then(process.exit)");
   await node('infra/pack/dist/main.js');
 }
@@ -120,4 +97,11 @@ export async function importOf(release: Release, name: string, module: string): 
 /** Resolves to the `connect` function of a release's client library. */
 export async function loadConnect(release: Release): Promise<typeof connect> {
   return ((await importOf(release, 'client', 'index')) as { connect: typeof connect }).connect;
+}
+
+/** Resolves to the options with which a `Region` or `Cluster` runs only the programs of a release. */
+export async function programsOf(
+  release: Release,
+): Promise<{ readonly bin: string; readonly connect: typeof connect }> {
+  return { bin: await binOf(release), connect: await loadConnect(release) };
 }

@@ -2,7 +2,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** These files are small, because their cases are in other files, but each runs for a long time. */
 const longFiles =
-  /\/(?:plans[.-]\w+|random-network|model|(?:core|drill|expiry\/regions|global\/names|rolling-upgrade|removed-region|separate-clusters|conformance|races|shop)\.system)\.test\.ts$/;
+  /\/(?:plans[.-]\w+|random-network|model|(?:core|drill|expiry\/regions|global\/names|rolling-upgrade|migration|removed-region|separate-clusters|conformance|races|shop)\.system)\.test\.ts$/;
 
 /**
  * In a fresh clone, vitest knows no durations and starts the largest files first. The longest would then run last, while the
