@@ -39,5 +39,5 @@ test.each(fixtures)('the deadlines of %s are read from a data directory, a backu
     await expectLiveValues();
   }
   const { err } = await skerry(region.nodes[0]?.clientUrl ?? '', ['kv', 'export', temporaryDirectory()]);
-  expect(err).toContain('an import would make 6 keys permanent');
+  expect(err).toContain('skipped 6: a file cannot hold a deadline');
 });

@@ -11,7 +11,8 @@ test.each(['release-0.8-local'])(
     const region = await startRegion({ nodes: 1, launcher: inThisProcess });
     const files = ['region-1.jsonl', 'region-2.jsonl'].map((name) => join(fixturePath(fixture), name));
     const merged = join(region.folder, 'merged.jsonl');
-    await outputIn(region, ['backup', 'merge', merged, ...files]);
+    // Two nodes of the first region were down.
+    await outputIn(region, ['backup', 'merge', merged, ...files, '--allow-incomplete']);
     await outputIn(region, ['backup', 'restore', merged, '--as', 'new']);
     expect((await (await region.client()).list('')).entries).toMatchObject([
       { key: 'cart', view: { map: { milk: 1, tea: 2 } } },

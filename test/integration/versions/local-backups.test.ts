@@ -12,7 +12,7 @@ test('the local backups of release 0.7 merge with their unreplicated and pending
     return { name, bytes: () => testTerminal({ input }).input() };
   });
   const { signal } = new AbortController();
-  const { pieces, warnings } = await mergeBackups(inputs, { without: ['shop/limit'], signal });
+  const { pieces, warnings } = await mergeBackups(inputs, { without: ['shop/limit'], allowIncomplete: false, signal });
   const lines = [...pieces]
     .join('')
     .trim()

@@ -31,7 +31,8 @@ export const kubernetes: Scenario = {
     const plan = planOf(context);
     if (plan.length === 0)
       return report([], [`--only matches none of: 1.33, 1.34, ${rows.map(({ name }) => name).join(', ')}`]);
-    let skipped = whyNoBuilds(...plan.flatMap(([, chosen]) => chosen.flatMap(({ from }) => from ?? [])));
+    const [earlier] = plan.flatMap(([, chosen]) => chosen.flatMap(({ from }) => from ?? []));
+    let skipped = earlier === undefined ? null : whyNoBuilds(earlier);
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const reports: Report[] = [];
     for (const [version, chosen] of plan) {
