@@ -55,6 +55,12 @@ function partition(quorum: boolean): object {
   return { partition: 0, role: 'leader', term: 3, leader: 'region-1-1', commit: 9, applied: 8, pending: 1, quorum };
 }
 
+test('status says why the first voters are not agreed', async () => {
+  const votingRegions = { version: 0, voters: [], pending: 'south has not connected' };
+  const run = await statusWith(await admin({ partitions: [partition(true)], votingRegions }));
+  expect(run.errors()).toContain('calls that wait for other regions are unavailable: south has not connected\n');
+});
+
 test('--help succeeds for every command', async () => {
   const context = { terminal: testTerminal(), connect: () => Promise.reject(new Error('never')), exit: 0 as const };
   const namesOf = (command: Command, path: readonly string[]): string[][] => [

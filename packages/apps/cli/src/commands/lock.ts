@@ -137,7 +137,8 @@ function describe(waiting: Waiting, name: string): string {
     return visible(
       `the votes for the lock ${name} expire before a majority has confirmed them; raise --ttl (${waiting.ttlMs} ms)`,
     );
-  const { regions } = waiting;
+  const { regions, detail } = waiting;
+  if (detail !== undefined) return visible(`the lock ${name} needs the voting regions, but ${detail}`);
   return visible(
     `the lock ${name} needs ${regions.join(' or ')}, which ${regions.length === 1 ? 'is' : 'are'} unavailable`,
   );
@@ -157,7 +158,9 @@ async function take(
     onReported();
     if (waiting.reason === 'held') obstacle = describe(waiting, name);
     const remedy =
-      global === true && waiting.reason === 'unavailable' ? `. ${visible(wayOut(waiting.regions, true))}` : '';
+      global === true && waiting.reason === 'unavailable' && waiting.detail === undefined
+        ? `. ${visible(wayOut(waiting.regions, true))}`
+        : '';
     if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}${remedy}\n`);
     if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
   };

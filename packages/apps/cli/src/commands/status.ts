@@ -1,3 +1,4 @@
+import type { VotingRegions } from '@skerry/diagnosis';
 import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
@@ -14,7 +15,7 @@ interface DetailedNodeStatus extends NodeStatus {
   readonly notReady?: string | null;
   readonly notSynchronized?: string | null;
   readonly regions?: readonly RegionStatus[];
-  readonly votingRegions?: { readonly voters: readonly { readonly region: string }[] } | null;
+  readonly votingRegions?: VotingRegions | null;
   /** Warnings about the region: the problem (`what`) and its remedy (`todo`). */
   readonly warnings?: readonly { readonly what: string; readonly todo: string }[];
 }
@@ -76,7 +77,7 @@ Example:
         terminal.err(`Warning: ${member.node}: ${visible(reply.exposed)}\n`);
     }
     const reasons = replies.flatMap(({ reply }) => ('problem' in reply ? [] : [reply.notReady, reply.notSynchronized]));
-    for (const reason of new Set(reasons))
+    for (const reason of new Set([...reasons, whyNoVoters(replies.map(({ reply }) => reply))]))
       if (typeof reason === 'string') terminal.err(`Warning: ${visible(reason)}\n`);
     const warnings = replies.flatMap(({ reply }) => ('problem' in reply ? [] : (reply.warnings ?? [])));
     for (const warning of new Set(warnings.map(({ what, todo }) => `${what} ${todo}`)))
@@ -110,6 +111,13 @@ async function troubleElsewhere(
   if ((first?.regions ?? connection.db.knownRegions).length <= 1) return '';
   const others = first === null ? [] : await askOtherRegions(first, connection);
   return troubleText(region, [...(await Promise.all(own)), ...others]);
+}
+
+/** Null once any node knows the first voters, because the others only lag. */
+function whyNoVoters(replies: readonly Reply[]): string | null {
+  const reports = replies.flatMap((reply) => ('problem' in reply ? [] : (reply.votingRegions ?? [])));
+  const pending = reports.some(({ version }) => version > 0) ? null : (reports[0]?.pending ?? null);
+  return pending === null ? null : `global locks and calls that wait for other regions are unavailable: ${pending}`;
 }
 
 /** The limit allows for the time that the slowest node takes to respond. */

@@ -62,8 +62,8 @@ function findingsToShow(cluster: Cluster, ownRegion: string): FindingGroup[] {
   for (const finding of diagnose(cluster)) {
     const { id, region, nodes = [], title, effect, nextStep } = finding;
     const isShown = region === ownRegion || ownWarnings.has(effect) || (nodes.length > 0 && nodes.every(isOwnNode));
-    // The finding `hidden` speaks of a browser, and `unaskedLines` replaces it.
-    if (isShown || id === 'hidden') continue;
+    // The finding `hidden` speaks of a browser, and `unaskedLines` replaces it. `status` warns of `first-voters` itself.
+    if (isShown || id === 'hidden' || id === 'first-voters') continue;
     const key = JSON.stringify([title, effect, nextStep]);
     const group = groups.get(key) ?? { ...finding, regions: [] };
     groups.set(key, group);

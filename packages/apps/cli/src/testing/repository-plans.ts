@@ -97,7 +97,6 @@ export function rolloutOutcome(prefix: string, rest: Partial<RolloutOutcome> = {
     untested: [],
     gaps: { keys: [], instances: [] },
     unchecked: [],
-    unconfirmed: [],
     returned: [],
     returning: [],
     stuck: [],

@@ -32,8 +32,9 @@ function whyRegionsAreMissing(
 ): string {
   const needsVoters = count === 'majority' || count === 'global';
   const needed = needsVoters ? 'a majority of the voting regions' : `${count} regions`;
-  if (needsVoters && voters?.version === 0 && voters.pending !== null)
-    return `the call needs ${needed}, but ${voters.pending}. ${wayOut(namesOf(regions, isDown), true)}`;
+  // The node's text names the region that has never connected, and the remedy.
+  if (count !== 'reachable' && voters?.version === 0 && voters.pending !== null)
+    return `the call needs ${needed}, but ${voters.pending}`;
   const relevant = regions.filter(
     ({ region }) => !needsVoters || voters === null || voters.voters.some((voter) => voter.region === region),
   );
@@ -48,7 +49,7 @@ function whyRegionsAreMissing(
 export function wayOut(missing: readonly string[], lacksMajority: boolean): string {
   const [name, it] = missing.length === 1 ? [missing[0], 'it'] : ['REGION', 'one'];
   const command = `skerry region evict ${name}${lacksMajority ? ' --force' : ''}`;
-  return `Start or reconnect ${missing.length === 1 ? name : 'the missing regions'}. If ${it} is lost for good, run: ${command}`;
+  return `Start or reconnect ${missing.length === 1 ? name : 'the missing regions'}. If ${it} is lost for good, follow docs/failover.md#runbook, and run: ${command}`;
 }
 
 function isDown({ state }: RegionStatus): boolean {

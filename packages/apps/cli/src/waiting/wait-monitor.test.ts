@@ -1,3 +1,5 @@
+import type { Client } from '@skerry/client';
+import { proxyOf } from '@skerry/testing/internal';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { noticeAfterMs } from '../base/wait-notice.ts';
 import { runCli } from '../program.ts';
@@ -14,10 +16,13 @@ afterEach(() => void vi.useRealTimers());
  * Runs a command while the test alone moves the time. Returns its standard error after five seconds, and after twenty.
  * `afterConnecting` injects a fault.
  */
-async function errorsOf({ cluster }: TestCli, line: string, afterConnecting = (): void => {}): Promise<string[]> {
+async function errorsOf(
+  { cluster }: TestCli,
+  line: string,
+  afterConnecting = (db: Client): Client => db,
+): Promise<string[]> {
   const terminal = testTerminal();
-  const db = await cluster.connect('region-1', { failover: false });
-  afterConnecting();
+  const db = afterConnecting(await cluster.connect('region-1', { failover: false }));
   let onConnected = (): void => {};
   const connected = new Promise<void>((resolve) => (onConnected = resolve));
   const connect: CliContext['connect'] = async () => {
@@ -50,7 +55,10 @@ test.each(['set k v', 'get k --timeout 1m', 'protect set p --keys a/**', 'counte
 
 test('a command whose region stops says that it has no connection', async () => {
   const cli = await startCli();
-  const [, errors] = await errorsOf(cli, 'get k --local', () => cli.cluster.stop('region-1'));
+  const [, errors] = await errorsOf(cli, 'get k --local', (db) => {
+    cli.cluster.stop('region-1');
+    return db;
+  });
   expect(errors).toBe('Waiting: no node of region-1 is reachable; the command keeps trying\n');
 });
 
@@ -65,7 +73,7 @@ test.each([
   const [, errors] = await errorsOf(cli, `set k v --wait-regions ${count}`);
   expect(errors).toBe(
     `Waiting: the call needs ${needed}, but region-2 is unreachable. Start or reconnect region-2. ` +
-      `If it is lost for good, run: skerry region evict region-2${force}\n`,
+      `If it is lost for good, follow docs/failover.md#runbook, and run: skerry region evict region-2${force}\n`,
   );
 });
 
@@ -74,6 +82,21 @@ test('a global lock without a majority names the missing region and the way out'
   await takeDown(cli, 'region-2');
   const [, errors] = await errorsOf(cli, 'lock --global job -- true');
   expect(errors).toMatch(/^waiting: the lock job needs region-2.*skerry region evict region-2 --force\n$/);
+});
+
+test('a global lock repeats why the first voters are not agreed, and blames no region that responds', async () => {
+  const pending = 'south has not connected';
+  const [, errors] = await errorsOf(await startCli({ nodes: [1, 1] }), 'lock --global job -- true', (db) =>
+    proxyOf(db, {
+      inRegion: (region) => {
+        const there = db.inRegion(region);
+        return proxyOf(there, {
+          voters: async (options) => ({ ...(await there.voters(options)), version: 0, pending }),
+        });
+      },
+    }),
+  );
+  expect(errors).toBe(`waiting: the lock job needs the voting regions, but ${pending}\n`);
 });
 
 test('a watch without changes is no wait', async () => {

@@ -103,6 +103,15 @@ describe('a region that does not respond', () => {
   });
 });
 
+test('a cluster without its first voters reports that beside the outage, and claims no majority', () => {
+  const status = { votingRegions: { version: 0, voters: [], pending: 'c has not connected' } };
+  const findings = diagnose(
+    clusterWith({ a: 1, b: 1, c: 1 }, { dead: ['c-1'], change: { 'a-1': status, 'b-1': status } }),
+  );
+  expect(findings.find(({ id }) => id === 'first-voters')?.nextStep).toContain('c has not connected');
+  expect(findings.map(({ effect }) => effect).join()).not.toMatch(/work in a|Global locks work/);
+});
+
 test('the incident for a network partition names the regions in which majority calls still work, and counts the writes at risk', () => {
   const { effect } = only({ cutLinks: ['a b', 'b c'], backlog: 12 });
   expect(effect).toContain('work in a and c, and are blocked in b.');

@@ -35,10 +35,11 @@ function noResponse(sinceMs: number): Finding {
 
 /**
  * Reports voting regions that do not match the cluster's regions. It reports nothing during an outage, because the
- * outage is then the root cause.
+ * outage is then the root cause, unless the cluster has no voters yet: then even one missing region blocks a majority.
  */
 function pendingVoters(overview: Overview): Finding[] {
   const { voting, regions, links } = overview;
+  if (voting?.version === 0 && voting.pending !== null) return [noFirstVoters(voting.pending)];
   if (voting?.pending == null || !regions.every(isServing) || links.some(isBroken)) return [];
   const isBlocked = regionsWithMajority(overview).length === 0;
   const lost = voting.voters.find(({ region }) => overview.evicted.includes(region))?.region;
@@ -56,6 +57,18 @@ function pendingVoters(overview: Overview): Finding[] {
       mayBeTransient: true,
     },
   ];
+}
+
+function noFirstVoters(pending: string): Finding {
+  return {
+    id: 'first-voters',
+    severity: 'warning',
+    title: 'The cluster has no voting regions yet',
+    effect: 'Global locks, and calls that wait for other regions, are unavailable. All other calls work.',
+    nextStep: `The nodes report: ${pending}`,
+    startedAtMs: null,
+    mayBeTransient: true,
+  };
 }
 
 function exposure({ regions }: Overview): Finding[] {

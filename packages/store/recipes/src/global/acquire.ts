@@ -96,7 +96,8 @@ class Contender {
       const voting = monitor.reports.filter(({ voters }) => voters.mayVote);
       const freeCount = voting.filter(({ vote }) => vote === null).length;
       if (monitor.hasMajority && freeCount >= majority) return true;
-      if (voting.length >= majority) majorityMs = nowMs;
+      const detail = monitor.whyNoVoters;
+      if (voting.length >= majority && detail === null) majorityMs = nowMs;
       const hasRival =
         monitor.hasMajority && voting.some(({ vote }) => vote !== null && vote.id !== this.#ballot?.value.id);
       blockedMs = hasRival ? Math.min(blockedMs, nowMs) : Number.POSITIVE_INFINITY;
@@ -106,7 +107,7 @@ class Contender {
         if (!this.#claim.wait) return false;
       } else if (nowMs - majorityMs >= unavailableAfterMs) {
         const missing = regions.filter((region) => !voting.some(({ voters }) => voters.region === region));
-        this.#reportObstacle({ reason: 'unavailable', regions: missing });
+        this.#reportObstacle({ reason: 'unavailable', regions: missing, ...(detail !== null && { detail }) });
       }
       await changes.next({ timeoutMs: stragglerMs, signal: this.#signal });
     }

@@ -63,6 +63,12 @@ export class VoteMonitor {
     return version > 0 && this.reports.length >= majority;
   }
 
+  /** Why the first voters are not agreed, or null if they are, or if no region has said so. */
+  get whyNoVoters(): string | null {
+    if (this.set.version > 0) return null;
+    return this.reports.find(({ voters }) => voters.pending !== null)?.voters.pending ?? null;
+  }
+
   /** The holder whose votes can add up to a majority, and whether the reports prove that they do. */
   get holder(): { readonly vote: VoteValue & { readonly token: string }; readonly isProven: boolean } | null {
     const votes = this.reports.flatMap(({ vote }) => vote ?? []);
