@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeyServer } from '../../../packages/apps/server/src/testing/key-server.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
@@ -40,8 +41,12 @@ test('an identity rule that admits strangers needs --allow-unsafe when it change
   const restored = (await fresh.secure.http('GET /v1/access')).body;
   expect(restored).toMatchObject({ bindings, roles: expect.arrayContaining(roles as object[]) });
 
-  expect(await run('access issuer del ci')).toMatchObject({ code: 0 });
-  expect(await run(issuer)).toMatchObject(refused('bindings of a deleted issuer.*deploy'));
-  expect(await run(`${issuer} --allow-unsafe`)).toMatchObject({ code: 0 });
+  await run('access binding set main --issuer ci --claim ref=refs/heads/main --role shop');
+  const keys = { keys: [generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' })] };
+  const gitHub = { url: 'https://token.actions.githubusercontent.com', audience: 'skerry', jwks: keys };
+  expect(await secure.http('PUT /v1/access/issuers/ci', { body: gitHub })).toMatchObject({
+    status: 400,
+    body: { detail: expect.stringMatching(/^main: .*every repository.*allowUnsafe=true/) },
+  });
   expect(await run(`${issuer} --client-id a --client-secret \${SECRET}`)).toMatchObject(refused('unexpanded'));
 });

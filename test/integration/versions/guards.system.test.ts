@@ -30,6 +30,10 @@ describe.each(releasesFrom('0.6'))('the change rules, bypass rights and dotenv s
   test('stay in force, as does the verdict of a rollout, and can be changed before the upgrade is finalized', async () => {
     const region = await startRegion({ ...deliveryRegion, folder: unpack(fixture), launcher: inThisProcess });
     await expectEnforced(region);
+    const log = region.nodes.map((node) => node.log).join();
+    const migrated = `the data was migrated from cluster version ${release} to ${floor}; this cannot be undone`;
+    expect(log.includes(migrated)).toBe(release !== floor);
+    expect(log.includes('the role on-call gains rights')).toBe(release === '0.6');
     const db = await region.client(region.nodes, { accessToken: bootstrapToken });
     const planned = await plan(db, new Map([['app.json', Buffer.from('{"next":1}')]]), { prefix: 'shop/' });
     expect(await earlierVerdicts(db, planned, { commit: undefined })).toMatchObject([

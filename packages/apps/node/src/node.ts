@@ -11,6 +11,7 @@ import { RecordPurges } from './delivery/purge/record-purges.ts';
 import { RuleLogWriter } from './delivery/rule-log/rule-log-writer.ts';
 import { ReportSweep } from './delivery/purge/report-sweep.ts';
 import { untilCaughtUp } from './lifecycle/catch-up.ts';
+import { migrationWarnings } from './lifecycle/migration-log.ts';
 import {
   awaitsCopies,
   joining,
@@ -67,6 +68,7 @@ export class SkerryNode {
   #core: NodeCoreLike | null = null;
   #loop: TurnLoop | null = null;
   #directory: readonly DirectoryEntry[] = [];
+  #hasLoggedMigration = false;
   /** Set while this node's region is removed from its cluster. The node is not ready then, but serves reads. */
   #regionRemoval: NotReadyReason | null = null;
 
@@ -163,6 +165,7 @@ export class SkerryNode {
       tickMs: this.#settings.timing.tickMs,
       onFlushed: (effects) => {
         this.#ruleFreshness.onTurn();
+        this.#logMigration();
         network.onFlushed?.(effects);
       },
       answer: (answers, parked) => {
@@ -200,6 +203,7 @@ export class SkerryNode {
   /** Loads the access rules, and only then starts to serve clients. */
   async serve(): Promise<void> {
     await this.access.load(this.requests, this.#parts.storage, (change) => this.#ruleLog.onChange(change));
+    this.#logMigration();
     // The rules are all that a backup of a node that stands aside needs.
     if ((this.#core?.status.historyConflict ?? null) !== null) return;
     this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
@@ -222,6 +226,15 @@ export class SkerryNode {
     this.#ruleLog.stop();
     this.#reportSweep.stop();
     this.#departures.stop();
+  }
+
+  /** Logs the migration of older data, once it is committed and the roles are known. */
+  #logMigration(): void {
+    const from = this.#core?.status.migratedFrom ?? null;
+    if (from === null || this.#hasLoggedMigration || !this.access.hasLoadedRules) return;
+    this.#hasLoggedMigration = true;
+    // The feed of rules receives the changes of this turn only at its end.
+    this.#parts.runtime.nextTurn(() => this.access.warn(migrationWarnings(from, this.access.roles())));
   }
 
   #departureRole(): DepartureRole {

@@ -71,7 +71,10 @@ export function setIssuerCommand(context: CliContext): Command {
         .argParser(parseDuration)
         .conflicts('jwksFile'),
     )
-    .option('--allow-unsafe', 'accept a client secret that becomes public, or the identity rules of a deleted issuer');
+    .option(
+      '--allow-unsafe',
+      'accept a client secret that becomes public, or a URL at which identity rules admit strangers',
+    );
   groupOptions(command, {
     'Accept tokens:': ['--url', '--audience', '--name-claim'],
     'Let people sign in:': ['--client-id', '--client-secret', '--scope', '--prompt-consent'],

@@ -52,7 +52,7 @@ export function lockoutWarnings(before: AccessRecords, after: AccessRecords, now
   ];
 }
 
-/** One warning for each role that gains rights with cluster version 0.7, where `bypass` stands in for `write` and `schema`. */
+/** One warning for each role that gains rights when `bypass` begins to stand in for `write` and `schema`. */
 export function bypassWarnings(roles: readonly ({ readonly name: string } & RoleRecord)[]): string[] {
   return roles.flatMap(({ name, rules }) => {
     const rights = new Rights(rules);
@@ -70,7 +70,7 @@ export function bypassWarnings(roles: readonly ({ readonly name: string } & Role
     const action = rights.mayOperate ? '"operate", which includes "bypass"' : '"bypass"';
     return gains.length === 0
       ? []
-      : `with cluster version 0.7, the role ${name} gains rights because it allows ${action}: it can ${gains.join(', and ')}. If that is not intended, change it with skerry access role set`;
+      : `with the migration, the role ${name} gains rights because it allows ${action}: it can ${gains.join(', and ')}. If that is not intended, change it with skerry access role set`;
   });
 }
 

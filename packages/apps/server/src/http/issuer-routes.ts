@@ -64,8 +64,8 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     // Remaining bindings do not block the deletion, because deleting an issuer can be urgent.
     await admin.delete(reply, issuerKey(name));
     admin.audit(request, ['delete', 'an issuer'], { issuer: name });
-    const orphaned = bindingsOf(access, name);
-    const warning = `these bindings remain, and have no effect without their issuer: ${orphaned.join(', ')}`;
+    const orphaned = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
+    const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${orphaned.join(', ')}`;
     return { name, ...admin.warn(orphaned.length === 0 ? [] : [warning]) };
   });
 
@@ -108,19 +108,16 @@ function readRecord<Stored>(
   return { name, record: readJson(request.headers['content-type'], request.body, schema) };
 }
 
-function bindingsOf(access: NodeAccess, issuer: string): string[] {
-  return access.bindings().flatMap((binding) => (binding.issuer === issuer ? binding.name : []));
-}
-
 /** The risks that the record adds to those of the stored issuer. */
 function issuerRisks(access: NodeAccess, name: string, record: IssuerRecord): string[] {
   const stored = access.table.issuers.byName.get(name)?.record;
-  const orphaned = stored === undefined ? bindingsOf(access, name) : [];
-  const inherited = `the bindings of a deleted issuer with this name would admit the tokens of the new one; delete them first: ${orphaned.join(', ')}`;
-  return [
-    ...(stored?.clientSecret === record.clientSecret ? [] : clientSecretRisks(record)),
-    ...(orphaned.length === 0 ? [] : [inherited]),
-  ];
+  // Bindings outlive a change or a deletion of their issuer, and can admit strangers once it is GitHub or GitLab.
+  const ofBindings = access.bindings().flatMap(({ name: binding, issuer, claims }) => {
+    if (issuer !== name) return [];
+    const known = bindingRisks(claims, stored?.url ?? '');
+    return bindingRisks(claims, record.url).flatMap((risk) => (known.includes(risk) ? [] : `${binding}: ${risk}`));
+  });
+  return [...(stored?.clientSecret === record.clientSecret ? [] : clientSecretRisks(record)), ...ofBindings];
 }
 
 function requireLoginSettings({ clientId, clientSecret, promptConsent }: IssuerRecord): void {

@@ -171,8 +171,7 @@ export class BootstrapCheck {
       return true;
     }
     // A peer that already has a connection has admitted this node.
-    if (code === 'DUPLICATE' && isTheirs === true && node !== null && features !== null)
-      return this.#onAdmitted(node, features);
+    if (code === 'DUPLICATE' && isTheirs === true && node !== null) return this.#onAdmitted(node, features);
     const isTransient = code === 'TIMEOUT' || code === 'STOPPING';
     if (!isTransient && node !== null) this.#setVoterStatus(node, `rejects the connection (${code}: ${detail})`);
     return false;

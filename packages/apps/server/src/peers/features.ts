@@ -10,13 +10,11 @@ export function formatFeatures(features: Iterable<string>): string {
   return [...features].join(',');
 }
 
-/** The features that a peer has announced; null if it sent no header, as only an unsupported release does. */
-export type PeerFeatures = ReadonlySet<string> | null;
+/** The features that a peer has announced. */
+export type PeerFeatures = ReadonlySet<string>;
 
 export function readFeatures(headers: IncomingHttpHeaders): PeerFeatures {
-  const given = headers[featuresHeader.toLowerCase()];
-  if (given === undefined) return null;
-  const names = String(given).split(',');
+  const names = String(headers[featuresHeader.toLowerCase()] ?? '').split(',');
   return new Set(names.map((name) => name.trim()).filter((name) => name !== ''));
 }
 

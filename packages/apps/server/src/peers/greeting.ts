@@ -1,5 +1,5 @@
 import type { NodeId, Random } from '@skerry/base';
-import { currentRelease, previousRelease, releaseOf, releaseText } from '@skerry/replica';
+import { currentRelease, previousRelease, releaseOf, releaseText, type Release } from '@skerry/replica';
 import {
   closeWithReason,
   handshakeMsMax,
@@ -92,8 +92,8 @@ export async function runHandshake(
       setTimeout(() => socket.terminate(), limits.handshakeMs).unref();
       return { code: 'TIMEOUT', detail: 'disconnected by fault injection' };
     }
-    if (features === null || releaseOf(features) < previousRelease) {
-      const detail = unsupportedVersion(features === null ? '0.1' : releaseText(releaseOf(features)));
+    if (releaseOf(features) < previousRelease) {
+      const detail = unsupportedVersion(releaseOf(features));
       return refuse(socket, { code: 'PROTOCOL_VERSION', detail, node: hello.node });
     }
     if (dialed !== undefined && hello.node !== dialed.node)
@@ -119,8 +119,9 @@ export async function runHandshake(
 }
 
 /** The other side receives the text as a WebSocket close reason, which leaves 105 bytes after the code. */
-function unsupportedVersion(version: string): string {
-  return `the node runs version ${version}: upgrade one release at a time, or stop all nodes and start them on ${releaseText(currentRelease)}`;
+function unsupportedVersion(release: Release): string {
+  const version = release === 0 ? 'an early version' : `version ${releaseText(release)}`;
+  return `the node runs ${version}: upgrade one release at a time, or stop all nodes and start them on ${releaseText(currentRelease)}`;
 }
 
 function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {

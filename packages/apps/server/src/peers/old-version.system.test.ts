@@ -10,7 +10,7 @@ import { until } from '../testing/until.ts';
 import type { PeerHello } from './handshake.ts';
 import { BootstrapCheck } from './bootstrap-check.ts';
 
-const detail = 'the node runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.9';
+const detail = 'the node runs an early version: upgrade one release at a time, or stop all nodes and start them on 0.9';
 const limits = { redialMsMin: 5, redialMsMax: 10 };
 
 async function start() {
@@ -53,7 +53,7 @@ test('an outdated node that is dialed receives the full reason for its rejection
   introduce(node, { node: oldHello.node, url });
   await until('three attempts or a link', () => reasons.length >= 3 || node.events.length > 0);
   expect([...new Set(reasons)]).toEqual([`PROTOCOL_VERSION: ${detail}`]);
-  expect([node.events, lines]).toEqual([[], [expect.stringMatching(/"peer":"b".*runs version 0\.1/)]]);
+  expect([node.events, lines]).toEqual([[], [expect.stringMatching(/"peer":"b".*runs an early version/)]]);
   expect(node.mesh.versionRefusals()).toEqual([{ node: 'b', detail }]);
 });
 

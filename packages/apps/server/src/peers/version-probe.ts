@@ -19,7 +19,7 @@ export function runsBelowFloor(features: ReadonlySet<string>): boolean {
 /** Reads the versions from the handshake of the node at a peer address, of any region, and completes no connection. */
 export function probeVersion(context: Omit<PeerContext, 'features'>, url: string): Promise<PeerVersion> {
   const inspect = async ({ socket, response, timeoutMs }: Dialed): Promise<PeerVersion> => {
-    const features = readFeatures(response.headers) ?? new Set<string>();
+    const features = readFeatures(response.headers);
     if (!runsBelowFloor(features)) {
       socket.terminate();
       return releaseOf(features, 'cluster-version') >= previousRelease ? 'atFloor' : 'unknown';
