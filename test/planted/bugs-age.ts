@@ -25,26 +25,6 @@ export const ageBugs: readonly PlantedBug[] = [
     ),
   },
   {
-    name: 'age-exact-deletes-keep-client',
-    what: 'Before the finalization, exact deletes keep one internal client for a whole term, although its session expires.',
-    edits: [
-      {
-        file: exactDeletes,
-        find: '  readonly #ids:',
-        replace: "  #first: ReturnType<InternalCommandIds['next']> | null = null;\n  readonly #ids:",
-      },
-      {
-        file: exactDeletes,
-        find: 'id: this.#ids.next(),',
-        replace: 'id: { client: (this.#first ??= this.#ids.next()).client, sequence, answeredBelow: sequence },',
-      },
-    ],
-    caughtBy: test(
-      'packages/store/replica/src/scenes/aging/internal-clients.test.ts',
-      'a lease with 200 keys is revoked without conflicts, 31 days after the last leased key ended',
-    ),
-  },
-  {
     name: 'age-restart-loses-idle-time',
     what: 'A restarted partition continues from the cluster time of its last write.',
     edits: [
@@ -67,14 +47,5 @@ export const ageBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: plan('age-33'),
-  },
-  {
-    name: 'age-writer-per-term',
-    what: 'A finalized cluster still adds a writer ID to the state header in every term.',
-    edits: [{ file: exactDeletes, find: 'if (isAtLeast(', replace: 'if (sequence < 0 && isAtLeast(' }],
-    caughtBy: test(
-      'packages/store/replica/src/scenes/aging/internal-clients.test.ts',
-      'does not grow with each Raft term in which leased keys expire (cluster version 0.5 and later)',
-    ),
   },
 ];

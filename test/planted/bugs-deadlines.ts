@@ -20,12 +20,12 @@ export const deadlineBugs: readonly PlantedBug[] = [
   },
   {
     name: 'deadline-checked-only-at-admission',
-    what: 'A majority update clears a value without a read if that value expires between the admission and the commit.',
+    what: 'A majority update clears a value without a read, although that value expires before the commit.',
     edits: [
       {
-        file: `${replica}/requests/hidden-values.ts`,
-        find: 'isAtLeast(nodeContext.versions.cluster, 8)',
-        replace: 'isAtLeast(nodeContext.versions.cluster, 99)',
+        file: `${replica}/requests/serve-stage.ts`,
+        find: 'added: { sparesHidden: true }',
+        replace: 'added: {}',
       },
     ],
     caughtBy: test(

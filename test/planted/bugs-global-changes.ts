@@ -55,7 +55,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
           '    if (leader.newEra !== undefined) return { ...own.set, era: leader.newEra };\n    if (!isSoleRegion || voters.length > 1',
       },
     ],
-    caughtBy: test(eras, 'chooses one era if all regions ask for it at once, and none without a majority'),
+    caughtBy: test(eras, 'choose one era if all regions ask for it at once, and none without a majority'),
   },
   {
     name: 'era-raises-version-of-sole-region',
@@ -94,12 +94,6 @@ export const globalChangeBugs: readonly PlantedBug[] = [
       { file: `${source}/global/call.ts`, find: '() => isOpen() && view.set.era === era', replace: '() => isOpen()' },
     ],
     caughtBy: test(eras, 'a read that began before it returns no write that only a minority has'),
-  },
-  {
-    name: 'global-entry-before-finalization',
-    what: 'A partition applies global entries before it has cluster version 0.8.',
-    edits: [{ file: `${source}/regions/log-receiver.ts`, find: 'isGlobal ? 8 : 4', replace: '4' }],
-    caughtBy: test(eras, 'takes no global entry into a partition that is not finalized yet'),
   },
   {
     name: 'global-entry-in-restored-log',

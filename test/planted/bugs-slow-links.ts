@@ -11,8 +11,8 @@ export const slowLinkBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/regions/log-sender.ts',
-        find: 'entry.length > window.pieceBytes && nodeContext.regionVersions.readsParts(region);',
-        replace: 'entry.length < 0 && nodeContext.regionVersions.readsParts(region);',
+        find: 'entry.length > window.pieceBytes;',
+        replace: 'entry.length < 0;',
       },
     ],
     caughtBy: plan('slow-links-10'),

@@ -158,7 +158,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/values/values.ts',
-        find: 'repeatsDemand: () => isAtLeast(parts.header.clusterVersion, 7),',
+        find: "repeatsDemand: () => hasRule(parts.header.clusterVersion, 'repeatsDemand'),",
         replace: 'repeatsDemand: () => false,',
       },
     ],

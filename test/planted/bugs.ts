@@ -26,6 +26,7 @@ import { slowLinkBugs } from './bugs-slow-links.ts';
 import { storageBugs } from './bugs-storage.ts';
 import { topologyBugs } from './bugs-topologies.ts';
 import { transactionBugs } from './bugs-transactions.ts';
+import { versionBugs } from './bugs-versions.ts';
 import type { PlantedBug } from './lib/bug.ts';
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -57,4 +58,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...globalChangeBugs,
   ...sharedFateBugs,
   ...globalCallBugs,
+  ...versionBugs,
 ];

@@ -116,7 +116,7 @@ it('a batch of renewals succeeds after a pause that exceeds a short session rete
 describe("the list of writer IDs in a partition's state header", () => {
   const writers = (world: RegionsWorld, region: string) => stateOf(world.world(region)).header.replicaRegions.size;
 
-  it('does not grow with each Raft term in which leased keys expire (cluster version 0.5 and later)', () => {
+  it('does not grow with each Raft term in which leased keys expire', () => {
     const world = started();
     const sizes = Array.from({ length: 6 }, (_, term) => {
       expectExpiry(world, `k${term}`);
