@@ -27,7 +27,6 @@ export async function assignDefaultLockRegion(
         else problem = rule.pending;
       } catch (error) {
         if (!isTypedError(error) || signal.aborted) throw error;
-        // A new node reports UPGRADE_FIRST until it has connected to every member.
         if (error.code === 'FORBIDDEN' || error.code === 'UNAUTHENTICATED') return error.message;
         problem = error.message;
       }

@@ -1,4 +1,4 @@
-import type { RegionClient, Voters } from '@skerry/client';
+import { SkerryError, type RegionClient, type Voters } from '@skerry/client';
 import { completed, readVoters, until, type GlobalLock } from './global-lock.ts';
 import { parseVote, type VoteValue } from './keys.ts';
 import { compareSets, fatalError, isClosed, voterSet, voterSetOf, type VoterSet } from './voter-set.ts';
@@ -155,7 +155,10 @@ export class VoteMonitor {
     // A majority read makes a single-region cluster record its first voter set. Skip it for a lone region if the client
     // knows other regions, because that region may be about to join them.
     if (voters.version === 0 && (voters.voters.length !== 1 || this.#knownRegions().length === 1)) {
-      await db.get(keys.vote(voters), { regions: 'majority', blocking: false, signal });
+      await db.get(keys.vote(voters), { regions: 'majority', blocking: false, signal }).catch((error: unknown) => {
+        // The contender keeps waiting for a missing region, and reports it through `whyNoVoters`.
+        if (!(error instanceof SkerryError) || error.code !== 'UPGRADE_FIRST') throw error;
+      });
       voters = await readVoters(db, signal);
     }
     const key = keys.vote(voters);

@@ -162,8 +162,6 @@ export interface RegionContacts {
    * lost its data since.
    */
   readonly isEstablished?: true;
-  /** The region is rejected for its version. When that ends, the link tries all addresses again. */
-  readonly isRejected?: true;
   /** If absent, all verdicts hold. */
   readonly admits?: LinkAdmission;
 }

@@ -9,6 +9,11 @@ const checkEveryMs = 10;
 /** After this long, a region is probably missing, and the caller should learn of that. */
 const waitMsMax = 5_000;
 
+/** When a call stops waiting for the voters. It keeps half of its time for the later stages. */
+function waitEndMs({ sinceMs, request }: OpenRequest): number {
+  return sinceMs + Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+}
+
 /**
  * A new cluster serves clients before its regions have met and agreed on the first voters. This class holds the calls that
  * need the voters, and the later consistent writes of their clients, which must not overtake them.
@@ -17,12 +22,15 @@ export class VoterWait {
   readonly #nodeContext: NodeContext;
   readonly #view: VoterView;
   readonly #resume: (open: OpenRequest) => void;
+  /** A node that has just started has had no time to reach the other regions, so a short call merely times out. */
+  readonly #refusesFromMs: number;
   readonly #held: Map<ClientId | undefined, OpenRequest[]> = new Map();
 
   constructor(nodeContext: NodeContext, view: VoterView, resume: (open: OpenRequest) => void) {
     this.#nodeContext = nodeContext;
     this.#view = view;
     this.#resume = resume;
+    this.#refusesFromMs = nodeContext.now.monoMs + waitMsMax;
   }
 
   mustWait(open: OpenRequest): boolean {
@@ -37,8 +45,7 @@ export class VoterWait {
     const held = [open];
     this.#held.set(client, held);
     const nodeContext = this.#nodeContext;
-    const isOver = ({ sinceMs, request }: OpenRequest): boolean =>
-      nodeContext.now.monoMs - sinceMs >= Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+    const isOver = (one: OpenRequest): boolean => nodeContext.now.monoMs >= waitEndMs(one);
     const check = (): void => {
       if (held.some(this.#lacksVoters) && !held.some(isOver))
         return nodeContext.at(nodeContext.now.monoMs + checkEveryMs, check);
@@ -55,9 +62,10 @@ export class VoterWait {
   }
 
   /** A retry or a `resolve` concerns a write that may be applied already, so a definite refusal would be wrong. */
-  readonly #lacksVoters = ({ request, regionCall, partitions }: OpenRequest): boolean => {
+  readonly #lacksVoters = (open: OpenRequest): boolean => {
+    const { request, regionCall, partitions } = open;
     const regions = regionCall?.regions ?? request.regions ?? 1;
-    if (regions === 1 || regions === 'reachable' || partitions !== null) return false;
+    if (regions === 1 || regions === 'reachable' || partitions !== null || waitEndMs(open) < this.#refusesFromMs) return false;
     return request.id?.retry !== true && request.operation.kind !== 'resolve' && this.#view.missingFounders !== null;
   };
 }

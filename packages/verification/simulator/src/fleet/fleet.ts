@@ -85,10 +85,11 @@ export class Fleet {
     });
   }
 
-  /** Runs a workload's preparation without random faults, once all regions know each other. */
+  /** Runs a workload's preparation without random faults, once all regions know each other and their voters. */
   async prepare(faults: FaultControl, task: () => Promise<void>): Promise<void> {
     const { worlds } = this.system;
-    const isReady = (machine: Machine): boolean => machine.core?.status.regions().length === worlds.length;
+    const isReady = ({ core }: Machine): boolean =>
+      core?.status.regions().length === worlds.length && core.status.votingRegions().voters.length > 0;
     const resume = faults.suspend();
     await this.until(() => worlds.flatMap(membersOf).every(isReady), Infinity);
     await task();

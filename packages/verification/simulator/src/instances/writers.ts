@@ -1,5 +1,5 @@
 import { hashText, randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
-import type { Client, RegionCount } from '@skerry/client';
+import { SkerryError, type Client, type RegionCount } from '@skerry/client';
 import { abortRollout, plan, promoteRollout, rolloutStatus, runRollout, startRollout } from '@skerry/delivery';
 import type { Changes } from '../fleet/values.ts';
 import { partitionCountIn } from '../splits.ts';
@@ -161,8 +161,11 @@ export class Writers {
   /** Returns regions that have all earlier writes of `world`. */
   async #replicate(world: World, regions: RegionCount): Promise<readonly string[]> {
     const db = await this.#stage.clientIn(world);
-    const { valid, replicatedTo } = await db.replicated({ regions, blocking: false, timeoutMs: 1_000 });
-    return valid ? [...new Set([world.region, ...replicatedTo])] : [];
+    const result = await db.replicated({ regions, blocking: false, timeoutMs: 1_000 }).catch((error: unknown) => {
+      // A rebuilt region that is cut off does not know the voters.
+      if (!(error instanceof SkerryError) || error.code !== 'UPGRADE_FIRST') throw error;
+    });
+    return result?.valid === true ? [...new Set([world.region, ...result.replicatedTo])] : [];
   }
 
   /** Keeps a candidate running on the instances for a while, so that the other writers' changes are hotfixes of other keys. */

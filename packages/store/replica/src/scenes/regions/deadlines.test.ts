@@ -179,14 +179,3 @@ describe('a majority update in a region that has missed a renewal', () => {
     expect(settled(world, call)).toMatchObject([{ outcome: 'refused' }, ['old']]);
   });
 });
-
-it('a new cluster holds a deadline, and the next write of its client, until its regions have agreed on their version', () => {
-  const world = new RegionsWorld({ nodes: [1, 1] });
-  connectOnly(world);
-  world.awaitLeaders();
-  expect(world.ask('r1', expiring(dayMs, set('k', 'a')), { timeoutMs: 100 })).toMatchObject({ code: 'UPGRADE_FIRST' });
-  const calls = [expiring(dayMs, set('k', 'a')), set('k', 'b')].map((write) => world.call('r1', write));
-  world.heal();
-  for (const call of calls) expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
-  expect(valueOf(world.ask('r1', get('k')))).toBe('b');
-});

@@ -67,6 +67,14 @@ describe('while the first voters are not agreed', () => {
     },
   );
 
+  it('a short call times out as usual in the first seconds of its node, and is refused afterwards', () => {
+    const world = withoutR3();
+    const read = (): unknown => world.ask('r1', get('k'), { regions: 'majority', timeoutMs: 1_000 });
+    expect(read()).toMatchObject({ timeout: true });
+    world.run(2_000);
+    expect(read()).toMatchObject({ kind: 'error', detail: expect.stringContaining(missing) });
+  });
+
   it("such a call succeeds if the region connects meanwhile, and its client's next write does not overtake it", () => {
     const world = withoutR3();
     const r1 = world.world('r1');
