@@ -228,11 +228,9 @@ targets:
     expect(await missing({ 'skerry.yaml/a': '' })).toEqual([expect.stringContaining('is a directory')]);
   });
 
-  test('patterns of exclude that backtrack are refused', async () => {
+  test('a pattern of exclude with many wildcards is matched within the time limit', async () => {
     const text = withOption(`exclude: '${'**/a/'.repeat(15)}b'`);
-    expect(await mistakesOf(read(text, { [`common/${'a/'.repeat(60)}c`]: '' }))).toEqual([
-      expect.stringContaining('use fewer wildcards'),
-    ]);
+    expect(await mistakesOf(read(text, { [`common/${'a/'.repeat(60)}c`]: '' }))).toEqual([]);
   });
 
   const variables = (stem: string, count: number): string[] =>
