@@ -79,7 +79,7 @@ const refusals: Descriptions<Refusal> = {
   'older-commit': 'A newer commit was applied (`--allow-older`).',
   diverged: 'The stored values are from another branch (`--allow-older`).',
   'other-manifest': 'They are from another manifest (`--allow-older`).',
-  'no-commit': 'Files without a commit would prune keys (`--allow-older`).',
+  'no-commit': 'Files without a commit would replace or prune keys (`--allow-older`).',
   'stored-state': 'A stored key or record is in the way.',
   changed: 'A key changed after the plan. Retry.',
   unreviewed: 'The target changed after your confirmation. Retry.',

@@ -111,6 +111,19 @@ test('a directory with stages expects an instance once it has had one, until its
   expect(await reasonOf('4', '--min-instances 0')).toBe('passed');
 });
 
+test('a directory without stages does not write an aborted change directly, unless it is given --no-stages', async () => {
+  const prefix = 'shop/stopped/';
+  const applying = shop.applier(prefix);
+  await shop.run(...applying({ a: '1' }));
+  await shop.run(...applying({ a: '2' }, '--stages 1 --bake 10ms --hold'));
+  await shop.run('rollout', 'abort', prefix);
+  const refused = await shop.run(...applying({ a: '2' }, '-o json'));
+  expect([refused.code, JSON.parse(refused.out).reason, await stored(`${prefix}a`)]).toEqual([2, 'rejected', '1']);
+  expect(refused.err).toContain('--no-stages');
+  await shop.run(...applying({ a: '2' }, '--no-stages'));
+  expect(await stored(`${prefix}a`)).toBe('2');
+});
+
 test('a change that an operator aborted does not start again until --retry, and a larger change names the abort', async () => {
   const repository = new Repository('aborted', held.replace('hold', 'untested: warn, hold'));
   repository.commit({ 's/web/default/a': '1' });
@@ -236,9 +249,10 @@ test('a hotfix branch changes only the services whose applied values it knows, a
     '-c',
     'advice.detachedHead=false',
   ]);
-  expect((await repository.run(`plan ${only}`, join(shallow, 'skerry.yaml'))).out).toContain(
-    'shallow clone cannot tell',
-  );
+  expect(await repository.run(`apply ${only}`, join(shallow, 'skerry.yaml'))).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/shallow clone cannot tell.*--allow-older/),
+  });
 
   repository.git(['checkout', main, '--', 's/b', 's/c']);
   repository.commit({});
@@ -290,15 +304,15 @@ test('a generated file does not count as an edit, and does not block a removal a
   ]);
 });
 
-test('files without a commit need --allow-older to prune what a commit applied, and a single directory gets a warning', async () => {
+test('files without a commit need --allow-older to replace or prune what a commit applied, and a single directory gets a warning', async () => {
   const repository = new Repository('export', 'prune: true');
   const only = '--only export/prod/';
   const hash = repository.commit({ 's/web/a': '1', 's/web/b': '1', 's/db/a': '1', 's/old/a': '1' });
   await repository.apply(only);
   for (const name of ['.git', 's/old', 's/web/b']) removeTestDirectory(join(repository.directory, name));
   repository.write({ 's/db/a': '2' });
-  expect(await repository.apply(only)).toEqual([2, 'applied', 'skipped: no-commit']);
-  expect(await repository.apply(`${only} --allow-older`)).toEqual([0, 'unchanged', 'applied']);
+  expect(await repository.apply(only)).toEqual([2, 'skipped: no-commit', 'skipped: no-commit']);
+  expect(await repository.apply(`${only} --allow-older`)).toEqual([0, 'applied', 'applied']);
   expect((await repository.run('apply --remove export/prod/old/')).code).toBe(2);
   expect((await repository.run('apply --remove export/prod/old/ --allow-older')).code).toBe(0);
   expect(await cli(`apply ${repository.directory}/s/db --prefix export/prod/web/`)).toMatchObject({

@@ -81,6 +81,10 @@ test('a pipeline with an older commit does not revert a newer commit, whether it
 
   expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
   expect(mailer.runs('app.yaml')).toBe(older);
-  expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
+  // This clone lacks the commits since the applied one.
+  const next = await checkout.clone('next', '--depth=1');
+  expect(expectExit(await site.runOn(next, 'apply --stages 1 --bake 50ms', token), 2)).toContain('--unshallow');
+  await next.git('fetch', '--unshallow');
+  expectExit(await site.runOn(next, 'apply --stages 1 --bake 50ms', token), 0);
   expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
 });

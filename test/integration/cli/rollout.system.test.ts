@@ -107,9 +107,11 @@ test('rollout status does not print a plain file if an encrypted file with the s
   const prefix = 'shop/twin/';
   const applying = shop.applier(prefix);
   const encrypted = { 'all/db.sops.json': sopsFile(['password'], ['age1alice']) };
-  await shop.run(...applying({ ...encrypted, 'all/db.json': '"hunter1"' }));
+  await shop.run(...applying({ ...encrypted, 'all/db.json': '"hunter1"' }, '--generated all/db.json'));
   await shop.instanceOf(prefix, 'web-1', ['all/']);
-  await shop.run(...applying({ ...encrypted, 'all/db.json': '"hunter2"' }, '--stages 1 --bake 30ms --hold'));
+  await shop.run(
+    ...applying({ ...encrypted, 'all/db.json': '"hunter2"' }, '--generated all/db.json --stages 1 --bake 30ms --hold'),
+  );
   const { out } = await shop.run('rollout', 'status', prefix);
   expect(out).toContain('all/db.json: the values are hidden');
   expect(out).not.toContain('hunter');

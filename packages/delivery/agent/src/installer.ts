@@ -1,5 +1,6 @@
 import { clusterOfMemory, type FollowPrefixOptions, type InstanceStatus, type PrefixVersion } from '@skerry/config';
 import { decryptedName } from '@skerry/delivery-records';
+import { requireNoCiphertext } from './ciphertext.ts';
 import type { CommandOutput } from './command-output.ts';
 import { digestOf, fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
@@ -22,6 +23,8 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly cluster: string | null;
   /** The encryption formats that the agent decrypts. */
   readonly decrypts: readonly string[];
+  /** If true, a version may have files that reach the application as ciphertext. */
+  readonly allowsCiphertext?: boolean;
   /** Null or absent without a command. */
   readonly command?: { readonly envFrom: readonly string[] } | null;
   readonly output: CommandOutput;
@@ -144,6 +147,7 @@ export class Installer {
     const { check, env, timeoutMs, output } = this.#options;
     const { rollout, decrypted } = version;
     output.hasSecrets ||= decrypted !== undefined;
+    if (this.#options.allowsCiphertext !== true) requireNoCiphertext(version, this.#directory.record?.paths ?? []);
     const path = await this.#directory.stage(this.#valid(version));
     this.#warnOfSecrets(version);
     if (check === undefined) return;
@@ -365,9 +369,8 @@ export class Installer {
 
   /** Warns once of each file, for as long as the versions have it. */
   #warnOfSecrets(content: Content): void {
-    const { decrypts, log, command } = this.#options;
-    const before = new Set(this.#directory.record?.paths);
-    const warnings = secretWarnings(content, { decrypts, before, envFrom: command?.envFrom ?? [] });
+    const { log, command } = this.#options;
+    const warnings = secretWarnings(content, { envFrom: command?.envFrom ?? [] });
     for (const [path, text] of warnings)
       if (!this.#warnedSecrets.has(path)) log('problem', `warning: ${text}`, { kind: 'ciphertext' });
     this.#warnedSecrets = new Set(warnings.keys());

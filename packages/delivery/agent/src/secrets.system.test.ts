@@ -7,6 +7,7 @@ import {
   candidate,
   hostOf,
   layouts,
+  textsIn,
   versionOf,
   type AgentHost,
   type HostOptions,
@@ -104,41 +105,49 @@ describe.each(layouts)('with the layout %s', (layout) => {
   test('an agent that restarts with other decryption flags does not start from its saved files, unless the flags affect none of them', async () => {
     const host = await started();
     expect((await host.start({ decrypts: ['age'] })).initial).toBeDefined();
-    expect((await host.start({ decrypts: [] })).initial).toBeUndefined();
+    expect((await host.start({ decrypts: [], allowsCiphertext: true })).initial).toBeUndefined();
     await host.install({ main: 'A', 'db.age': 'sealed 1' });
     expect(passwordsOn(host)).toEqual([]);
     expect((await host.start()).initial).toBeUndefined();
   });
 });
 
-test('an agent without --sops warns when a SOPS file replaces an unencrypted file', async () => {
-  const host = hostOf('volume', { decrypts: ['age'] });
+test.each<[string, Texts]>([
+  ['"db.sops.yaml" replaces "db.yaml", but stays encrypted without --sops', { 'db.sops.yaml': 'sealed' }],
+  ['"api.sops.yaml" stays encrypted without --sops', { 'api.sops.yaml': sopsYamlSample() }],
+  ['"tls.key.age" stays encrypted without --age-identity', { 'tls.key.age': armoredSample() }],
+  ['rename it to secrets.sops.yaml', { 'secrets.enc.yaml': sopsYamlSample() }],
+])('an agent refuses ciphertext without --allow-ciphertext, and says: %s', async (cause, files) => {
+  const host = hostOf('volume');
+  const before = { 'db.yaml': 'plain', 'cache.max.age': '60' };
   await host.start();
-  await host.install({ 'db.yaml': 'plain', 'other.sops.yaml': 'sealed' });
-  await host.install({ 'db.sops.yaml': 'sealed', 'other.sops.yaml': 'sealed' });
-  expect(host.log.filter((line) => line.startsWith('warning'))).toEqual([
-    'warning: "db.sops.yaml" replaces "db.yaml", but stays encrypted without --sops',
-  ]);
+  await host.install(before);
+  await expect(host.install(files)).rejects.toThrow(new RegExp(`${cause}.*--allow-ciphertext`));
+  expect(textsIn(host.dir)).toEqual(before);
+  await host.start({ allowsCiphertext: true });
+  await host.install(files);
+  expect(textsIn(host.dir)).toEqual(files);
 });
 
-test('an agent warns once of each file that stays encrypted or has a plain value', async () => {
-  const host = hostOf('volume', { decrypts: ['sops'] });
-  const files = {
-    'secrets.enc.yaml': sopsYamlSample(),
-    'tls.key.age': armoredSample(),
-    'typed.yaml': sopsYamlSample('data: hunter2\n', 'encrypted_regex: ^data$'),
-    'cache.max.age': '60',
-  };
-  const warnings = (): string[] => host.log.filter((line) => line.startsWith('warning')).toSorted();
+test('an agent refuses a file that was encrypted twice', async () => {
+  const host = hostOf('volume', { decrypts });
+  await host.start();
+  await expect(host.install(...secret(armoredSample()))).rejects.toThrow(
+    '"db" stays encrypted, because it was encrypted twice',
+  );
+});
+
+test('an agent warns once of a SOPS file that is stored with a plain value', async () => {
+  const host = hostOf('volume', { allowsCiphertext: true });
+  const files = { 'typed.yaml': sopsYamlSample('data: hunter2\n', 'encrypted_regex: ^data$') };
   await host.start();
   await host.install(files);
   await host.install({ ...files, main: 'B' });
-  expect(warnings()).toEqual([
-    expect.stringMatching(/^warning: "secrets.enc.yaml" is encrypted with SOPS, .* rename it to secrets.sops.yaml$/),
-    'warning: "tls.key.age" stays encrypted without --age-identity',
+  const warnings = host.log.filter((line) => line.startsWith('warning'));
+  expect(warnings).toEqual([
     expect.stringMatching(/^warning: "typed.yaml", line 1: .* plain value that its encrypted_regex/),
   ]);
-  expect(warnings().join()).not.toContain('hunter2');
+  expect(warnings.join()).not.toContain('hunter2');
 });
 
 describe('the output of a check or reload command', () => {

@@ -12,7 +12,7 @@ import { WorkTree } from './worktree/work-tree.ts';
 
 /** Options for {@link readDirectory} and {@link planDirectory}. */
 export interface InspectOptions extends DirectoryOptions {
-  /** Patterns of the paths that are stored although git does not track them and they look like secrets. */
+  /** Patterns of the paths that are stored although they look like unencrypted secrets. */
   readonly generated?: readonly string[] | undefined;
 }
 
@@ -42,7 +42,7 @@ export async function planDirectory(
   {
     read = {},
     ...options
-  }: Omit<PlanOptions, 'isExcluded' | 'isGenerated' | 'privateKeys'> & { readonly read?: InspectOptions },
+  }: Omit<PlanOptions, 'isExcluded' | 'isGenerated' | 'privateKeys' | 'generated'> & { readonly read?: InspectOptions },
 ): Promise<Plan> {
   const { prefix } = options;
   const { files, refused, generated, privateKeys, warnings, tree } = inspect(directory, read);
@@ -52,6 +52,7 @@ export async function planDirectory(
     isExcluded: (path) => isRefused(path) || read.isExcluded?.(path) === true,
     isGenerated: (path) => generated.has(path),
     privateKeys,
+    generated: read.generated,
   });
   const whole = {
     ...planned,

@@ -68,7 +68,7 @@ export interface PlanEntry {
  * - `placeholder`: the file stands in for its content, as an LFS pointer does.
  * - `hidden-edit`: the file differs from the commit, but git was told not to look at it.
  * - `ignored-secret`: git ignores the file or does not track it, and it looks like a secret.
- * - `plaintext`: a file that should be encrypted is not, wholly or in part.
+ * - `plaintext`: a file that should be encrypted is not, wholly or in part, such as a private key.
  */
 export type ProblemReason =
   | 'submodule'

@@ -1,11 +1,20 @@
 import { utf8Length } from '@skerry/base';
 import { SkerryError, type CallOptions, type Violation } from '@skerry/client';
-import type { ChangeRule, PrefixSchema } from '@skerry/delivery-records';
+import { encryptionOf, type ChangeRule, type PrefixSchema } from '@skerry/delivery-records';
 import { isRecipeKey, validateEntriesMax, violationText } from '@skerry/protocol';
+import { encryptionProblem } from '@skerry/schemas/encrypted';
 import { compare } from './compare.ts';
-import { encryptionWarnings, plaintextIn, plaintextText, storedPlaintextText } from './encrypted/findings.ts';
+import {
+  encryptionWarnings,
+  plaintextIn,
+  plaintextText,
+  recognize,
+  storedPlaintextText,
+} from './encrypted/findings.ts';
+import { leakRemedy, leakText } from './encrypted/leaks.ts';
 import { findPlainCopies } from './encrypted/plain-copies.ts';
 import { tooManyFiles } from './errors.ts';
+import { matchesAnyPattern } from './manifest/patterns.ts';
 import type { Files, Plan, PlanEntry, Problem } from './plan-types.ts';
 import { recordEntryBytes, type Attribution } from './record.ts';
 import { readRules, rulesOn } from './rules.ts';
@@ -26,6 +35,8 @@ export interface PlanOptions extends CallOptions {
   readonly isGenerated?: (path: string) => boolean;
   /** The paths whose files hold a private key. No message quotes them. */
   readonly privateKeys?: ReadonlySet<string> | undefined;
+  /** The paths that are stored although they look like unencrypted secrets, as patterns or as a test. By default, such a file is a problem. */
+  readonly generated?: readonly string[] | ((path: string) => boolean) | undefined;
   /** True of the paths that other programs write. Such a key is not drift if it returns after it was pruned. */
   readonly isUnmanaged?: (path: string) => boolean;
   /**
@@ -57,27 +68,32 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
   const compared = compare(files, snapshot, (path) => prune && isExcluded?.(path) !== true);
   const { schemas: wanted } = options;
   const changed = compared.entries.flatMap(({ key, action }) => (action === 'orphan' ? [] : key));
+  const copies = findPlainCopies(files, compared);
+  const leaks = findLeaks(compared.entries, copies.originals, options);
   // The schemas are read after the apply record. If another apply changes them, the condition on that record fails.
   const [{ problems, secrets, withSchema }, authors, schemas, known] = await Promise.all([
-    validate(db, compared.entries, options),
+    validate(
+      db,
+      compared.entries.filter(({ key }) => !leaks.has(key)),
+      options,
+    ),
     attributeDrift(db, compared, options),
     wanted && readSchemaChange(db, prefix, { wanted, call: callOptionsOf(options) }),
     options.rules ?? (changed.length === 0 ? [] : readRules(db, options)),
   ]);
-  const copies = findPlainCopies(files, compared);
   const entries = compared.entries.map((entry) => ({
     ...entry,
-    secret: secrets.has(entry.key) || copies.keys.has(entry.key),
+    secret: secrets.has(entry.key) || copies.keys.has(entry.key) || leaks.has(entry.key),
     ...(isGenerated(entry.key, options) && { secret: true, generated: true as const }),
     ...(withSchema.has(entry.key) && { hasSchema: true as const }),
     changedBy: authors.get(entry.key) ?? null,
   }));
-  const warnings = [...warningsAbout(files, compared), ...copies.warnings];
+  const warnings = warningsAbout(files, compared);
   const rules = rulesOn(known, changed);
   return {
     ...compared,
     entries,
-    problems,
+    problems: [...leaks.values(), ...problems],
     ...(rules.length > 0 && { rules }),
     ...(warnings.length > 0 && { warnings }),
     ...(schemas && { schemas }),
@@ -86,6 +102,31 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
 
 function isGenerated(key: string, options: PlanOptions): boolean {
   return options.isGenerated?.(key.slice(options.prefix.length)) === true;
+}
+
+/** Finds the changed files that would store a secret unencrypted, by their keys. They are not sent to the node, even for validation. */
+function findLeaks(
+  entries: readonly PlanEntry[],
+  originals: ReadonlyMap<string, string>,
+  { prefix, generated = [], schemas }: PlanOptions,
+): Map<string, Problem> {
+  const isAccepted = typeof generated === 'function' ? generated : matchesAnyPattern(generated);
+  const leaks = new Map<string, Problem>();
+  for (const { key, file } of entries) {
+    if (file === null || isAccepted(key.slice(prefix.length))) continue;
+    // A manifest has already checked the files that are named as encrypted ones.
+    const message =
+      (schemas === undefined ? decryptedSopsText(key, file) : null) ??
+      leakText({ name: key, path: key, value: file, original: originals.get(key) });
+    if (message !== null) leaks.set(key, { key, message, reason: 'plaintext' });
+  }
+  return leaks;
+}
+
+/** The ending `.age` proves less than the name of a SOPS file, because a key such as `cache.max.age` has it too. */
+function decryptedSopsText(key: string, file: Uint8Array): string | null {
+  const problem = encryptionOf(key) === 'sops' && recognize(key, file) === null && encryptionProblem(file, 'sops', key);
+  return problem ? `${plaintextText(key, problem)}. ${leakRemedy}` : null;
 }
 
 /** A plain value in a SOPS file that is already stored must not block other changes, so it is only a warning. */

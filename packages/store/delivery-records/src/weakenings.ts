@@ -29,6 +29,11 @@ export function safeguardWarnings(change: SafeguardChange, nowMs: number): strin
 const schemaKeyword =
   /(?:\$ref|\b(?:type|enum|const|required|items|contains|pattern|not|if|\w+Of|(?:min|max|exclusive|dependen|unique|prefix)(?:imum|cies|[A-Zt]\w+)|\w*[pP]ropert\w+))["']?\s*:/;
 
+/** True of a text that has members, but none that restricts a value. It is probably a configuration file. */
+export function lacksSchemaKeywords(text: string): boolean {
+  return text.includes(':') && !schemaKeyword.test(text);
+}
+
 type OperatorSchema = Parameters<typeof schemaSafeguard>[0];
 
 /** The warnings of a write that sets or deletes an operator's schema. */
@@ -37,8 +42,7 @@ export function schemaWarnings(before: OperatorSchema | null, after: OperatorSch
     { before: before && schemaSafeguard(before), after: after && schemaSafeguard(after) },
     0,
   );
-  // Such a text is probably a configuration file.
-  if (after?.schema?.includes(':') === true && !schemaKeyword.test(after.schema))
+  if (lacksSchemaKeywords(after?.schema ?? ''))
     warnings.push(
       'the file has no JSON Schema keyword, so it accepts every value; check that the shell did not expand --keys',
     );

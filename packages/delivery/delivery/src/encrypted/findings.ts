@@ -32,21 +32,14 @@ export function storedPlaintextText(name: string, problem: EncryptionProblem): s
   return `${plaintextText(name, problem)}. It is already stored, so also change the secret, and run skerry kv purge on its key`;
 }
 
-/** Sentences about an encrypted file that no instance would decrypt, or whose rule cannot be checked. */
+/** Describes an encrypted file that no instance would decrypt. The list is empty for any other file. */
 export function encryptionWarnings(name: string, path: string, value: Uint8Array): string[] {
   const found = recognize(path, value);
-  if (found === null) return [];
-  const { format, uncheckedRule } = found;
-  const warnings: string[] = [];
-  if (encryptionOf(path) === null)
-    warnings.push(
-      `${name} is encrypted with ${encryptionNames[format]}, but instances get its ciphertext, because they decrypt only files named ${format === 'age' ? 'NAME.age' : 'NAME.sops.EXT'}; rename it to ${decryptableName(path, found)}`,
-    );
-  if (uncheckedRule !== undefined)
-    warnings.push(
-      `${name}: its ${uncheckedRule} cannot be evaluated, so a plain value may go unnoticed; use a simpler pattern that is valid in Go`,
-    );
-  return warnings;
+  if (found === null || encryptionOf(path) !== null) return [];
+  const { format } = found;
+  return [
+    `${name} is encrypted with ${encryptionNames[format]}, but instances decrypt only files named ${format === 'age' ? 'NAME.age' : 'NAME.sops.EXT'}; rename it to ${decryptableName(path, found)}`,
+  ];
 }
 
 function decryptableName(path: string, { format, type = 'binary' }: Recognized): string {

@@ -20,12 +20,14 @@ export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = [])
   const twinNames = new Set(Array.from(twins, baseNameOf));
   const formatOf = formatFinder([...schemas, ...(plan.schemas?.stored ?? [])]);
   const refused = refusedFormats(plan);
+  const leaks = new Set(plan.problems.flatMap(({ key, reason }) => (reason === 'plaintext' ? key : [])));
   const entries = plan.entries.map((entry) => {
     const { key, stored, file } = entry;
     const isExposed = [stored?.value, file].some((value) => plaintextIn(key, value) !== null);
     const own = encryptionOfValues(key, [stored?.value, file]) ?? (isExposed ? 'sops' : null);
     const encryption = entry.encryption ?? refused.get(key) ?? own ?? formatOf(key.slice(prefix.length));
-    if (encryption !== undefined) return { ...entry, encryption, secret: true, isRefused: refused.has(key) };
+    if (encryption !== undefined)
+      return { ...entry, encryption, secret: true, isRefused: refused.has(key) || leaks.has(key) };
     const isTwin = twins.has(key) || (file === null && twinNames.has(baseNameOf(key)));
     return isTwin ? { ...entry, secret: true } : entry;
   });

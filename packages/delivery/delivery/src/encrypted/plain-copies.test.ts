@@ -19,7 +19,7 @@ test.each<[string, Texts, Texts, string[], number]>([
     ['p/db.dec.yaml'],
     1,
   ],
-])('a plan hides the plaintext of a file that %s', async (_, before, after, hidden, warningCount) => {
+])('a plan hides the plaintext of a file that %s', async (_, before, after, hidden, problemCount) => {
   const db = await connectToNewNode();
   const planOf = (texts: Texts) =>
     plan(db, new Map(Object.entries(texts).map(([path, text]) => [path, utf8Encode(text)])), {
@@ -27,7 +27,7 @@ test.each<[string, Texts, Texts, string[], number]>([
       prune: true,
     });
   await apply(db, await planOf(before));
-  const { entries, warnings = [] } = await planOf(after);
+  const { entries, problems } = await planOf(after);
   expect(entries.filter(({ secret }) => secret).map(({ key }) => key)).toEqual(hidden);
-  expect(warnings.filter((text) => text.includes('stored unencrypted'))).toHaveLength(warningCount);
+  expect(problems.filter(({ reason }) => reason === 'plaintext')).toHaveLength(problemCount);
 });

@@ -72,7 +72,7 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
       for (const warning of patternWarnings(patterns ?? [], paths)) warnings.add(warning);
     const isDeclared = (path: string): boolean => isGenerated(path) || isGeneratedByFlag(path);
     const others = [manifestFile, ...schemaReader.filesOf(target.schemas)];
-    loaded.push({ target, requiresEncryption, reading: { ...reading, others, isDeclared } });
+    loaded.push({ target: { ...target, isDeclared }, requiresEncryption, reading: { ...reading, others, isDeclared } });
   }
   if (!mistakes.isEmpty) throw mistakes.toError();
   requireSelection(only, outlines);

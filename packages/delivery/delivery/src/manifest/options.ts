@@ -112,7 +112,7 @@ const sharedOptions: Options<SharedSection> = {
   generated: {
     type: types.listOf(types.keyPattern),
     about:
-      'Patterns of the files that git ignores or does not track, and that are stored although they hold a private key or lie beside an encrypted file of the same name.',
+      'Patterns of the files that are stored although they look like unencrypted secrets, such as a private key or the decrypted copy of an encrypted file.',
   },
   unmanaged: {
     type: types.listOf(types.keyPattern),

@@ -1,5 +1,7 @@
 import { violationText } from '@skerry/protocol';
 import { encryptionWarnings, plaintextIn, plaintextText } from '../encrypted/findings.ts';
+import { leakText } from '../encrypted/leaks.ts';
+import { findPlainCopies } from '../encrypted/plain-copies.ts';
 import type { Problem } from '../plan-types.ts';
 import { targetWarnings } from '../value-warnings.ts';
 import type { Repository, Target } from './repository-types.ts';
@@ -18,10 +20,17 @@ export function checkRepository({ targets }: Repository): TargetCheck[] {
       value,
       source: target.sources.get(path) ?? path,
     }));
+    const { prefix } = target;
+    const entries = files.map(({ path, value }) => ({ key: prefix + path, file: value, stored: null }));
+    const { originals } = findPlainCopies(target.files, { prefix, entries });
     // Without a cluster, it is unknown whether such a file is already stored.
     const exposed = files.flatMap(({ path, value, source }): Problem[] => {
-      const found = plaintextIn(path, value);
-      return found ? [{ key: target.prefix + path, message: plaintextText(source, found), reason: 'plaintext' }] : [];
+      const [key, found] = [prefix + path, plaintextIn(path, value)];
+      const leak = target.isDeclared?.(path)
+        ? null
+        : leakText({ name: source, path, value, original: originals.get(key) });
+      const message = found ? plaintextText(source, found) : leak;
+      return message === null ? [] : [{ key, message, reason: 'plaintext' }];
     });
     const problems = [...target.problems, ...exposed, ...checkFiles(target)];
     const warnings = [

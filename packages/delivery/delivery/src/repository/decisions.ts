@@ -16,7 +16,7 @@ import {
   type Stage,
 } from '../rollout/records/settings.ts';
 import { requireRulesAllowRollout } from '../rollout/starting/start.ts';
-import { rejection } from '../rollout/starting/verdicts.ts';
+import { requireNotRejected } from '../rollout/starting/verdicts.ts';
 import { bindingRules, bypassFor, findProtection, type RuleDecisions } from '../rules.ts';
 import type { Store } from '../store.ts';
 import { commitText } from './checkout.ts';
@@ -103,23 +103,11 @@ export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, op
   const [{ plan }, own, settings] = [planned, optionsFor(planned, options), settingsOf(planned, options)];
   if (settings === null) {
     const parts = prepare(db, plan, own);
-    requireNotRejected(planned, parts, options);
+    requireNotRejected(parts, planned.verdicts ?? [], options);
     return parts;
   }
   requireRulesAllowRollout(db, plan, { ...own, settings });
   return partsOf(db, plan, own);
-}
-
-/** A target without stages can have a verdict too: its rollout got them from a flag, a protection or an earlier manifest. */
-function requireNotRejected(
-  { target, verdicts = [] }: TargetPlan,
-  parts: readonly ChangeSet[],
-  { noStages, retry }: TargetDecisions,
-): void {
-  if (noStages === true || retry === true) return;
-  const isWritten = (key: string): boolean => parts.some(({ changes }) => changes.some((one) => one.key === key));
-  const verdict = verdicts.find(({ blocks, keys }) => blocks && keys.some(isWritten));
-  if (verdict !== undefined) throw rejection(target.prefix, verdict, '--no-stages to write it directly');
 }
 
 function storedProblemsOf(planned: TargetPlan, options: TargetDecisions): string[] {

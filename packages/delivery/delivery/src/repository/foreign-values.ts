@@ -1,6 +1,6 @@
 import type { Origin } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
-import type { Plan } from '../plan-types.ts';
+import type { Plan, PlanEntry } from '../plan-types.ts';
 import { listText } from '../rollout/records/reasons.ts';
 import { commitText, type Checkout, type CommitOrder } from './checkout.ts';
 import type { SoughtValue } from './history-search.ts';
@@ -53,14 +53,15 @@ export async function hasOtherManifest({ record }: Plan, { history }: Checkout):
 export function foreignRefusal({ plan, foreign, order, lacksCommit }: TargetPlan): DeliveryError | null {
   const { commit, manifest } = plan.record ?? {};
   const applied = `${plan.prefix} was applied from the commit ${JSON.stringify(commit && commitText(commit))}`;
-  const deleted = plan.entries.flatMap(({ key, action }) => (action === 'delete' ? key : []));
-  if (lacksCommit === true && deleted.length > 0)
+  const reverted = lacksCommit === true ? revertibleKeys(plan) : [];
+  if (reverted.length > 0)
     return new DeliveryError(
       'NO_COMMIT',
-      `${applied}, but these files have no commit, so they may be older or incomplete, and they would prune ${listText(deleted)}. Apply from a git checkout, or pass --allow-older`,
+      `${applied}, but these files have no commit, so they may be older or incomplete, and they may revert ${listText(reverted)}. Apply from a git checkout, or pass --allow-older`,
     );
-  const problem = foreign && problemOf(plan, foreign);
-  if (!problem) return null;
+  if (foreign === undefined) return null;
+  const problem = problemOf(plan, foreign);
+  if (problem === '') return shallowRefusal(plan, foreign);
   if (foreign.isOtherManifest)
     return new DeliveryError(
       'OTHER_MANIFEST',
@@ -91,12 +92,21 @@ function problemOf(plan: Plan, { neverHeld, leftOver, isOtherBranch }: ForeignVa
   ].join(', and ');
 }
 
-export function shallowWarnings({ plan, foreign }: TargetPlan): string[] {
-  const keys = withoutGenerated(plan, foreign?.undecided);
-  if (keys.length === 0) return [];
-  return [
-    `this shallow clone cannot tell whether the plan reverts another branch's or manifest's values of ${listText(keys)}; fetch the whole history with git fetch --unshallow`,
-  ];
+function shallowRefusal(plan: Plan, { undecided }: ForeignValues): DeliveryError | null {
+  const keys = withoutGenerated(plan, undecided);
+  if (keys.length === 0) return null;
+  return new DeliveryError(
+    'DIVERGED',
+    `this shallow clone cannot tell whether the plan reverts another branch's or manifest's values of ${listText(keys)}. Fetch the whole history with git fetch --unshallow, or pass --allow-older`,
+  );
+}
+
+/** The keys that the plan updates or prunes, and the pruned keys that it creates again. */
+function revertibleKeys({ prefix, entries, record }: Plan): string[] {
+  const pruned = new Set(record?.pruned?.map((path) => prefix + path));
+  const mayRevert = ({ key, action }: PlanEntry): boolean =>
+    action === 'update' || action === 'delete' || (action === 'create' && pruned.has(key));
+  return entries.filter(mayRevert).map(({ key }) => key);
 }
 
 /** Git has no history of a generated file. */

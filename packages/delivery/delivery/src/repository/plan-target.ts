@@ -35,6 +35,7 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     isExcluded,
     isGenerated,
     privateKeys: target.privateKeys,
+    generated: target.isDeclared,
     isUnmanaged,
     schemas,
     rules: options.rules ?? (await readRules(db, options)),

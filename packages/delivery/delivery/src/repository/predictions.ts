@@ -12,7 +12,6 @@ import type { RolloutSettings } from '../rollout/records/settings.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from '../rollout/records/store.ts';
 import { earlierVerdicts, verdictWarning } from '../rollout/starting/verdicts.ts';
 import { haveSameVariables, prepareTarget, settingsOf, skipOf } from './decisions.ts';
-import { shallowWarnings } from './foreign-values.ts';
 import type { RepositoryApplyOptions, TargetPlan } from './run-types.ts';
 
 /* A plan shows drift and invalid files. This module adds what else an apply would find, without writing. */
@@ -55,7 +54,7 @@ export async function withPredictions(
       results[at] = {
         ...predicted,
         verdicts,
-        warnings: [...predicted.warnings, ...named, ...shallowWarnings(planned)],
+        warnings: [...predicted.warnings, ...named],
       };
     },
   );

@@ -52,6 +52,8 @@ export interface Target {
   readonly generated?: ReadonlySet<string>;
   /** The paths whose files hold a private key. No plan prints their content either. */
   readonly privateKeys?: ReadonlySet<string>;
+  /** True of a path that the option `generated` matches, which is stored although it looks like an unencrypted secret. */
+  readonly isDeclared?: (path: string) => boolean;
   /** Sentences about files that git has converted. */
   readonly warnings?: readonly string[];
   /** The paths of executable files. The store keeps no modes. */

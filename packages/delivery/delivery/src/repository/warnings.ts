@@ -5,12 +5,10 @@ import type { RepositoryPlan } from './run-types.ts';
 
 /** The ways in which a plan may differ from what its reader expects. None of them stops an apply. */
 export function runWarnings(
-  { targets, commitProblem, unreachable = [] }: Pick<RepositoryPlan, 'targets' | 'commitProblem' | 'unreachable'>,
+  { targets, unreachable = [] }: Pick<RepositoryPlan, 'targets' | 'unreachable'>,
   checkout: Checkout | null,
 ): string[] {
   const warnings = unreachable.length === 0 ? [] : [unreachableWarning(unreachable)];
-  if (checkout === null && commitProblem === undefined && targets.some(({ plan }) => plan.record?.commit !== undefined))
-    warnings.push('the files are not in a git checkout, so they may be older than the commit that was applied');
   const diverged = targets.filter(
     ({ order, plan }) => order === 'diverged' && (plan.entries.length > 0 || plan.schemas !== undefined),
   );

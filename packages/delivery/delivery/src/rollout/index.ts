@@ -36,4 +36,4 @@ export type * from './status/status.ts';
 export type { RolloutClient, RolloutOptions } from './records/store.ts';
 export { planUndo, undoRollout, type UndoOptions, type UndoPlan, type UndoResult } from './control/undo.ts';
 export { unreachableRegions, unreachableWarning } from './records/unreachable.ts';
-export { earlierVerdicts, verdictWarning, type EarlierVerdict } from './starting/verdicts.ts';
+export { earlierVerdicts, requireNotRejected, verdictWarning, type EarlierVerdict } from './starting/verdicts.ts';

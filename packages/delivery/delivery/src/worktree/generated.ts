@@ -1,6 +1,5 @@
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
-import { listText } from '../rollout/records/reasons.ts';
 import { withGit } from './inspection.ts';
 import { isPlainPrivateKey } from './stray-secrets.ts';
 import type { WorkTree } from './work-tree.ts';
@@ -30,18 +29,13 @@ export function markGoneGenerated(planned: readonly PlannedDirectories[], findIg
   });
 }
 
-/** Marks the entries whose file or stored value holds a private key, and warns of the keys that the plan would store. */
+/** Marks the entries whose file or stored value holds a private key. */
 export function hidePrivateKeys(plan: Plan): Plan {
-  const added: string[] = [];
   const entries = plan.entries.map((entry): PlanEntry => {
-    const { key, file, stored, generated } = entry;
-    const [isNew, isStored] = [file, stored?.value].map((value) => !!value && isPlainPrivateKey(key, value));
-    if (isNew && generated !== true) added.push(key);
-    return isNew || isStored ? { ...entry, secret: true, hasPrivateKey: true } : entry;
+    const hasKey = [entry.file, entry.stored?.value].some((value) => !!value && isPlainPrivateKey(entry.key, value));
+    return hasKey ? { ...entry, secret: true, hasPrivateKey: true } : entry;
   });
-  if (added.length === 0) return { ...plan, entries };
-  const warning = `these files hold a private key, which would be stored unencrypted; encrypt them with age or SOPS, or exclude them: ${listText(added)}`;
-  return { ...plan, entries, warnings: [...(plan.warnings ?? []), warning] };
+  return { ...plan, entries };
 }
 
 /** The files are relative to `directory`. */

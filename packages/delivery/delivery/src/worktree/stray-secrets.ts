@@ -14,7 +14,7 @@ const siblingBytesMax = 1_024 * 1_024;
 
 function isPrivateKey(path: string, bytes: Uint8Array): boolean {
   // Dropping the null bytes makes a file that was saved as UTF-16 readable.
-  const text = Buffer.from(bytes).toString('latin1').replaceAll('\0', '');
+  const text = new TextDecoder().decode(bytes).replaceAll('\0', '');
   if (textKeys.some((pattern) => pattern.test(text))) return true;
   const isJsonWebKey = /"kty"\s*:/.test(text) && /"[dk]"\s*:/.test(text);
   const mayBeDer = bytes[0] === 0x30 && bytes.length >= derKeyBytesMin;

@@ -12,6 +12,7 @@ import { readRepository } from '../manifest/read-repository.ts';
 import { nodeChildProcess } from '../node-modules.ts';
 import { checkRepository } from '../repository/check.ts';
 import { readCheckout } from '../repository/checkout.ts';
+import { planRepository } from '../repository/plan-repository.ts';
 import type { Repository, RepositoryOptions } from '../repository/repository-types.ts';
 import { GitCheckout } from '../testing/git-checkouts.ts';
 import { connectToNewNode } from '../testing/clients.ts';
@@ -261,16 +262,25 @@ describe('a file that git ignores', () => {
   });
 });
 
-test('a private key is refused while git does not track it, and is otherwise hidden with a warning', async () => {
+test('a private key is refused whether or not git tracks it, and stays hidden if "generated" matches it', async () => {
   const clone = plain.clone().write({ 'common/age.key': 'AGE-SECRET-KEY-1EXAMPLE' });
   expect(await refusalsOf(clone)).toEqual(['ignored-secret common/age.key']);
   expect(await prefixRefusalsOf(clone, 'common')).toEqual(['ignored-secret p/age.key']);
   expect(await refusalsOf(clone, { generated: ['age.key'] })).toEqual([]);
   expect(targetOf(await load(clone.commit()), 'a/').isSecret('age.key')).toBe(true);
+  expect(await refusalsOf(clone)).toEqual(['plaintext common/age.key']);
+  expect(await prefixRefusalsOf(clone, 'common')).toEqual(['plaintext p/age.key']);
+  expect(await refusalsOf(clone, { generated: ['age.key'] })).toEqual([]);
   const db = await connectToNewNode();
-  const planned = () => planDirectory(db, join(clone.root, 'common'), { prefix: 'p/' });
+  const problemsOf = async (options?: RepositoryOptions) =>
+    (await planRepository(db, await load(clone, options))).targets.map(({ plan }) => plan.problems.length);
+  expect([await problemsOf(), await problemsOf({ generated: ['age.key'] })]).toEqual([
+    [1, 1],
+    [0, 0],
+  ]);
+  const read = { generated: ['age.key'] };
+  const planned = () => planDirectory(db, join(clone.root, 'common'), { prefix: 'p/', read });
   const first = await planned();
-  expect(first).toMatchObject({ problems: [], warnings: [expect.stringMatching(/private key.*p\/age.key/)] });
   await apply(db, first);
   clone.write({ 'common/age.key': 'revoked' });
   for (const { entries } of [first, await planned()])

@@ -41,6 +41,7 @@ interface AgentFlags extends ConnectionFlags, RestartFlags {
   readonly executable?: readonly string[];
   readonly ageIdentity?: string;
   readonly sops?: true;
+  readonly allowCiphertext?: true;
   readonly local?: true;
   readonly logCommandOutput?: true;
   readonly instance?: string;
@@ -74,7 +75,8 @@ unhealthy, until its own cluster is back or --cluster names the other one.
 
 With --age-identity or --sops, layers are merged by the decrypted names, and a version that cannot be decrypted fails
 like a check. sops gets the identity as SOPS_AGE_KEY_FILE, and finds other keys as usual. While a version has secrets,
-the output of commands is discarded, because it could contain them.
+the output of commands is discarded, because it could contain them. A version with a file that would stay encrypted
+fails too, unless you pass --allow-ciphertext.
 
 --cache keeps the last good stored version on a disk, as Skerry stores it. If a reboot empties --dir, the agent decrypts
 that version again, and starts without Skerry. Each agent needs its own directory.
@@ -122,6 +124,7 @@ export function agentCommand(context: CliContext): Command {
     .option('--local', 'also follow the pending writes of the node, which needs no quorum (consistent=false)')
     .option('--age-identity <file>', 'decrypt each NAME.age to NAME with the keys in this file', parseText)
     .option('--sops', 'decrypt each NAME.sops.EXT to NAME.EXT by running sops')
+    .option('--allow-ciphertext', 'deliver the encrypted files that the agent does not decrypt, instead of failing')
     .option('--log-command-output', 'log what the commands and sops print, even if it may contain secrets')
     .option('--instance <name>', 'name in rollouts (default: the host name)', parseText)
     .option('--check <command>', 'validate a new version before the switch', parseText)
@@ -148,7 +151,7 @@ export function agentCommand(context: CliContext): Command {
       '--health-timeout',
       '--health-misses',
     ],
-    'Decrypt secrets:': ['--age-identity', '--sops'],
+    'Decrypt secrets:': ['--age-identity', '--sops', '--allow-ciphertext'],
     'Wait for Skerry, or run once:': ['--once', '--timeout'],
     'Serve metrics:': ['--metrics-port', '--metrics-host'],
   });
@@ -191,6 +194,7 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
     executable: flags.executable ?? [],
     ageIdentity: flags.ageIdentity === undefined ? null : resolve(flags.ageIdentity),
     sops: flags.sops === true,
+    allowsCiphertext: flags.allowCiphertext === true,
     consistent: flags.local !== true,
     logCommandOutput: flags.logCommandOutput === true,
     instance: flags.instance,

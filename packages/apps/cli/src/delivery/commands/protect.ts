@@ -38,7 +38,7 @@ Examples:
     )
     .option(
       '--stages <stages>',
-      'the stages with which a rollout must begin, such as 1,25% (default: any)',
+      'the stages with which a rollout must begin, such as 1,25%; needs --min-bake (default: any)',
       parseStages,
     )
     .option(
@@ -55,9 +55,9 @@ Examples:
       );
     }
     const { minRollout = 0, stages = [], minBake = 0 } = flags;
-    if (stages.length > 0 && minBake === 0)
-      context.terminal.err(
-        'Warning: without --min-bake, a rollout with --bake 1ms passes these stages within seconds\n',
+    if (stages.length > 0 && flags.minBake === undefined)
+      throw new CliError(
+        'without --min-bake, a rollout with --bake 1ms passes these stages within seconds. Give a time, such as --min-bake 1m, or accept that with --min-bake 0s',
       );
     const staging = { stages: stages.map(stageText), minBakeMs: minBake };
     return changeRuleOf({ kind: 'protection', ...scope, minRolloutMs: minRollout, ...staging });

@@ -42,7 +42,7 @@ export function withPlanFlags(command: Command): Command {
     .option('--bytes', 'allow files that are not UTF-8 text')
     .option(
       '--generated <pattern>',
-      'store the matching files although git does not track them and they look like secrets; repeatable',
+      'store the matching files although they look like unencrypted secrets; repeatable',
       collect,
     )
     .option('--show-secrets', 'print the values that a schema marks as secret');

@@ -6,6 +6,7 @@ import {
   unreachableRegions,
   unreachableWarning,
   verdictWarning,
+  type EarlierVerdict,
   type Head,
   type Plan,
 } from '@skerry/delivery';
@@ -23,6 +24,7 @@ export interface DirectoryPlan {
   readonly isExcluded: (path: string) => boolean;
   /** The regions that the plan could not catch up with. */
   readonly unreachable: readonly string[];
+  readonly verdicts: readonly EarlierVerdict[];
   /** The fields of the JSON output that describe the plan. */
   readonly json: () => object;
 }
@@ -49,7 +51,7 @@ export async function planWithContext(session: Session, directory: string, flags
     ...(unreachable.length > 0 && { unreachable }),
     ...(verdicts.length > 0 && { verdicts }),
   });
-  return { plan, head, isExcluded, unreachable, json };
+  return { plan, head, isExcluded, unreachable, verdicts, json };
 }
 
 /** Only the apply of a manifest records a commit. A record of release 0.5 lacks the manifest's path. */

@@ -3,6 +3,7 @@ import {
   bypassFor,
   forget,
   prepare,
+  requireNotRejected,
   withBypassFallback,
   type ApplyOptions,
   type ApplyResult,
@@ -45,7 +46,7 @@ export async function applyDirectory(
   context: CliContext,
   { directory, flags }: { readonly directory: string; readonly flags: DirectoryFlags },
 ): Promise<ExitCode> {
-  const [{ plan, head, isExcluded, unreachable, json }, author] = await Promise.all([
+  const [{ plan, head, isExcluded, unreachable, verdicts, json }, author] = await Promise.all([
     planWithContext(session, directory, flags),
     tokenName(session, context),
   ]);
@@ -71,7 +72,7 @@ export async function applyDirectory(
   const isStaged = settings !== null && changesKeys(plan, drift);
   const writer = { ...session, db: withBypassFallback(session.db, flags.bypass) };
   if (isStaged) return applyInStages(writer, plan, { flags, json, options: { ...options, settings } });
-  return applyPlan(writer, plan, { flags, json, unreachable, options });
+  return applyPlan(writer, plan, { flags, json, unreachable, verdicts, options });
 }
 
 export function printPlan({ terminal, output }: Session, plan: Plan, flags: WriteFlags & OutputOptions): void {
@@ -86,8 +87,12 @@ async function applyPlan(
     flags,
     json,
     unreachable,
+    verdicts,
     options,
-  }: Pick<DirectoryPlan, 'json' | 'unreachable'> & { readonly flags: DirectoryFlags; readonly options: ApplyOptions },
+  }: Pick<DirectoryPlan, 'json' | 'unreachable' | 'verdicts'> & {
+    readonly flags: DirectoryFlags;
+    readonly options: ApplyOptions;
+  },
 ): Promise<ExitCode> {
   const { terminal, output } = session;
   let result: ApplyResult | null = null;
@@ -99,7 +104,9 @@ async function applyPlan(
     if (count < total) spinner.show(`Applying: ${count} of ${total} keys`);
   };
   try {
-    const keys = prepare(session.db, plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
+    const parts = prepare(session.db, plan, options);
+    requireNotRejected(parts, verdicts, { noStages: flags.stages === false, retry: flags.retry });
+    const keys = parts.reduce((sum, { changes }) => sum + changes.length, 0);
     if ((keys > 0 || flags.abortOpen === true) && flags.yes !== true)
       await confirm(
         terminal,

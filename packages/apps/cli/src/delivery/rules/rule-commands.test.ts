@@ -28,7 +28,7 @@ test('a rule is set, listed and deleted, and each change names the regions that 
   expect(await cli.line('protect rm prod')).toMatchObject({ code: 2, err: expect.stringContaining('protect ls') });
 });
 
-test('a protection shows its stages and bake time, and stages without a bake time get a warning', async () => {
+test('a protection shows its stages and bake time, and stages without a bake time need --min-bake 0s', async () => {
   const cli = await startCli();
   await cli.db.set('a', '');
   expect(await cli.line('protect set p --keys a --stages 01,25.0% --min-bake 90s')).toMatchObject({
@@ -36,7 +36,12 @@ test('a protection shows its stages and bake time, and stages without a bake tim
     err: '',
   });
   expect((await cli.line('protect ls')).out).toMatch(/\np +0s +1,25% +1m30s +a /);
-  expect((await cli.line('protect set q --keys a --stages 1')).err).toContain('without --min-bake');
+  expect(await cli.line('protect set q --keys a --stages 1')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('--min-bake 0s'),
+  });
+  expect(await cli.db.changeRules()).toHaveLength(1);
+  expect(await cli.line('protect set q --keys a --stages 1 --min-bake 0s')).toMatchObject({ code: 0, err: '' });
 });
 
 test('a global protection is set, listed, narrowed, logged and deleted like any other', async () => {
@@ -102,7 +107,7 @@ test.each([
   ['protect set p --keys prod/', "use 'prod/**'"],
   ['protect set p --keys prod/** --min-rollout 120', 'with a unit'],
   ['protect set p --keys prod/** --min-bake 60', 'with a unit'],
-  ['protect set p --keys prod/** --stages 50%,25%', 'larger than the one before'],
+  ['protect set p --keys prod/** --stages 50%,25% --min-bake 1m', 'larger than the one before'],
   ['protect set p --keys a --global --min-rollout 0s', '--global cannot be combined'],
   ['protect set p --keys a --global --stages 1', '--global cannot be combined'],
   ['protect set p --keys a --global --min-bake 1m', '--global cannot be combined'],

@@ -1,4 +1,5 @@
 import { readText } from '@skerry/base';
+import { lacksSchemaKeywords } from '@skerry/delivery-records';
 import { CliError } from '@skerry/processes';
 import type { Terminal } from '../../base/terminal.ts';
 import { readTextFile } from '../../base/text-file.ts';
@@ -17,6 +18,10 @@ export async function readSchemaFile(file: string, terminal: Terminal): Promise<
     throw new CliError(`cannot read ${name}: ${(error as Error).message}`);
   }
   if (text.trim() === '') throw new CliError(`${name} is empty. To check only the syntax of values, omit the file`);
+  if (lacksSchemaKeywords(text))
+    throw new CliError(
+      `${name} has no JSON Schema keyword, such as "type", so it would accept every value. Check that the shell did not expand --keys. To check only the syntax of values, omit the file`,
+    );
   return text;
 }
 

@@ -1,3 +1,4 @@
+import type { ChangeSet } from '../../change-set.ts';
 import type { KeyChange, Plan } from '../../plan-types.ts';
 import { hashOf } from '../../record.ts';
 import { findFailure } from '../decisions/evidence.ts';
@@ -111,7 +112,20 @@ export function requireNoVerdict(
   throw rejection(records.prefix, verdict, '--retry to roll it out again');
 }
 
-export function rejection(prefix: string, verdict: EarlierVerdict, remedy: string): RolloutRefusal {
+/** Refuses a direct apply of a change that a rollout has stopped. That rollout got its stages from a flag, a protection or a manifest. */
+export function requireNotRejected(
+  parts: readonly ChangeSet[],
+  verdicts: readonly EarlierVerdict[],
+  { noStages, retry }: { readonly noStages?: boolean | undefined; readonly retry?: boolean | undefined },
+): void {
+  const [first] = parts;
+  if (first === undefined || noStages === true || retry === true) return;
+  const isWritten = (key: string): boolean => parts.some(({ changes }) => changes.some((one) => one.key === key));
+  const verdict = verdicts.find(({ blocks, keys }) => blocks && keys.some(isWritten));
+  if (verdict !== undefined) throw rejection(first.prefix, verdict, '--no-stages to write it directly');
+}
+
+function rejection(prefix: string, verdict: EarlierVerdict, remedy: string): RolloutRefusal {
   return new RolloutRefusal(
     'rejected',
     `this change of ${prefix} was stopped before: ${causeText(verdict)}. Revert or fix it, or pass ${remedy}`,
