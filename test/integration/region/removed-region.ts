@@ -89,7 +89,8 @@ class Removal {
       await db.set(key, 'moved');
       expect(await valueAt(this.#first, key)).toBe('moved');
     };
-    await Promise.all([writeWith(connect, 'current'), writeWith(await loadConnect(previousRelease), 'earlier')]);
+    const connectPrevious = await loadConnect(previousRelease);
+    await Promise.all([writeWith(connect, 'current'), writeWith(connectPrevious, 'earlier')]);
   }
 
   /** The removed region restarts meanwhile, so only its own disk can tell it of the removal. */

@@ -7,6 +7,7 @@ import { skerryBin } from '../../support/harness/cli.ts';
 import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { until } from '../../support/harness/until.ts';
+import { freePorts } from '../../support/ports.ts';
 import { expectClusterVersion, filesOf, floor } from './regions.ts';
 import { storedPartition, type StoredPartition } from './stored-partition.ts';
 
@@ -29,7 +30,16 @@ export async function expectRefusedStart(node: RegionNode): Promise<void> {
  */
 export async function stopAllAndMigrate(link: LinkKind): Promise<void> {
   const bin = await binOf(previousRelease);
-  const cluster = cleanedUp(await Cluster.plan({ sizes: [1, 1], link, bin, settings: { partitions: 2 } }));
+  // Regions that are linked over NATS need not reach each other's peer ports.
+  const closed = `ws://127.0.0.1:${(await freePorts(1))[0]}`;
+  const onlyBroker = (name: string) => ({
+    settings: {
+      advertisePeerUrl: closed,
+      regions: [{ region: name === 'region-1' ? 'region-2' : 'region-1', urls: [closed] }],
+    },
+  });
+  const options = { sizes: [1, 1], link, bin, settings: { partitions: 2 } };
+  const cluster = cleanedUp(await Cluster.plan(link === 'nats' ? { ...options, ofRegion: onlyBroker } : options));
   const [first, second] = cluster.nodes as [RegionNode, RegionNode];
   const clientOf = (node: RegionNode) =>
     cluster.region(cluster.nodes.indexOf(node)).client([node], { failover: false, discover: false });
@@ -56,6 +66,7 @@ export async function stopAllAndMigrate(link: LinkKind): Promise<void> {
     node.start({ bin: skerryBin });
     await cluster.region(at).ready();
     await expectClusterVersion([node], floor);
+    expect(node.log).toContain(`the data has cluster version 0.6, and is migrated to ${floor}`);
     await write(node, `migrated-${at + 1}`);
     const db = await clientOf(node);
     await db.map('cart').update({ [node.name]: at }, { expiresInMs: 3_600_000 });

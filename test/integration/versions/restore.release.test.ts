@@ -23,9 +23,10 @@ async function succeed(region: Region, line: string): Promise<string> {
 /** Saves a finalized cluster that has every kind of record, and restores it into a new node of the previous release. */
 async function restoreIntoPrevious(): Promise<CommandResult> {
   const settings = { bootstrapToken, partitions: 1 };
+  const bin = await binOf(previousRelease);
   const [source, target] = await Promise.all([
     startRegion({ nodes: 1, settings }),
-    startRegion({ nodes: 1, settings, bin: await binOf(previousRelease) }),
+    startRegion({ nodes: 1, settings, bin }),
   ]);
   const db = await source.client(source.nodes, { accessToken: bootstrapToken });
   // With fixed keys, no node contacts the issuer.
@@ -40,7 +41,7 @@ async function restoreIntoPrevious(): Promise<CommandResult> {
     'access role set deploy --allow read,write,report,schema:shop/ --allow schema:other/',
     'access role set reporter --allow report:shop/',
     'access role set schemas --allow schema:shop/',
-    `access issuer set corp --url https://login.example.com --audience skerry --jwks-file ${keys} --client-id cli --client-secret public`,
+    `access issuer set corp --url https://login.example.com --audience skerry --jwks-file ${keys} --client-id cli --client-secret public --allow-unsafe`,
     'access binding set both --issuer corp --claim sub=a --role deploy --role schemas',
     'access binding set lone --issuer corp --claim sub=b --role schemas',
   ])
