@@ -64,7 +64,10 @@ test('neither commands, the agent nor the relay of a TLS node follow an advertis
     const { ca, cert, key } = filesOf(folder, name);
     return { tlsCa: ca, tlsCert: cert, tlsKey: key, peers: peers.filter(({ node }) => node !== name) };
   };
-  await region.found({ a: { ...tlsOf('a') }, b: { ...tlsOf('b'), ...(await advertisedRecorder(received)) } });
+  await region.found({
+    a: { ...tlsOf('a') },
+    b: { ...tlsOf('b'), allowPlaintext: true, ...(await advertisedRecorder(received)) },
+  });
   const [a, b] = ['a', 'b'].map((name) => endpointOf(region, name).replace('ws', 'wss')) as [string, string];
   await untilAnnounced(a, env);
 
@@ -78,28 +81,31 @@ test('neither commands, the agent nor the relay of a TLS node follow an advertis
   for (const output of [status.err, upgrade.err, agent.output]) expect(countOf(output, 'Skipping'), output).toBe(1);
   expect(countOf(region.logLines.join(), 'Skipping')).toBe(1);
 
-  const advertises = 'Node b uses TLS, but advertises the plaintext address';
-  expect(countOf(region.logLines.join(), advertises)).toBe(1);
   // With an endpoint for each node, commands reach the node whose addresses they skip.
   const complete = await skerry(`${a},${b}`, ['status'], { env });
-  expect([complete.out.includes('skipped'), complete.err.includes(advertises)]).toEqual([false, true]);
+  expect(complete.out).not.toContain('skipped');
   expect((await skerry(`${a},${b}`, ['check', 'convergence'], { env })).out).toContain('on 2 nodes');
   expect(received).toEqual([]);
 });
 
-test('behind a proxy that ends TLS, commands reach every node through their endpoint', async () => {
+test('behind a proxy that ends TLS, commands reach other nodes only through a node with allowPlaintext', async () => {
   const { folder, env } = await certificates();
-  const region = await startRegion(['a', 'b'], { bootstrapToken });
+  const region = await startRegion(['a', 'b'], { bootstrapToken }, { a: { allowPlaintext: true } });
   const { cert, key } = filesOf(folder, 'a');
-  const proxy = createTlsServer({ cert: readFileSync(cert), key: readFileSync(key) }, (socket) => {
-    const upstream = connect(region.node('a').ports[0] ?? 0, '127.0.0.1').on('error', () => socket.destroy());
-    socket
-      .on('error', () => upstream.destroy())
-      .pipe(upstream)
-      .pipe(socket);
-  });
-  const endpoint = `WSS://127.0.0.1:${await listen(proxy)}`;
-  await untilAnnounced(endpoint, env);
+  const proxyFor = async (name: string): Promise<string> => {
+    const proxy = createTlsServer({ cert: readFileSync(cert), key: readFileSync(key) }, (socket) => {
+      const upstream = connect(region.node(name).ports[0] ?? 0, '127.0.0.1').on('error', () => socket.destroy());
+      socket
+        .on('error', () => upstream.destroy())
+        .pipe(upstream)
+        .pipe(socket);
+    });
+    return `WSS://127.0.0.1:${await listen(proxy)}`;
+  };
+  const [endpoint, strict] = [await proxyFor('a'), await proxyFor('b')];
+  for (const each of [endpoint, strict]) await untilAnnounced(each, env);
+  expect((await skerry(strict, ['status'], { env })).out).toMatch(/^a +- +skipped ws:.*allowPlaintext/m);
+
   expect(await skerry(endpoint, ['set', 'k', 'v'], { env })).toMatchObject({ code: 0 });
   expect((await skerry(endpoint, ['backup', 'save', '-'], { env })).out).toContain('"key":"k"');
   const { out, err } = await skerry(endpoint, ['check', 'convergence'], { env });
