@@ -85,7 +85,6 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
   beatAsk: { kind: 'beatAsk' },
   parcels: { kind: 'parcels', parcels: [{ from: r2, path: [r3], mayWait: true, frame: utf8Encode('frame') }] },
   clockAsk: { kind: 'clockAsk', requester: replicaId(11), sentMs: 5 },
-  clock: { kind: 'clock', requester: replicaId(11), sentMs: 5, wallMs: 1_000 },
   positionsAsk: { kind: 'positionsAsk', ...ofRound, after: [logPosition] },
   positions: { kind: 'positions', ...ofRound, counts: true, positions: [logPosition] },
   heartbeat: {

@@ -1,5 +1,4 @@
 import type { ClientId } from '@skerry/base';
-import { isQuorumlessWrite } from '../placement/scope.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/refusals.ts';
 import type { VoterView } from '../voters/voter-view.ts';
@@ -16,7 +15,7 @@ function waitEndMs({ sinceMs, request }: OpenRequest): number {
 
 /**
  * A new cluster serves clients before its regions have met and agreed on the first voters. This class holds the calls that
- * need the voters, and the later consistent writes of their clients, which must not overtake them.
+ * need the voters, and the later writes of their clients, which must not overtake them.
  */
 export class VoterWait {
   readonly #nodeContext: NodeContext;
@@ -34,9 +33,8 @@ export class VoterWait {
   }
 
   mustWait(open: OpenRequest): boolean {
-    const { id, operation } = open.request;
-    const isBehindHeld = id !== undefined && this.#held.size > 0 && this.#held.has(id.client);
-    return (isBehindHeld && !isQuorumlessWrite(operation)) || this.#lacksVoters(open);
+    const { id } = open.request;
+    return (id !== undefined && this.#held.size > 0 && this.#held.has(id.client)) || this.#lacksVoters(open);
   }
 
   hold(open: OpenRequest): void {
@@ -65,7 +63,8 @@ export class VoterWait {
   readonly #lacksVoters = (open: OpenRequest): boolean => {
     const { request, regionCall, partitions } = open;
     const regions = regionCall?.regions ?? request.regions ?? 1;
-    if (regions === 1 || regions === 'reachable' || partitions !== null || waitEndMs(open) < this.#refusesFromMs) return false;
+    if (regions === 1 || regions === 'reachable' || partitions !== null || waitEndMs(open) < this.#refusesFromMs)
+      return false;
     return request.id?.retry !== true && request.operation.kind !== 'resolve' && this.#view.missingFounders !== null;
   };
 }

@@ -104,6 +104,7 @@ describe('a transaction program that only reads', () => {
   it('takes no log entry', () => {
     const { world, ask } = withHistory();
     ask(set('k', 'v'));
+    world.until(() => world.core('n1').status.upgradeStatus().state === 'finalized');
     const applied = (): number | undefined => world.core('n1').replicasForTests[0]?.state.applied;
     const before = applied();
     expect(entriesOf(ask(program(readAll, { kind: 'read', read: { key: 'k' } })))).toEqual(['k=v', 'k=v']);

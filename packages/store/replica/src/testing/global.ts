@@ -271,6 +271,8 @@ export function runToStep(world: RegionsWorld, holder: string, step: WriteStep, 
   ];
   world.passes = (from, to, message, at) =>
     passes(from, to, message, at) &&
+    // The reports of a majority would let the holder respond.
+    !(to === holder && message.kind === 'positions' && hasCommit(holder)) &&
     !(at === partition && globalMessagesIn(message).some(({ kind }) => kind === withheld));
   const isReached = {
     requested: () => hasProposal(holder),

@@ -33,9 +33,12 @@ it('a region that has never met its peers accepts every type and deadlines, and 
   ];
   const writes = [true, false].flatMap((consistent) => [
     expiring(60_000, set(`expiring-${consistent}`, 'v', consistent)),
-    ...changes.map((change) => ({ ...alone(update(`${change.type}-${consistent}`, change)), consistent })),
+    // A bounded counter always needs a quorum.
+    ...changes
+      .filter(({ type }) => consistent || type !== 'boundedCounter')
+      .map((change) => ({ ...alone(update(`${change.type}-${consistent}`, change)), consistent })),
   ]);
-  for (const write of writes) expect(world.ask('r1', write)).toMatchObject({ valid: true });
+  for (const write of writes) expect(world.ask('r1', write), JSON.stringify(write)).toMatchObject({ valid: true });
   expect(world.ask('r1', txn([add('in-txn', 1)]))).toMatchObject({ succeeded: true });
 
   world.startRegion('r2');
@@ -79,9 +82,9 @@ describe('while the first voters are not agreed', () => {
     const world = withoutR3();
     const r1 = world.world('r1');
     const calls = [r1.call('n1', set('k', 'first'), { regions: 'majority' }), r1.call('n1', set('k', 'second'))];
-    const local = r1.call('n1', set('local', 'v', false));
+    const other = r1.call('n1', set('other', 'v'), { client: 'other' });
     world.run(1_000);
-    expect([calls[1]?.answer, local.answer]).toMatchObject([undefined, { valid: true }]);
+    expect([calls[1]?.answer, other.answer]).toMatchObject([undefined, { valid: true }]);
     world.startRegion('r3');
     world.until(() => calls.every(({ answer }) => answer !== undefined));
     expect(calls.map(({ answer }) => answer)).toMatchObject([{ valid: true }, { valid: true }]);

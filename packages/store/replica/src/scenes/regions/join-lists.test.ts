@@ -2,8 +2,7 @@ import { partitionId, regionId, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
 import { completeBeat } from '../../regions/beat-copies.ts';
-import { heartbeatOf } from '../../regions/beats.ts';
-import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
+import { encodeLinkFrame, type Heartbeat, type LinkMessage } from '../../regions/link-message.ts';
 import { del, evict, hasRecord, header, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
@@ -47,6 +46,22 @@ it.each(['heartbeat', 'beat'])(
     expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
   },
 );
+
+/** The whole heartbeat that a region of 0.8 would send now. */
+function heartbeatOf({ state, nodeContext }: ReturnType<typeof partitionOf>): Heartbeat {
+  const { origin, regions } = state.header;
+  const [positions, digest] = [state.regions.list(), { ...state.values.digests.root }];
+  const wallMs = Math.floor(nodeContext.clocks.wallMs());
+  return {
+    kind: 'heartbeat',
+    origin,
+    positions,
+    digest,
+    wallMs,
+    nodes: nodeContext.nodes,
+    regions: [...regions.values()],
+  };
+}
 
 it('a late heartbeat that reports an eviction does not end leases granted after the region returned', () => {
   const world = started(3);

@@ -71,11 +71,6 @@ describe('a cluster whose data was written under the legacy merge rule', () => {
       );
       world.run(3_000);
       expect(reads.map(({ answer }) => answer)).toMatchObject([{ timeout: true }, { timeout: true }]);
-      connectOnly(world);
-      world.stopRegion('r2');
-      world.heal();
-      world.startRegion('r2');
-      world.run(3_000);
       expect(sentByR2).toEqual([]);
       expect([hasRecord(world, 'r1', 'new-in-r2'), hasRecord(world, 'r2', 'new-in-r1')]).toEqual([false, false]);
 

@@ -169,7 +169,8 @@ describe('I19: a removal with `regions: majority` in a lagging region', () => {
     for (const other of ['r1', 'r2']) world.cut('r3', other);
     world.startRegion('r3');
     world.awaitLeaders();
-    const call = world.call('r3', del('k'), majority);
+    // A call with more time would wait for the voters before its first step.
+    const call = world.call('r3', del('k'), { ...majority, timeoutMs: 6_000 });
     world.run(300);
     world.ask('r3', update('k', add(4), false));
     world.heal();

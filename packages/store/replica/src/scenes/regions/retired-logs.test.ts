@@ -2,6 +2,7 @@ import { partitionId, regionId, replicaId, type ReplicaId } from '@skerry/base';
 import type { Answer, Causality } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { dropRetiredLogs } from '../../offline/session-marks.ts';
+import { completeBeat } from '../../regions/beat-copies.ts';
 import { encodeLinkFrame } from '../../regions/link-message.ts';
 import { isRetired } from '../../state/regions/retired-logs.ts';
 import { evictAndRemove, isolate, rebuild, startedWithQuickVoters } from '../../testing/departures.ts';
@@ -36,13 +37,7 @@ function rebuildAndWrite(world: RegionsWorld): ReplicaId {
 
 function costsOf(world: RegionsWorld): Record<string, number> {
   const kinds = new Set<string>();
-  let completeBeatBytes = 0;
-  world.passes = (from, _, message, partition) => {
-    kinds.add(message.kind);
-    if (from === 'r1' && message.kind === 'beat' && message.base === 0)
-      completeBeatBytes = encodeLinkFrame(partitionId(partition), message).length;
-    return true;
-  };
+  world.passes = (_from, _to, { kind }) => kinds.add(kind).size > 0;
   world.stopRegion('r1');
   world.startRegion('r1');
   world.run(4_000);
@@ -52,6 +47,8 @@ function costsOf(world: RegionsWorld): Record<string, number> {
   world.sent.clear();
   world.run(4_000);
   expect([...kinds]).toEqual(['beat']);
+  const copy = world.world('r2').core('n1').replicasForTests[0]!.links.beats.copies.of(regionId('r1'))!;
+  const completeBeatBytes = encodeLinkFrame(partitionId(0), { ...completeBeat(copy), kind: 'beat' }).length;
   const idleBytes = world.sent.get(regionId('r1'))!.bytes;
   // The time until the next beat decides whether the write shares a save with the trimming of its log entry.
   world.run(1_100 - (world.nowMs % 1_000));

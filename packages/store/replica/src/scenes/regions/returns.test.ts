@@ -301,7 +301,7 @@ describe('regions on the legacy merge rule', () => {
     const release = markAsLegacy(world.world(late));
     world.heal();
     world.run(5_000);
-    expect(shown(world, 'mine')).toEqual([null, 'y']);
+    expect(world.regions.map((region) => valueOf(world.ask(region, get('mine', false))))).toEqual([null, 'y']);
     release();
     healed(world);
     expect([shown(world), shown(world, 'mine')]).toEqual([
