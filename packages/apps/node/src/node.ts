@@ -238,7 +238,7 @@ export class SkerryNode {
   }
 
   #departureRole(): DepartureRole {
-    if (this.isRegionRemoved) return 'none';
+    if (this.access.isMigrating() || this.isRegionRemoved) return 'none';
     const role = this.#core?.status.node().partitions.find(({ partition }) => partition === 0)?.role ?? 'elsewhere';
     return role === 'leader' ? 'writer' : role === 'elsewhere' || this.#exclusion() !== null ? 'none' : 'standby';
   }
