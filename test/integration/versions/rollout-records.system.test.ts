@@ -31,7 +31,7 @@ test('the rollout records of version 0.5 keep their meaning', async () => {
     groups.flatMap(({ via, instances }) => instances.map(({ name, hasCheck }) => ({ name, via, hasCheck }))),
   );
   expect(instances).toEqual([
-    { name: 'staying', via: null, hasCheck: null },
+    { name: 'staying', via: null, hasCheck: false },
     { name: 'successor', via: null, hasCheck: true },
     { name: 'moving', via: 'region-1', hasCheck: true },
   ]);
