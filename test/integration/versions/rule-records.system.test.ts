@@ -9,7 +9,7 @@ interface Recorded {
   readonly records: Readonly<Record<string, string>>;
   readonly rules: readonly ChangeRule[];
   readonly roles: Readonly<Record<string, object>>;
-  readonly backupLines: readonly object[];
+  readonly backupLines: readonly { readonly skerry: string }[];
 }
 
 /** A protection with stages and a minimum bake time, as 0.7 stores it. */
@@ -39,7 +39,10 @@ test('the rules of 0.6 and 0.7 are listed, enforced and backed up as they were r
     const lines = text.split('\n').filter((line) => /^\{"skerry":"(?:changeRule|\w*[rR]ole)"/.test(line));
     return lines.map((line) => JSON.parse(line) as unknown);
   };
-  expect(await linesOf('access=true')).toEqual(backupLines);
+  expect(await linesOf('access=true')).toEqual([
+    ...['bypass-only', 'on-call'].map((id) => ({ skerry: 'role', id, record: roles[id] })),
+    ...backupLines.filter(({ skerry }) => skerry === 'changeRule'),
+  ]);
   expect(await linesOf('prefix=prod/')).toEqual([{ skerry: 'changeRule', rule: rules[0] }]);
 
   const fixed = readJson<RecordedStages>('format-9-fixed-stages', 'recorded.json');

@@ -30,11 +30,9 @@ async function start() {
   return { secure, db, run, restore };
 }
 
-/** The lines that a restore uses, without their versions. */
+/** The lines of keys, schemas and apply records, without their versions. */
 function contentsOf(text: string): string[] {
-  const lines = text
-    .split('\n')
-    .filter((line) => /^\{"(key"|skerry":"(schema|applyRecord|schemaRecord|role|schemaRole)")/.test(line));
+  const lines = text.split('\n').filter((line) => /^\{"(key"|skerry":"(schema|applyRecord|schemaRecord)")/.test(line));
   return lines.map((line) => line.replace(/,"version":"[^"]*"/, '')).toSorted();
 }
 
@@ -103,6 +101,13 @@ test("a backup restores a manifest's schemas after the values, and the commands 
   const { out } = await run('backup save - --with-access');
   expect(contentsOf(out)).toEqual(contentsOf(readFileSync(manifestBackup, 'utf8')));
   expect(out.match(/schemaRecord/g)).toHaveLength(1);
+  // The fixture has the older forms of these roles, with the action `schema` in a member of its own.
+  expect(JSON.parse((await run('access ls -o json')).out)).toMatchObject({
+    roles: [
+      { name: 'deploy', rules: [{ prefix: 'shop/', allow: ['read', 'write', 'schema'] }] },
+      { name: 'schemas', rules: [{ prefix: 'shop/', allow: ['schema'] }] },
+    ],
+  });
 
   expect((await run('schema ls')).out).toMatch(/^shop\/\* +shop\/\* +by extension +JSON Schema +yes$/m);
   expect((await run('schema show shop/*')).out).toContain('type: integer');
