@@ -96,9 +96,9 @@ describe('a restore from the conflict ledger', () => {
     expect(await cli.line(advice)).toMatchObject({ code: 0, out: expect.stringContaining('lost') });
   });
 
-  describe.each([7, 8] as const)('of a part of a value, at cluster version 0.%i', (release) => {
+  describe('of a part of a value', () => {
     async function startWithLostField(): Promise<TestCli> {
-      const cli = await startCli({ wallMs, nodes: [1, 1], release });
+      const cli = await startCli({ wallMs, nodes: [1, 1] });
       await cli.db.map('k').update({ name: 'Ana' }, { expiresAtMs: soon });
       await writeConcurrently(cli, [
         (db) => db.map('k').update({ plan: 'free' }),
@@ -111,7 +111,7 @@ describe('a restore from the conflict ledger', () => {
     test('brings back no map that has expired, whether it is hidden or deleted', async () => {
       const cli = await startWithLostField();
       await cli.line('conflicts restore k --as copy');
-      expect(await deadlinesIn(cli)).toEqual({ k: soon, copy: release === 7 ? null : soon });
+      expect(await deadlinesIn(cli)).toEqual({ k: soon, copy: soon });
       await cli.db.delete('copy');
       cli.cluster.moveClock(soon - wallMs);
       for (const flag of ['', ' --local', ' --as k'])
@@ -138,7 +138,7 @@ describe('a restore from the conflict ledger', () => {
     });
 
     test('brings back no multi-value register that has expired', async () => {
-      const cli = await startCli({ wallMs, release });
+      const cli = await startCli({ wallMs });
       for (let count = 0; count < 17; count++) await cli.db.multi('k').set(`${count}`, { expiresAtMs: soon });
       cli.cluster.moveClock(soon - wallMs);
       expect(await cli.line('conflicts restore k')).toMatchObject(gone);

@@ -2,7 +2,7 @@ import type { Client, OpenCall, Voters } from '@skerry/client';
 import type { RegionStatus } from '@skerry/protocol';
 import { lagMsMax } from '../cluster/lag.ts';
 
-/** A healthy node answers these questions from memory. */
+/** A healthy node responds to these requests well within this time. */
 const question = { timeoutMs: 1_000 };
 
 /** Asks the cluster why a call is still open. Never rejects. */
