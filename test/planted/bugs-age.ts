@@ -1,7 +1,6 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const leaseExpiry = 'packages/store/replica/src/writes/lease-expiry.ts';
-const exactDeletes = 'packages/store/replica/src/writes/exact-deletes.ts';
 const regionTime = 'packages/store/replica/src/group/region-time.ts';
 
 /** Faults that show only after days or months. Release 0.4 had each of them. */

@@ -8,7 +8,13 @@ export const versionBugs: readonly PlantedBug[] = [
   {
     name: 'write-before-floor',
     what: 'A leader proposes writes without the floor, so a new partition applies them by the rules of 0.3.',
-    edits: [{ file: `${source}/writes/proposals.ts`, find: 'commandsToFloor(this.#replica.state.header)', replace: 'commandsToFloor(this.#replica.state.header).slice(0, 1)' }],
+    edits: [
+      {
+        file: `${source}/writes/proposals.ts`,
+        find: 'commandsToFloor(this.#replica.state.header)',
+        replace: 'commandsToFloor(this.#replica.state.header).slice(0, 1)',
+      },
+    ],
     caughtBy: test(migration, 'a new partition commits the floor before a write that was waiting for its first leader'),
   },
   {
@@ -20,7 +26,13 @@ export const versionBugs: readonly PlantedBug[] = [
   {
     name: 'links-below-floor',
     what: 'A region replicates with a region whose cluster version is below the floor.',
-    edits: [{ file: `${source}/versions/region-versions.ts`, find: 'if (isBelowFloor(other.clusterVersion)) return false;', replace: '' }],
+    edits: [
+      {
+        file: `${source}/versions/region-versions.ts`,
+        find: 'if (isBelowFloor(other.clusterVersion)) return false;',
+        replace: '',
+      },
+    ],
     caughtBy: test(migration, 'gets no writes, and %s'),
   },
   {

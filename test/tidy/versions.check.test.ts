@@ -9,7 +9,7 @@ const comparisons = [
   /\b(\d+) (?:[<>]=?|[!=]==) [\w.#]*(?:[cC]lusterVersion|[rR]elease|lineage)\b/g,
 ];
 
-/** Every partition is at the floor, so only the replay of old logs may depend on that version or an older one. */
+/** Every partition is at the floor, so only the replay of old logs may depend on that version or an older one. Release 0 means unknown. */
 function olderVersionFindings({ path, text }: SourceFile): Finding[] {
   if (!isShipped(path) || path.includes('/replica/src/state/legacy/')) return [];
   return codeOnly(text)
@@ -17,7 +17,7 @@ function olderVersionFindings({ path, text }: SourceFile): Finding[] {
     .flatMap((line, at) =>
       comparisons
         .flatMap((pattern) => [...line.matchAll(pattern)])
-        .filter(([, number]) => Number(number) <= previousRelease)
+        .filter(([, number]) => number !== '0' && Number(number) <= previousRelease)
         .map(([found]) => ({
           path,
           line: at + 1,

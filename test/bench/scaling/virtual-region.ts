@@ -4,7 +4,7 @@ import {
   defaultLimits,
   defaultTiming,
   encodePeerFrame,
-  features,
+  handshakeFeatures,
   MemoryStorage,
   NodeCore,
   type Effects,
@@ -174,7 +174,7 @@ export class VirtualRegion {
     for (const [i, name] of this.names.entries()) this.#machines.set(name, new Machine(this, name, i + 1));
     for (const [name, machine] of this.#machines) {
       for (const other of this.names)
-        if (other !== name) machine.arrive(0, (now) => machine.core.peerUp(other, now, new Set(features)));
+        if (other !== name) machine.arrive(0, (now) => machine.core.peerUp(other, now, new Set(handshakeFeatures)));
       this.#tick(machine);
     }
   }

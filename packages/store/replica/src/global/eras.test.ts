@@ -5,7 +5,7 @@ import type { LinkMessage } from '../regions/link-message.ts';
 import { openProposalOf } from '../state/global/global-state.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
 import { isVoter, startedWithQuickVoters, votersIn } from '../testing/departures.ts';
-import { connectOnly, evict, header } from '../testing/evictions.ts';
+import { connectOnly, header } from '../testing/evictions.ts';
 import {
   beginRead,
   beginWrite,
@@ -22,7 +22,6 @@ import {
 } from '../testing/global.ts';
 import { RegionsWorld, type RegionsOptions } from '../testing/regions-world.ts';
 import { k1, partitionCount } from '../testing/spanning.ts';
-import { finalize, untilFinalized, versionsIn } from '../testing/upgrades.ts';
 import { set, swap, valueOf } from '../testing/world.ts';
 
 /* I37: a dot that is used twice silently drops a write, so voters that may lack a decided dot must start a new era. */

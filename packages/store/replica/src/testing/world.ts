@@ -10,7 +10,7 @@ import {
 } from '@skerry/base';
 import { decodePeerFrame, encodePeerFrame } from '../messages/peer-frame.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import { currentRelease, type Release } from '../state/cluster-version.ts';
+import type { Release } from '../state/cluster-version.ts';
 import { handshakeFeatures } from '../messages/announcement.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
@@ -87,7 +87,7 @@ export interface WorldOptions {
   readonly traitsOf?: (name: NodeId) => Pick<CoreOptions, 'zone' | 'weight' | 'replication'>;
   /** See `CoreOptions`. */
   readonly history?: boolean;
-  readonly initialRelease?: Release;
+  readonly initialRelease?: Release | undefined;
   readonly voting?: boolean;
   /** Receives the link effects of each turn. */
   readonly onLink?: (node: NodeId, effects: LinkEffects) => void;

@@ -48,6 +48,8 @@ export class DeadlinesRun implements Workload {
     const someTime = (): Promise<void> => sleep(system, randomInt(random, 0, activeMs));
     await sleep(system, system.plan.calmMs ?? 0);
     this.#watches = new Watches(system, this.#calls, random);
+    // The first stories begin at once, when the regions may not have met yet.
+    for (let left = 2; left > 0; left--) this.#follow(this.#stories.any());
     for (let left = storyCount; left > 0; left--) this.#follow(someTime().then(() => this.#stories.any()));
     for (let left = jumpCount; left > 0; left--) this.#follow(someTime().then(() => this.#jumpClocks()));
     await Promise.all([sleep(system, activeMs), cutsOff && system.links !== null && this.#partition(system.links)]);

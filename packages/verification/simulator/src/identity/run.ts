@@ -1,4 +1,4 @@
-import { assertPresent, randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
+import { assertPresent, randomChance, randomInt, randomShuffle, type SeededRandom } from '@skerry/base';
 import { Faults } from '../faults/node-faults.ts';
 import type { Run } from '../framework/option.ts';
 import { drive } from '../framework/time.ts';

@@ -1,6 +1,5 @@
 import { assertPresent, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import { membersOf } from '../age/replicas.ts';
 import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import { until } from '../framework/time.ts';
 import type { Plan } from '../plan.ts';

@@ -1,6 +1,6 @@
 /* The client's maps, as an application uses them on real nodes. */
 import type { Client } from '@skerry/client';
-import { beforeAll, expect, expectTypeOf, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { startVirtualCluster, type VirtualCluster } from './virtual-cluster.ts';
 
 interface User {

@@ -1,7 +1,6 @@
 import { ticketText, type Answer } from '@skerry/api';
 import { regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { previousRelease } from '../../state/cluster-version.ts';
 import { dayMs } from '../../testing/aging.ts';
 import { expire, expiring, watched } from '../../testing/deadlines.ts';
 import {

@@ -43,7 +43,7 @@ it('a region that has never met its peers accepts every type and deadlines, and 
 
   world.startRegion('r2');
   const listing = (region: string): unknown =>
-    world.ask(region, { kind: 'list', prefix: '', after: '', limit: 100, consistent: true });
+    world.ask(region, { kind: 'list', prefix: '', after: '', limit: 100, consistent: true, keysOnly: false });
   world.until(() => world.isConverged());
   expect(listing('r2')).toMatchObject({ entries: { length: writes.length + 1 } });
   expect(listing('r2')).toEqual(listing('r1'));

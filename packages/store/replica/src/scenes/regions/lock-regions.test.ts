@@ -12,7 +12,6 @@ import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
 import { evict, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { program } from '../../testing/programs.ts';
 import { firstPageOnly, RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
-import { finalize, untilFinalized } from '../../testing/upgrades.ts';
 import { set } from '../../testing/world.ts';
 
 const value = utf8Encode('v');

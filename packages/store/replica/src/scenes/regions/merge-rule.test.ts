@@ -3,7 +3,7 @@ import { usesLegacyMerge } from '../../state/legacy/merge-rule.ts';
 import { del, evict, hasRecord, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { markAsLegacy } from '../../testing/older-data.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
-import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
+import { filled, isSplit, split } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
 
 /** The rule of every replica on the running nodes. */
@@ -13,8 +13,6 @@ function rules(world: World): ('causal' | 'legacy')[] {
     .flatMap((name) => world.core(name).replicasForTests)
     .map(({ state }) => (usesLegacyMerge(state.header) ? 'legacy' : 'causal'));
 }
-
-const distinctRules = (world: World): string[] => [...new Set(rules(world))];
 
 describe('a new cluster', () => {
   it('applies no write under the legacy merge rule, in any partition, although a node is down', () => {

@@ -2,7 +2,6 @@ import { regionId } from '@skerry/base';
 import type { Answer, RegionCount, VotersAnswer } from '@skerry/api';
 import { describe, expect, it, vi } from 'vitest';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
-import { finalize } from '../../testing/upgrades.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 import { VoterView } from '../../voters/voter-view.ts';
 

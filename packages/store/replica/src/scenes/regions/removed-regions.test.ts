@@ -10,7 +10,7 @@ import {
   votersIn,
 } from '../../testing/departures.ts';
 import { evict, header } from '../../testing/evictions.ts';
-import { RegionsWorld } from '../../testing/regions-world.ts';
+import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
 /** Every name in the region's status, in its partitions and in its list of other regions. */
