@@ -42,6 +42,8 @@ test.skipIf(whyNoBuilds(previousRelease) !== null)(
 // Skipped where there is no C compiler.
 test.skipIf(missingPrograms(['cc']).length > 0)(
   'data of 0.1 stays whole if a node is killed before or after any sync of its conversion and migration (skipped without a C compiler)',
+  // Each of the steps starts five nodes.
+  { timeout: 1_800_000 },
   async () => {
     const fixture = 'release-0.1';
     const [dyingAt, kept] = [dyingAtSyncs(temporaryDirectory()), readJson<Kept>(fixture, 'kept.json')];
