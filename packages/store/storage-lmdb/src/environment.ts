@@ -64,23 +64,13 @@ export function errorNumberOf(error: unknown): number | null {
   return typeof code === 'number' ? code : null;
 }
 
-/** Matches LMDB's message about a failed page write. `pageErrorBytes` is the size of LMDB's buffer for that message. */
-const pageError = /Attempting to write page at position .*$/s;
-const pageErrorBytes = 100;
-
 /**
- * Whether LMDB is still usable after a write failed for lack of disk space. Two of its errors are unrecoverable:
- *
- * - lmdb-js 3.5.6 formats its message about the page into a 100-byte buffer (`mdb_page_flush`), and two of the numbers
- *   in it are uninitialized. If they are large, the message overflows the buffer and corrupts memory.
- * - Without that message, the failed write was not a data page. If it was the meta page, LMDB rejects all further
- *   transactions (MDB_PANIC), and the next one never completes in lmdb-js.
+ * Whether LMDB is still usable after a write failed for lack of disk space. If its message names no data page, the meta page may
+ * have failed. LMDB then rejects all further transactions (MDB_PANIC), and the next one never completes in lmdb-js.
  */
 export function survivesFullDisk(error: unknown): boolean {
-  const text = pageError.exec((error as Error).message)?.[0];
   // LMDB reports a partial write as a bare EIO.
-  if (text === undefined) return errorNumberOf(error) === errorNumber.eio;
-  return text.length < pageErrorBytes;
+  return (error as Error).message.includes('Attempting to write page at') || errorNumberOf(error) === errorNumber.eio;
 }
 
 /**

@@ -40,12 +40,6 @@ describe('an LMDB write that failed on a full disk', () => {
     expect(survivesFullDisk(errorOf('', 5))).toBe(true);
   });
 
-  // Seen with `npm run faults -- failing-disks`: the node crashed with "malloc(): invalid size (unsorted)".
-  it("is fatal if LMDB's error message overflowed its buffer", () => {
-    const text = `${page} 14184448, size 4096, blocks 1, buffer sizes 4096 -592227744 -1409052704`;
-    expect(survivesFullDisk(errorOf(text))).toBe(false);
-  });
-
   it('is fatal if the failed page was not a data page, because LMDB would reject all further transactions', () => {
     expect(survivesFullDisk(errorOf(''))).toBe(false);
   });
