@@ -46,9 +46,12 @@ export class Sessions {
     let fields = await readLocally();
     if (fields?.login !== true && fields?.logout !== true) {
       // The login may not have reached this region yet. Other sessions' writes, which may be lost, must not delay the read.
-      const { value, timeout } = await map.get({ ...this.#briefly, catchUpMs: 0 });
+      const read = await map.get({ ...this.#briefly, catchUpMs: 0 }).catch((error: unknown) => {
+        // A new cluster has no majority until all of its regions have met.
+        if (!(error instanceof SkerryError) || error.code !== 'UPGRADE_FIRST') throw error;
+      });
       // The timeout does not tell a missing majority from missing nodes, but a local read does.
-      fields = timeout ? await readLocally() : value;
+      fields = read?.timeout === false ? read.value : await readLocally();
     }
     return fields?.login === true && fields.logout !== true ? (fields.data ?? null) : null;
   }

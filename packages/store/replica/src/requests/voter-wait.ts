@@ -1,4 +1,4 @@
-import type { ClientId } from '@skerry/base';
+import { consistentKeysOf, isQuorumlessWrite } from '../placement/scope.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { Refusal } from '../validation/refusals.ts';
 import type { VoterView } from '../voters/voter-view.ts';
@@ -13,9 +13,15 @@ function waitEndMs({ sinceMs, request }: OpenRequest): number {
   return sinceMs + Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
 }
 
+/** Names each key that the request writes together with its client. A read or a lease's renewal has none. */
+function writtenKeysOf({ request: { id, operation } }: OpenRequest): string[] {
+  const keys = isQuorumlessWrite(operation) ? [operation.key] : consistentKeysOf(operation);
+  return id === undefined || typeof keys === 'string' ? [] : keys.map((key) => `${id.client} ${key}`);
+}
+
 /**
  * A new cluster serves clients before its regions have met and agreed on the first voters. This class holds the calls that
- * need the voters, and the later writes of their clients, which must not overtake them.
+ * need the voters, and their clients' later writes of the same keys, which must not overtake them.
  */
 export class VoterWait {
   readonly #nodeContext: NodeContext;
@@ -23,7 +29,8 @@ export class VoterWait {
   readonly #resume: (open: OpenRequest) => void;
   /** A node that has just started has had no time to reach the other regions, so a short call merely times out. */
   readonly #refusesFromMs: number;
-  readonly #held: Map<ClientId | undefined, OpenRequest[]> = new Map();
+  /** The held calls in order of arrival, under each of their {@link writtenKeysOf}. */
+  readonly #queues: Map<string, OpenRequest[]> = new Map();
 
   constructor(nodeContext: NodeContext, view: VoterView, resume: (open: OpenRequest) => void) {
     this.#nodeContext = nodeContext;
@@ -33,29 +40,31 @@ export class VoterWait {
   }
 
   mustWait(open: OpenRequest): boolean {
-    const { id } = open.request;
-    return (id !== undefined && this.#held.size > 0 && this.#held.has(id.client)) || this.#lacksVoters(open);
+    return (
+      this.#lacksVoters(open) || (this.#queues.size > 0 && writtenKeysOf(open).some((name) => this.#queues.has(name)))
+    );
   }
 
   hold(open: OpenRequest): void {
-    const client = open.request.id?.client;
-    if (this.#held.get(client)?.push(open) !== undefined) return;
-    const held = [open];
-    this.#held.set(client, held);
-    const nodeContext = this.#nodeContext;
-    const isOver = (one: OpenRequest): boolean => nodeContext.now.monoMs >= waitEndMs(one);
-    const check = (): void => {
-      if (held.some(this.#lacksVoters) && !held.some(isOver))
-        return nodeContext.at(nodeContext.now.monoMs + checkEveryMs, check);
-      this.#held.delete(client);
-      for (const one of held) if (one.open) this.#resume(one);
-    };
-    check();
+    const names = writtenKeysOf(open);
+    const queue = names.map((name) => this.#queues.get(name)).find((one) => one !== undefined) ?? [];
+    for (const name of names) this.#queues.set(name, queue);
+    if (queue.push(open) === 1) this.#releaseWhenDue(queue);
+  }
+
+  #releaseWhenDue(queue: readonly OpenRequest[]): void {
+    const { monoMs } = this.#nodeContext.now;
+    const waiting = queue.filter(({ open }) => open);
+    if (waiting.some(this.#lacksVoters) && waiting.every((one) => monoMs < waitEndMs(one)))
+      return this.#nodeContext.at(monoMs + checkEveryMs, () => this.#releaseWhenDue(queue));
+    for (const name of queue.flatMap(writtenKeysOf)) if (this.#queues.get(name) === queue) this.#queues.delete(name);
+    for (const one of waiting) this.#resume(one);
   }
 
   /** Without a leader, this node cannot know which regions have connected, so the call waits like any other. */
   refusalOf(open: OpenRequest): Refusal | null {
     if (!this.#lacksVoters(open) || !this.#view.firstPartition.canPropose) return null;
+    if (this.#nodeContext.now.monoMs < this.#refusesFromMs) return null;
     return { code: 'UPGRADE_FIRST', detail: `the call needs the voting regions, and ${this.#view.missingFounders}` };
   }
 

@@ -175,14 +175,17 @@ export class VoterView {
     return founders.length === 0 ? null : founders;
   }
 
-  /** Names the regions for which the agreement on the first voters waits, and the way out. Null if it waits for no region. */
+  /**
+   * Names the regions for which the agreement on the first voters waits, and the way out. Null if it waits for no region. A rebuilt region
+   * that is cut off cannot tell that the voters exist, and must not force a second set.
+   */
   get missingFounders(): string | null {
     const missing = this.set.version === 0 ? this.dissenters(null) : [];
     if (missing.length === 0) return null;
     const [has, it, name] = missing.length === 1 ? ['has', 'it', missing[0]] : ['have', 'each', 'NAME'];
     return (
       `the first voters are not agreed yet, because ${missing.join(', ')} ${has} not connected; ` +
-      `start ${it}, or if it will never run: skerry region evict ${name} --force`
+      `start ${it}. If the cluster is new and the region will never run: skerry region evict ${name} --force`
     );
   }
 

@@ -240,10 +240,11 @@ export class RolloutStore {
 
 /**
  * Returns the `regions` option that waits for all regions that are up. If there are non-voting regions, it is
- * `reachable`, because a number might count only the voting ones.
+ * `reachable`, because a number might count only the voting ones. The same holds while a region has never connected, because
+ * there are no voters to count then.
  */
 export function countOfUp(regions: readonly RegionStatus[]): RegionCount {
-  if (regions.some(({ nonVoting }) => nonVoting === true)) return 'reachable';
+  if (regions.some(({ nonVoting, nodes }) => nonVoting === true || nodes.length === 0)) return 'reachable';
   const up = regions.filter(({ state }) => state !== 'down').length;
   return up < regions.length ? up : 'all';
 }

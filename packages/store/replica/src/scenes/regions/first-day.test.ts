@@ -16,7 +16,8 @@ function withoutR3(): RegionsWorld {
   return world;
 }
 
-const missing = 'r3 has not connected; start it, or if it will never run: skerry region evict r3 --force';
+const missing =
+  'r3 has not connected; start it. If the cluster is new and the region will never run: skerry region evict r3 --force';
 
 it('a region that has never met its peers accepts every type and deadlines, and merges them later', () => {
   const world = new RegionsWorld({ nodes: [3, 1] });
@@ -78,17 +79,33 @@ describe('while the first voters are not agreed', () => {
     expect(read()).toMatchObject({ kind: 'error', detail: expect.stringContaining(missing) });
   });
 
-  it("such a call succeeds if the region connects meanwhile, and its client's next write does not overtake it", () => {
+  it("such a call succeeds if the region connects meanwhile, and its client's next write of that key does not overtake it", () => {
     const world = withoutR3();
     const r1 = world.world('r1');
     const calls = [r1.call('n1', set('k', 'first'), { regions: 'majority' }), r1.call('n1', set('k', 'second'))];
-    const other = r1.call('n1', set('other', 'v'), { client: 'other' });
+    const other = r1.call('n1', set('other', 'v'));
     world.run(1_000);
     expect([calls[1]?.answer, other.answer]).toMatchObject([undefined, { valid: true }]);
     world.startRegion('r3');
     world.until(() => calls.every(({ answer }) => answer !== undefined));
     expect(calls.map(({ answer }) => answer)).toMatchObject([{ valid: true }, { valid: true }]);
     expect(valueOf(world.ask('r1', get('k')))).toBe('second');
+  });
+
+  it("such a call delays neither its client's renewals nor the calls of others", () => {
+    const world = withoutR3();
+    const r1 = world.world('r1');
+    world.ask('r1', { kind: 'leaseGrant', lease: 'l', ttlMs: 2_000, key: 'k' });
+    world.run(1_000);
+    const held = [set('k', 'v'), get('k')].map((operation) => r1.call('n1', operation, { regions: 'majority' }));
+    const renewal = r1.call('n1', { kind: 'leaseKeepAlive', lease: 'l', key: 'k' });
+    world.run(500);
+    expect(renewal.answer).toMatchObject({ outcome: 'applied' });
+    world.run(2_000);
+    expect(world.ask('r1', get('k'), { client: 'other', regions: 'majority', timeoutMs: 200 })).toMatchObject({
+      kind: 'error',
+    });
+    expect(held.map(({ answer }) => answer)).toEqual([undefined, undefined]);
   });
 
   it("regions: 'reachable' waits for the regions that are up", () => {

@@ -1,0 +1,35 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { connect } from '@skerry/client';
+import { sessionStore } from '@skerry/express';
+import session from 'express-session';
+import { expect, onTestFinished, test } from 'vitest';
+import { cleanedUp, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+
+test('two new regions work although the third has never run, and say what they wait for', async () => {
+  const started = cleanedUp(await Cluster.plan({ sizes: [1, 1, 1] })).regions.slice(0, 2);
+  for (const region of started) region.found();
+  for (const region of started) await region.ready();
+  const endpoint = started[0]!.nodes[0]!.clientUrl;
+  const run = (line: string) => skerry(endpoint, line.split(' '));
+  const db = await connect({ endpoints: [endpoint] });
+  onTestFinished(() => db.close());
+  const missing = /region-3 has not connected; .*skerry region evict region-3 --force/;
+
+  await db.map('user').update({ name: 'Ana' }, { expiresInMs: 60_000 });
+  expect((await db.map('user').get()).value).toEqual({ name: 'Ana' });
+  await expect(db.set('k', 'v', { regions: 'majority' })).rejects.toThrow(missing);
+  const status = await run('status');
+  expect(status.out + status.err).toMatch(missing);
+
+  const store = sessionStore(session, db);
+  expect(await promisify(store.get.bind(store))('an-unknown-session')).toBeNull();
+
+  const source = temporaryDirectory();
+  writeFileSync(join(source, 'app.json'), '{}');
+  expect(await run(`apply ${source} --prefix app/`)).toMatchObject({ code: 0 });
+  expect((await db.get('app/app.json')).value).not.toBeNull();
+});
