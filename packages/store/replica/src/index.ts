@@ -70,8 +70,8 @@ export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export type { CoreStatus } from './core-status.ts';
 export { NodeCore } from './node-core.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
-export { storedClusterVersion } from './downgrade.ts';
-export { storedDirectory, storedFacts, type StoredFacts } from './stored-facts.ts';
+export { mayNeedMigration, storedClusterVersion } from './downgrade.ts';
+export { storedDirectory, storedFacts, type StoredDirectory, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
   storedEntries,

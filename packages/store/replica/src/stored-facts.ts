@@ -50,10 +50,19 @@ export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredF
 }
 
 /** The members and the other regions, as far as the saved state has them. */
-export function storedDirectory(storage: StorageReader): { members: MemberRecord[]; regions: RegionRecord[] } {
+export interface StoredDirectory {
+  readonly members: readonly MemberRecord[];
+  readonly regions: readonly RegionRecord[];
+  /** The names that were ever removed. The settings no longer count for them. */
+  readonly removed: readonly RegionId[];
+}
+
+export function storedDirectory(storage: StorageReader): StoredDirectory {
+  const [first] = storedHeaders(storage);
   return {
     members: Array.from(storage.scan(activeKeys(storage, 0).range('n')), ({ value }) => decoded(memberLayout, value)),
-    regions: [...(storedHeaders(storage)[0]?.regions.values() ?? [])],
+    regions: [...(first?.regions.values() ?? [])],
+    removed: [...(first?.removals?.keys() ?? [])],
   };
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { regionId, replicaId, type RegionId } from '@skerry/base';
+import { nodeId, regionId, replicaId, type NodeId, type RegionId } from '@skerry/base';
 import {
   currentRelease,
   encodeIntroduction,
@@ -10,6 +10,7 @@ import {
   tryDecodeIntroduction,
   type RegionContacts,
   type StorageReader,
+  type StoredDirectory,
 } from '@skerry/replica';
 import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
@@ -40,11 +41,11 @@ export async function checkMigration(parts: MigrationParts, data: StorageReader)
   const { config, log } = parts;
   const stored = storedDirectory(data);
   const members = [...config.peers, ...stored.members].filter(({ node }) => node !== config.node);
-  const ofMembers = await Promise.all(members.map(({ peerUrl }) => probe(parts, [peerUrl])));
+  const ofMembers = await Promise.all(members.map(({ node, peerUrl }) => probe(parts, [peerUrl], nodeId(node))));
   // The region has been migrated or finalized, and only this node lags.
   if (ofMembers.includes('atFloor')) return;
   const member = members[ofMembers.indexOf('belowFloor')];
-  const older = member === undefined ? await findOlderRegion(parts, stored.regions) : `node ${member.node}`;
+  const older = member === undefined ? await findOlderRegion(parts, stored) : `node ${member.node}`;
   const [version, floor] = [releaseText(storedClusterVersion(data)), releaseText(previousRelease)];
   if (older !== null)
     throw new DataDirectoryMismatchError(
@@ -60,22 +61,25 @@ export async function checkMigration(parts: MigrationParts, data: StorageReader)
 async function probe(
   { config, own, certificates, log }: MigrationParts,
   urls: readonly string[],
+  member?: NodeId,
 ): Promise<PeerVersion> {
   const context = { own, certificates, log, limits: config.peerLimits, random: cryptoRandom() };
-  const found = await Promise.all(urls.filter((url) => url !== '').map((url) => probeVersion(context, url)));
+  const found = await Promise.all(urls.filter((url) => url !== '').map((url) => probeVersion(context, url, member)));
   return found.includes('atFloor') ? 'atFloor' : found.includes('belowFloor') ? 'belowFloor' : 'unknown';
 }
 
 async function findOlderRegion(
   parts: MigrationParts,
-  stored: ReturnType<typeof storedDirectory>['regions'],
+  { regions: stored, removed }: StoredDirectory,
 ): Promise<string | null> {
   const { config } = parts;
   const isLinked = ({ region }: { readonly region: string }): boolean =>
     region !== config.region && !stored.some((one) => one.region === region && one.evicted);
   const regions = [
     ...stored.map((record) => contactsOf({ ...record, self: false })),
-    ...config.regions.map(({ region, urls }) => ({ region: regionId(region), urls })),
+    ...config.regions
+      .map(({ region, urls }) => ({ region: regionId(region), urls }))
+      .filter(({ region }) => !removed.includes(region)),
   ].filter(isLinked);
   const urlsOf = (name: RegionId): string[] => regions.flatMap(({ region, urls }) => (region === name ? urls : []));
   const names = [...new Set(regions.map(({ region }) => region))];

@@ -1,3 +1,4 @@
+import type { NodeId } from '@skerry/base';
 import { currentRelease, handshakeFeatures, previousRelease, releaseOf } from '@skerry/replica';
 import { Dialer, type Dialed } from '@skerry/sockets';
 import { emptyNodeFeatures, featuresHeader, formatFeatures, readFeatures } from './features.ts';
@@ -16,21 +17,36 @@ export function runsBelowFloor(features: ReadonlySet<string>): boolean {
   return !isEmpty && releaseOf(features) < currentRelease && releaseOf(features, 'cluster-version') < previousRelease;
 }
 
-/** Reads the versions from the handshake of the node at a peer address, of any region, and completes no connection. */
-export function probeVersion(context: Omit<PeerContext, 'features'>, url: string): Promise<PeerVersion> {
+/**
+ * Reads the versions from the handshake of the node at a peer address, and completes no connection. `member` is the node of this
+ * region that the address should have. Without it, the address belongs to another region.
+ */
+export function probeVersion(
+  context: Omit<PeerContext, 'features'>,
+  url: string,
+  member?: NodeId,
+): Promise<PeerVersion> {
   const inspect = async ({ socket, response, timeoutMs }: Dialed): Promise<PeerVersion> => {
     const features = readFeatures(response.headers);
-    if (!runsBelowFloor(features)) {
+    const isAtFloor = releaseOf(features, 'cluster-version') >= previousRelease;
+    const version = runsBelowFloor(features) ? 'belowFloor' : isAtFloor ? 'atFloor' : 'unknown';
+    // Another region would log the hello as a mistake, so it gets one only before it is blamed.
+    if (version === 'unknown' || (member === undefined && isAtFloor)) {
       socket.terminate();
-      return releaseOf(features, 'cluster-version') >= previousRelease ? 'atFloor' : 'unknown';
+      return version;
     }
-    // The hellos show whether the node belongs to this cluster. No peer has this node's own name, so the handshake ends there.
+    // The hellos show whether the node belongs to this cluster.
     const result = await runHandshake(
       socket,
       { ...context, features: () => handshakeFeatures },
-      { features, dialed: { node: context.own.node, timeoutMs }, check: async () => null },
+      {
+        features,
+        dialed: { node: member ?? context.own.node, timeoutMs },
+        check: async () => ({ code: 'STOPPING', detail: 'the node has not opened its data yet' }),
+      },
     );
-    return 'code' in result && strangerCodes.has(result.code) ? 'unknown' : 'belowFloor';
+    const isStranger = 'code' in result && (isAtFloor ? result.code !== 'STOPPING' : strangerCodes.has(result.code));
+    return isStranger ? 'unknown' : version;
   };
   return new Promise((resolve) => {
     const dialer: Dialer = new Dialer({
