@@ -308,7 +308,7 @@ function summaryOf({ name, saved, figures }: Run): string[] {
   const releases = new Set(targets.flatMap(({ value, release }) => (value === null ? [] : (release ?? []))));
   return [
     `## ${titles[name]}`,
-    `Skerry meets ${having('aim', 'reach').length} of ${targets.length} targets in [these results](../benchmarks/${name}.md) of ${[...releases].toSorted().join(' and ')}.`,
+    `Skerry meets ${having('aim', 'reach').length} of ${targets.length} targets in [these results](../benchmarks/${name}.md) of ${[...releases].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true })).join(' and ')}.`,
     ...list('Targets missed:', 'missed'),
     ...list('Targets met only in some runs:', 'unreliable'),
     ...list('Not measured:', 'not measured'),

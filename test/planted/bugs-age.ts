@@ -3,7 +3,7 @@ import { plan, test, type PlantedBug } from './lib/bug.ts';
 const leaseExpiry = 'packages/store/replica/src/writes/lease-expiry.ts';
 const regionTime = 'packages/store/replica/src/group/region-time.ts';
 
-/** Faults that show only after days or months. Release 0.4 had each of them. */
+/** Faults that show only after days or months. */
 export const ageBugs: readonly PlantedBug[] = [
   {
     name: 'age-expiry-keeps-client',

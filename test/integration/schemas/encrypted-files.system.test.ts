@@ -113,7 +113,7 @@ test('a schema that requires encryption is listed as such, and accepts no JSON S
 });
 
 test('apply accepts a binary age file without a flag, whereas kv import asks for --bytes', async () => {
-  const directory = writeFiles({ 'key.age': ageSample(), 'plain.age': 'applied as in 0.4' });
+  const directory = writeFiles({ 'key.age': ageSample(), 'plain.age': 'applied as it is' });
   expect(await run(`apply ${directory} --prefix applied/`)).toMatchObject({ code: 0 });
   expect((await run(`kv import ${directory} --prefix imported/`)).err).toContain('use --bytes');
   expect(await run(`kv import ${directory} --prefix imported/ --bytes`)).toMatchObject({ code: 0 });

@@ -322,6 +322,6 @@ export interface NodeStatus {
   readonly peers: readonly NodeId[];
   /** The node's corrected wall clock, in milliseconds since the Unix epoch. */
   readonly timeMs?: number;
-  /** Set once the cluster version lets writes give a deadline. */
+  /** Always set. The command of 0.8 restores no deadline without it. */
   readonly acceptsDeadlines?: true;
 }

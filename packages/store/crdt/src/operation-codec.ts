@@ -11,7 +11,7 @@ import { crdtOf, typeAtIndex, valueTypes, type TypedWrite, type ValueType } from
  * so the tag of each later type is its index plus 1.
  */
 const deleteTag = 6;
-/** These need cluster version 0.7. The first two introduce optional fields, which precede the tag of the body. */
+/** The first two introduce optional fields, which precede the tag of the body. */
 const expiryTags = { deadline: 0x40, clears: 0x41, expiryDelete: 0x42, deadlineOnly: 0x43 } as const;
 
 export function encodeOperation(w: ByteWriter, { dot, stamp, body }: Operation): void {

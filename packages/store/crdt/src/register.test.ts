@@ -101,7 +101,7 @@ describe('the flags of a register', () => {
     );
   });
 
-  it('add nothing to the encoding if they are 0, so version 0.2 can read the register', () => {
+  it('add nothing to the encoding if they are 0', () => {
     expect(encoded(0n)).toEqual(encoded(undefined));
   });
 

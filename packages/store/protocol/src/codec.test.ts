@@ -113,11 +113,9 @@ describe('an invalid request in a valid frame', () => {
   });
 
   it('is refused for a lone surrogate in its key', () => {
-    expect(
-      refused((wire) => {
-        wire[4] = [0, 'a\ud800', true, null];
-      }),
-    ).toMatchObject({ code: 'KEY_NOT_UTF8' });
+    const frame = encodeFrame([{ ...get, operation: { kind: 'get', key: 'abc', consistent: true } }]).slice();
+    frame.set([0xed, 0xa0, 0x80], frame.indexOf(0x61));
+    expect(decodeClientFrame(frame)).toMatchObject([{ kind: 'refused', code: 'KEY_NOT_UTF8' }]);
   });
 
   it.each<[string, string, (wire: Wire[]) => void]>([

@@ -10,7 +10,7 @@ const retryMs = 25;
 
 /**
  * Locks a data directory as {@link lockFolder} does. It also refuses a database that another process has open without
- * that lock: release 0.5 in another PID namespace, or a node whose lock file was deleted. That check comes before the
+ * that lock: for example a node whose lock file was deleted. That check comes before the
  * lock file is touched, so that the running node keeps it.
  */
 export function lockDataFolder(folder: string): () => void {

@@ -154,7 +154,7 @@ export class LmdbStorage implements FolderStorage {
     return { get: (key) => reader.get(key), scan: (range) => reader.scan(range), close };
   }
 
-  /** Compresses values only if the directory's format allows it. Version 0.1 does not open that format. */
+  /** Compresses values only if the directory's format allows it. */
   submit(batch: readonly StorageWrite[]): Promise<void> {
     const encode = this.identity.formatVersion === formatVersion ? encodeCompressing : encodeBatch;
     return this.#commits.submit(encode(batch));

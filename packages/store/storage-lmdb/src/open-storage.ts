@@ -1,7 +1,6 @@
 import {
-  previousRelease,
+  mayNeedMigration,
   StorageFailedError,
-  storedClusterVersion,
   storedFacts,
   type StorageEvents,
   type StorageReader,
@@ -92,11 +91,10 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
 }
 
 async function announceMigration(opened: OpenFolder, { beforeMigration }: OpenStorageOptions): Promise<void> {
-  const isOlder = (data: StorageReader): boolean => storedClusterVersion(data) < previousRelease;
   // The version only rises, so the database usually decides without the journal.
-  if (beforeMigration === undefined || !isOlder(new LmdbReader(opened.environment, () => {}, null))) return;
+  if (beforeMigration === undefined || !mayNeedMigration(new LmdbReader(opened.environment, () => {}, null))) return;
   const data = await readOnlyView(opened);
-  if (isOlder(data) && !storedFacts(data, opened.identity.replica).isEmpty)
+  if (mayNeedMigration(data) && !storedFacts(data, opened.identity.replica).isEmpty)
     await beforeMigration(data, opened.identity);
 }
 

@@ -56,7 +56,6 @@ export interface RegisterOperation {
 export interface RegisterRequest {
   readonly type: 'register';
   readonly value: Uint8Array;
-  /** Version 0.2 cannot decode flags other than 0. */
   readonly flags?: bigint | undefined;
   readonly expiresAtMs?: number | undefined;
 }
@@ -231,7 +230,7 @@ function compareRegisters(a: RegisterState, b: RegisterState): number {
 
 /** Written instead of the boolean that marks the presence of a value. The flags and the value follow. */
 const flagsMarker = 2;
-/** Precedes the deadline of a write, which needs cluster version 0.7. */
+/** Precedes the deadline of a write. */
 const deadlineMarker = 3;
 
 function encodeWrite(w: ByteWriter, op: Omit<RegisterOperation, 'type'>): void {

@@ -6,7 +6,7 @@ import type { Introduction } from './introduction.ts';
 
 /**
  * Whether this region was removed from its cluster. Each node stores that itself and passes it to its peers, because a removed region
- * need not have a quorum or the cluster version 0.6.
+ * need not have a quorum.
  *
  * The value is twice the latest removal counter of the region's name, plus 1 if this life was ended then. The highest value wins, so
  * a region that has not heard of a removal or of a later `region add` changes nothing.

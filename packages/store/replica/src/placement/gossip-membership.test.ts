@@ -73,7 +73,7 @@ test('the membership that a deposed leader gossips does not replace that of a la
   expect(received.get(c)).toEqual(report(8, 'new'));
 });
 
-test('an unchanged membership is gossiped again under the same version number, which nodes of 0.4 expect for its term', () => {
+test('an unchanged membership is gossiped again under the same version number', () => {
   const { run, spread, versions } = setUp();
   for (let repeat = 0; repeat < 3; repeat++) {
     spread(a, report(7, 'x'));

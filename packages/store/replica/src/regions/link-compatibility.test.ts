@@ -6,7 +6,7 @@ import { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './link-messa
 
 const stamp = { wallMs: 7, counter: 1, replica: replicaId(9) };
 
-/** Frames that the encoder of 0.2 wrote: `blank` with empty re-seeding fields, and `filled` with values in all of them. */
+/** Recorded frames: `blank` with empty reserved fields, and `filled` with values in all of them. */
 const frames: readonly { message: LinkMessage; blank: string; filled: string }[] = [
   {
     message: {
@@ -46,11 +46,11 @@ const frames: readonly { message: LinkMessage; blank: string; filled: string }[]
 ];
 
 describe.each(frames)('an inter-region frame of kind $message.kind', ({ message, blank, filled }) => {
-  it('has the bytes that 0.2 expects', () => {
+  it('has the bytes that the previous release expects', () => {
     expect(toHex(encodeLinkFrame(partitionId(0), message))).toBe(blank);
   });
 
-  it('is decoded whatever 0.2 put into its reserved fields', () => {
+  it('is decoded whatever its reserved fields hold', () => {
     expect(decodeLinkFrame(fromHex(filled)!)).toEqual(message);
   });
 });

@@ -56,7 +56,7 @@ describe('a change of members or regions', () => {
     { peerUrl: '', clientUrl: '', adminUrl: '' },
     { peerUrl: 'http://d:7141', clientUrl: 'd:7140' },
     { peerUrl: 'wss://[::1]:7141/path', adminUrl: 'https://d/admin' },
-  ])('is accepted with addresses that work in version 0.2: %o', (addresses) => {
+  ])('is accepted with unusual addresses that work: %o', (addresses) => {
     const world = running();
     expect(world.settle(world.call(world.awaitLeader(), add(member(addresses))))).toEqual({ kind: 'done' });
   });

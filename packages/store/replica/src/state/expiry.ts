@@ -19,7 +19,7 @@ const overdueMs = 10_000;
 
 /**
  * The most records of one kind that one command expires, which takes a few milliseconds. The leader proposes another
- * command soon for the rest. Nodes of 0.5 apply the same commands with a higher limit.
+ * command soon for the rest. Older logs replay with a higher limit.
  */
 function expireCountMax({ clusterVersion }: Machine['header']): number {
   return hasRule(clusterVersion, 'smallExpiryBatches') ? 512 : 2_048;

@@ -58,7 +58,7 @@ export function recordFeaturesOf({ parts }: { readonly parts: readonly Part[] },
       if (part.type === 'boundedCounter') recordFeature(part.type, header);
     } else if (part.flags !== undefined) {
       recordFeature(flagsFeature, header);
-      // This changes the header's format, so 0.2 refuses the directory at its start instead of failing on the register later.
+      // Old logs have recorded both features here, which decides the header's format.
       recordFeature(revisionsFeature, header);
     }
   }

@@ -125,7 +125,7 @@ export interface StateHeader {
   stable?: Positions | undefined;
   /** For each lost log, its first entry that went to the conflict ledger instead of being applied. Only from cluster version 0.6. */
   discardedFrom?: Positions | undefined;
-  /** Absent until the partition stores its first deadline, which needs cluster version 0.7. */
+  /** Absent until the partition stores its first deadline. */
   expiry?: ExpiryState | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
   removals?: Removals | undefined;

@@ -102,7 +102,7 @@ export function marked<T>(marker: number, field: Field<T>): Field<T> {
   };
 }
 
-/** A deadline, which needs cluster version 0.7. */
+/** A deadline. */
 export const deadline: Field<number> = marked(0x40, uint48);
 
 export function list<T>(field: Field<T>): Field<readonly T[]> {

@@ -77,7 +77,7 @@ export type CommandResult =
   | { readonly kind: 'keyReused' }
   /** A fence was committed before the write. */
   | { readonly kind: 'notApplied' }
-  /** `detail` describes the step of a transaction that failed. It needs cluster version 0.7. */
+  /** `detail` describes the step of a transaction that failed. */
   | { readonly kind: 'error'; readonly code: CommandErrorCode; readonly detail?: string }
   /** A quorum-less write was promoted (committed through Raft). Its receipt has the details. */
   | { readonly kind: 'promoted'; readonly stamp: Stamp | null; readonly dot: Dot };
@@ -186,7 +186,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
 export function encodeResult(result: CommandResult): Uint8Array {
   const writer = new ByteWriter(32 + readValueBytes(result));
   resultLayout.write(writer, result);
-  // Version 0.2 ignores what follows the result.
+  // The key follows the result, because older records end without it.
   const subject = resultKeyOf(result);
   return (subject === null ? writer : writer.text(subject)).finish();
 }

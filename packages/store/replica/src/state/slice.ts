@@ -20,7 +20,7 @@ export interface Slice {
 
 /** The most partitions that one initial partition can split into. */
 export const splitFactorMax = 32;
-/** The most log positions per initial partition that fit in the HTTP session header, and that a client of 0.3 keeps. */
+/** The most log positions per initial partition that fit in the HTTP session header. */
 const clientPositionsMax = 64;
 /** Sequence numbers stay below this, so the higher bits can carry a hash range's rank (see {@link rankOf}). */
 const rankUnit = 2 ** 40;

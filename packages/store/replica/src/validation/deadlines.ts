@@ -22,7 +22,7 @@ function writesWithExpiry(operation: Operation): readonly Write[] {
   return 'expiry' in operation && operation.expiry !== undefined ? [operation] : noWrites;
 }
 
-export function hasDeadlines(operation: Operation): boolean {
+function hasDeadlines(operation: Operation): boolean {
   return writesWithExpiry(operation).length > 0;
 }
 

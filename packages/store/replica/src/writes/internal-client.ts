@@ -4,7 +4,7 @@ import { sessionCreatedMs } from '../state/sessions.ts';
 import { hex } from '../store/keys.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 
-export type IdSource = Pick<ReplicaContext, 'nodeContext' | 'regionState' | 'state'>;
+type IdSource = Pick<ReplicaContext, 'nodeContext' | 'regionState' | 'state'>;
 
 /** A new client ID for commands that a node issues itself. Like any client ID, it starts with its creation time. */
 export function newInternalClientId({ nodeContext, regionState }: IdSource): ClientId {

@@ -184,7 +184,7 @@ function respond({ request, leases, caller }: WaitingRequest, outcomes: readonly
 }
 
 /** The response to `renewLeases`. A lease without an outcome has timed out. */
-export function renewedAnswer(leases: readonly string[], outcomes: readonly WriteOutcome[]): Answer {
+function renewedAnswer(leases: readonly string[], outcomes: readonly WriteOutcome[]): Answer {
   const ended: string[] = [];
   let timeout = false;
   for (const [at, lease] of leases.entries()) {

@@ -135,7 +135,7 @@ describe('in one region', () => {
     expect(warnings.at(-1)).toMatch(/step of a transaction .*"ttlMs".*"expiresInMs"/);
   });
 
-  test('a transaction without typed steps has the types and the response of earlier releases', async () => {
+  test('a transaction without typed steps has only the types and the response of registers', async () => {
     const response = await db.txn({ then: [{ get: 'none' }] });
     expectTypeOf(response).toEqualTypeOf<TxnResponse>();
     expectTypeOf(await db.txn().then({ get: 'none' }).commit()).toEqualTypeOf<TxnResponse>();

@@ -132,7 +132,7 @@ it("a lease does not expire early if the new leader's cluster time is hours ahea
   const world = new World();
   expect(world.awaitLeader()).toBe('n1');
   idle(world, 12 * hourMs);
-  // n1 forgets the idle time and hears of none, as a node of 0.4 does.
+  // n1 forgets the idle time and hears of none.
   world.passes = (_from, _to, { kind }) => kind !== 'times';
   world.crash('n1');
   dropIdleTime(world, 'n1');
@@ -260,7 +260,7 @@ describe("after a restart has set a partition's cluster time back by the time th
   });
 });
 
-it('a session whose client ID has a future timestamp is kept until that time has passed (cluster version 0.5 and later)', () => {
+it('a session whose client ID has a future timestamp is kept until that time has passed', () => {
   const world = new World({ nodeCount: 1 });
   world.awaitLeader();
   const clientId = ((3 * dayMs).toString(16).padStart(12, '0') + 'a'.repeat(20)) as never;

@@ -50,7 +50,7 @@ describe('the flags of a value, in one region', () => {
     expect(listed(ask)).toEqual(keyNames(8).map(() => '5'));
   });
 
-  it('mark the stored state as unreadable for version 0.2, even if history is disabled', () => {
+  it('are recorded in the features of the stored state, even if history is disabled', () => {
     const { world, ask } = withHistory({ history: false });
     world.run(500);
     expect(stateAt(world).header.features).not.toContain(revisionsFeature);

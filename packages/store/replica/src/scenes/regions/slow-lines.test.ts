@@ -142,7 +142,7 @@ describe('a region whose beats wait behind its data (I29)', () => {
 });
 
 describe('the timeout of a region', () => {
-  it('is three seconds on a fast line, whose idle traffic is that of 0.5', () => {
+  it('is three seconds on a fast line, whose idle traffic stays small', () => {
     const world = started(fast);
     expect(idleTraffic(world, 4)).toEqual([
       { frames: 2, bytes: 70 },

@@ -3,7 +3,7 @@ import { deleteExpired, publishExpiries, type DeletionBounds, type SweepLimits }
 import type { ChangeDefinitions } from '../machine.ts';
 import { count, list, record, replica, uint48 } from '../record.ts';
 
-/** The leader's commands for values with a deadline (`writes/deadline-sweep.ts`). They need cluster version 0.7. */
+/** The leader's commands for values with a deadline (`writes/deadline-sweep.ts`). */
 export type DeadlineCommand =
   | { readonly kind: 'publishExpiries'; readonly limits: SweepLimits }
   /** Lowers the committed time to that of the entry, after a clock was corrected. */

@@ -3,7 +3,7 @@ import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
 
 /**
  * Deletes the write of a lease that has ended, and no later write (`writes/exact-deletes.ts`). It merges like a promoted
- * delete, but needs no session and no writer of its own. It needs cluster version 0.5.
+ * delete, but needs no session and no writer of its own.
  */
 export interface ExactDeleteCommand {
   readonly kind: 'exactDelete';

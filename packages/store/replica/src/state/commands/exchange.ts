@@ -11,7 +11,7 @@ import { join } from '../values/exchanged.ts';
 import { tagged } from '../tagged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 
-/** The other region's state of global calls. These fields need cluster version 0.8. */
+/** The other region's state of global calls. */
 interface GlobalFields {
   readonly untraced?: Untraced | undefined;
   /** Only an adoption has this one. */

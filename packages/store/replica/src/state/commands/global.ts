@@ -11,7 +11,7 @@ import type { ChangeDefinitions } from '../machine.ts';
 import { count, list } from '../record.ts';
 import { decodeRegionEntry, encodeRegionEntry, type RegionEntry } from '../regions/region-entry.ts';
 
-/** The commands of global calls. They need cluster version 0.8. */
+/** The commands of global calls. */
 export type GlobalCommand =
   /** Writes a {@link GlobalMessage} to this region's log. The entry is applied here exactly as in the other regions. */
   | { readonly kind: 'globalEntry'; readonly entry: RegionEntry }

@@ -12,7 +12,7 @@ import { flag, tagged } from '../tagged.ts';
 
 /** The tagged fields of the commands that can clear a hidden value. */
 export interface ClearingFields {
-  /** The command changes nothing if it would clear a hidden value. It needs cluster version 0.8. */
+  /** The command changes nothing if it would clear a hidden value. */
   readonly sparesHidden?: true;
 }
 

@@ -18,13 +18,12 @@ export type RegionCommand =
   | ({ readonly kind: 'remote' } & LogSegment)
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
-  /** Needs cluster version 0.5. */
   | ({ readonly kind: 'stable' } & StablePositions)
-  /** Needs cluster version 0.5. `removal` is null for an operator's command, and otherwise a record to adopt. */
+  /** `removal` is null for an operator's command, and otherwise a record to adopt. */
   | { readonly kind: 'regionRemove'; readonly region: RegionId; readonly removal: Removal | null }
-  /** Merges this record into that of partition 0. It needs cluster version 0.6. */
+  /** Merges this record into that of partition 0. */
   | { readonly kind: 'removedLives'; readonly region: RegionId; readonly lives: RemovedLives }
-  /** Needs cluster version 0.5. A log is skipped if its position has changed, or a region has not reported it. */
+  /** A log is skipped if its position has changed, or a region has not reported it. */
   | { readonly kind: 'retireLogs'; readonly logs: readonly OriginPosition[] }
   | { readonly kind: 'enableCausalMerge' }
   | { readonly kind: 'safeEviction' }
@@ -32,10 +31,10 @@ export type RegionCommand =
   | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
   /** Stores this region's voter record. Only partition 0 has one. */
   | { readonly kind: 'voterRecord'; readonly record: VoterRecord }
-  /** Merges these roles into those of partition 0. It needs cluster version 0.5. */
+  /** Merges these roles into those of partition 0. */
   | { readonly kind: 'regionRoles'; readonly roles: RegionRoles }
   | ({ readonly kind: 'nextLog' } & NextLog)
-  /** Like `nextLog`, but the leases continue. It needs cluster version 0.4. */
+  /** Like `nextLog`, but the leases continue. */
   | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog);
 
 export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {

@@ -12,8 +12,7 @@ import { storedValueAt, type Machine, type WriteDefinitions } from '../machine.t
 import { list, text } from '../record.ts';
 
 /**
- * The second step of a removal with the option `regions`: removes the writes that other regions made to the key. It
- * needs cluster version 0.4.
+ * The second step of a removal with the option `regions`: removes the writes that other regions made to the key.
  */
 export interface RemoveRemoteCommand {
   readonly kind: 'removeRemote';

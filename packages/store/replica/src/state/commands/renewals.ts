@@ -14,7 +14,7 @@ export interface Renewal {
   readonly authorizedAtMs: number;
 }
 
-/** The renewals that one node has collected, under an ID of that node. It needs cluster version 0.7. */
+/** The renewals that one node has collected, under an ID of that node. */
 export interface RenewalsCommand {
   readonly kind: 'leaseRenewals';
   readonly id: CommandId;

@@ -24,7 +24,7 @@ import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
 import { clearingFields, mustSpareHidden, sparedHidden, type ClearingFields } from './hidden-values.ts';
 import { refusalOfDeadline } from './writes.ts';
 
-/** See {@link RestoreOperation}. It needs cluster version 0.7. */
+/** See {@link RestoreOperation}. */
 export interface RestoreCommand {
   readonly kind: 'restore';
   readonly id: CommandId;

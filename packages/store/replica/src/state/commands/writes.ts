@@ -42,9 +42,9 @@ export type WriteCommand =
       readonly request: UpdateRequest;
       readonly added?: ClearingFields;
     }
-  /** Changes only the deadline. It needs cluster version 0.7, as does `expiresAtMs` in the other commands. */
+  /** Changes only the deadline. */
   | { readonly kind: 'setDeadline'; readonly id: CommandId; readonly key: string; readonly expiresAtMs: number }
-  /** Deletes those of the keys whose value has expired, ahead of a range delete. It needs cluster version 0.7. */
+  /** Deletes those of the keys whose value has expired, ahead of a range delete. */
   | { readonly kind: 'deleteHidden'; readonly id: CommandId; readonly keys: readonly string[] }
   /** Ensures that the write `id` is never applied, unless it already was. */
   | { readonly kind: 'fence'; readonly id: CommandId };

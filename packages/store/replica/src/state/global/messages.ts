@@ -19,7 +19,7 @@ import {
 } from '../record.ts';
 import { resultLayout, type CommandResult } from '../result.ts';
 
-/* What regions write to their logs to decide global calls (docs/internals/global-calls.md). All of it needs cluster version 0.8. */
+/* What regions write to their logs to decide global calls (docs/internals/global-calls.md). */
 
 /** A random ID in the voter set. It is also the writer in the dots of the calls that are decided under it. */
 export type Era = ReplicaId;

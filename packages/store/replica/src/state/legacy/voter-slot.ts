@@ -4,7 +4,7 @@ import type { VoterRecord } from '../regions/voter-record.ts';
 
 /* Below cluster version 0.4, partition 0 stores the voter record as 0.3 does: as JSON in the zone of a reserved member name. */
 
-export const voterRecordSlot: MemberPlacement['node'] = nodeId('skerry.voting-regions');
+const voterRecordSlot: MemberPlacement['node'] = nodeId('skerry.voting-regions');
 
 /** Moves the record, if the slot has one, to the header. */
 export function moveVoterRecord(state: { header: { voters?: VoterRecord | undefined }; placement: Placement }): void {

@@ -13,8 +13,7 @@ import { LeasedKeys } from './leased-keys.ts';
 import { blankRecord, lockRecordLayout, type Incarnation, type LockRecord } from './record.ts';
 
 /*
- * The records are ordinary registers under the reserved prefix, so region logs and anti-entropy carry them, even
- * through regions of 0.2.
+ * The records are ordinary registers under the reserved prefix, so region logs and anti-entropy carry them.
  */
 const recordPrefix = '\u0000skerry/lock-regions/';
 const frontEndPrefix = '\u0000skerry/front-ends/';

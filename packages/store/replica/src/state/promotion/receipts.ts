@@ -37,7 +37,7 @@ const stampOrNone = optional(stamp);
 const reasonOrNone = optional(text);
 /**
  * The user key of each receipt on a page, in the same order. The keys are in a separate storage record, because the
- * page must keep a format that 0.2 can read.
+ * stored format of a page has no room for them.
  */
 const keysLayout = list(optional(text));
 

@@ -54,7 +54,7 @@ const entryFields = tagged<EntryFields>({
   requires: [25, positionsLayout],
 });
 
-/** Precedes the tagged fields. Version 0.3 reads it as an empty `whole`, and then rejects the entry for the bytes that are left. */
+/** Precedes the tagged fields. No `whole` is empty, so it cannot be mistaken for one. */
 const fieldsMark = 0;
 
 /** One entry of a region log: the effects of one command, which are applied atomically. */

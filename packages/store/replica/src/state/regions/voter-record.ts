@@ -17,7 +17,7 @@ export interface VoterSet {
   readonly version: number;
   /** Sorted by region. */
   readonly voters: readonly Voter[];
-  /** The era of global calls (docs/internals/global-calls.md). It is absent until the first such call, and needs cluster version 0.8. */
+  /** The era of global calls (docs/internals/global-calls.md). It is absent until the first such call. */
   readonly era?: ReplicaId | undefined;
 }
 

@@ -6,7 +6,7 @@ export interface TxnWrite {
   readonly key: string;
   /**
    * Present if the write merges or, from cluster version 0.8, deletes, so that timestamps cannot reveal it. A partition has
-   * the write once this dot is in its causal context. It needs cluster version 0.7.
+   * the write once this dot is in its causal context.
    */
   readonly marker?: Dot | undefined;
   readonly deleted: boolean;

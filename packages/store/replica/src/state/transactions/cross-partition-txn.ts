@@ -55,9 +55,9 @@ export type TxnAttemptName = Pick<CrossPartitionTxn, 'id' | 'home' | 'plan'>;
  */
 export interface Vote {
   readonly partition: PartitionId;
-  /** The marker of the participant's deletes. It equals the marker of `draft`, if that has one. It needs cluster version 0.8. */
+  /** The marker of the participant's deletes. It equals the marker of `draft`, if that has one. */
   readonly deleteMarker?: Dot | undefined;
-  /** Present if the participant has tried its steps as a `Draft`. It needs cluster version 0.7. */
+  /** Present if the participant has tried its steps as a `Draft`. */
   readonly draft?: DraftVote | undefined;
   /** Present if the participant read values that have a deadline. */
   readonly validity?: Validity | undefined;

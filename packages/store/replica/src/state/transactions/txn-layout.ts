@@ -45,7 +45,6 @@ const flags: Field<string | undefined> = {
   },
 };
 
-/** It needs cluster version 0.7. */
 const expiry = marked(
   0x40,
   union<Expiry>('expiry', { in: [0, { ms: uint48 }], at: [1, { ms: uint48 }], never: [2, {}] }),
@@ -55,7 +54,6 @@ const operations: Alternatives<TxnOperation> = {
   get: [0, { key: text }],
   set: [1, { key: text, value: bytes, expiry, flags: flags as Field<string>, lease: undefinable(text) }],
   delete: [2, { key: text }],
-  // These two need cluster version 0.7.
   read: [4, { key: text, type: valueTypeLayout }],
   update: [5, { key: text, expiry, change: changeLayout }],
 };

@@ -11,7 +11,7 @@ export interface ConflictRecord {
   readonly key: string;
   /** The field of a map that was written concurrently. Both values then hold only this field. */
   readonly field?: string;
-  /** The deadline of the value from which a field or a sibling was discarded. It needs cluster version 0.8. */
+  /** The deadline of the value from which a field or a sibling was discarded. */
   readonly expiresAtMs?: number | undefined;
   readonly reason: ConflictEntry['reason'];
   /** The discarded value, which has exactly one part. */
