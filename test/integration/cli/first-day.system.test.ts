@@ -33,3 +33,18 @@ test('two new regions work although the third has never run, and say what they w
   expect(await run(`apply ${source} --prefix app/`)).toMatchObject({ code: 0 });
   expect((await db.get('app/app.json')).value).not.toBeNull();
 });
+
+test('a new region that is alone says why it has no rollouts, and goes on by the steps of the manual', async () => {
+  const [region] = cleanedUp(await Cluster.plan({ sizes: [1, 1] })).regions;
+  region!.found();
+  await region!.ready();
+  const run = (line: string) => skerry(region!.nodes[0]!.clientUrl, line.split(' '));
+  const source = temporaryDirectory();
+  writeFileSync(join(source, 'app.json'), '{}');
+  for (const line of ['rollout ls', `apply ${source} --prefix app/ --stages 100% --bake 1s`])
+    expect((await run(line)).err, line).toContain('until it has caught up with another region');
+  expect((await run('upgrade status')).out).toContain('evict it, and run: skerry upgrade finalize');
+  const steps = ['region evict region-2 --force --yes', 'region declare-first', 'upgrade finalize'];
+  for (const line of [...steps, 'rollout ls', 'kv set k v --wait-regions majority'])
+    expect(await run(line), line).toMatchObject({ code: 0 });
+});

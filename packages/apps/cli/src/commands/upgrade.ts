@@ -197,6 +197,7 @@ function stateLines(status: UpgradeStatus): string[] {
       return [
         `${version}. This region is new, and finalizes by itself once it knows that all other regions are new too.`,
         ...listed,
+        'If one of them will never run, evict it, and run: skerry upgrade finalize',
       ];
     case 'waiting':
       return obstacles.length === 0

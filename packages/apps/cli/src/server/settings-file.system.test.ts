@@ -35,7 +35,8 @@ test('an invalid YAML settings file is rejected with the cause, and a syntax err
   ];
   for (const [text, why] of [
     ['node: a\n  region: b\n', /at line 1/],
-    ['node: a\nnode: b\n', /unique at line 2/],
+    ['node: a\nnode: b\n', /"node" must occur only once.* line 2/],
+    ['node: a\n---\nnode: b\n', /multiple documents at line 2/],
     ['- a\n', /must contain a mapping of settings/],
     ['', /must contain a mapping of settings/],
     ['node: !!js/function x\n', /tag/],
@@ -48,8 +49,8 @@ test.each([
   ['node.json', '{"secure": true, "node": "a", "secure": false}', '"secure" must occur only once'],
   ['node.json', '{"secure": true, "s\\u0065cure": true}', '"secure" must occur only once'],
   ['node.json', '{"peers": [{"node": "a", "node": "b"}]}', 'peers: 0: "node" must occur only once'],
-  ['node.yaml', 'limits: { watchersMax: 1, "watchersMax": 2 }', 'unique at line 1'],
-  ['node.yaml', '&name secure: true\n*name : false\n', 'unique at line 2'],
+  ['node.yaml', 'limits: { watchersMax: 1, "watchersMax": 2 }', '"watchersMax" must occur only once'],
+  ['node.yaml', '&name secure: true\n*name : false\n', '"secure" must occur only once'],
 ])('a repeated member in %s is refused: %j', async (name, text, why) => {
   await expect(read(name, text)).rejects.toThrow(why);
 });

@@ -13,7 +13,7 @@ export async function readServerSettings(path: string): Promise<Record<string, u
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined) {
     // The library quotes the text after a colon, and a secret that begins with ! or > is such a text.
-    const [reason] = problem.message.split(/:\s| at line /);
+    const [reason] = problem.message.split(/[:;]\s| at line /);
     const { line, col } = lineCounter.linePos(problem.pos[0]);
     throw new Error(`${reason} at line ${line}, column ${col}`);
   }
@@ -23,7 +23,9 @@ export async function readServerSettings(path: string): Promise<Record<string, u
       for (const key of items.map((item) => item.key).filter(isNode)) {
         const name = String(isAlias(key) ? key.resolve(document) : key);
         if (seen.has(name))
-          throw new Error(`keys must be unique at line ${lineCounter.linePos(key.range?.[0] ?? 0).line}`);
+          throw new Error(
+            `${JSON.stringify(name)} must occur only once, and is repeated at line ${lineCounter.linePos(key.range?.[0] ?? 0).line}`,
+          );
         seen.add(name);
       }
     },

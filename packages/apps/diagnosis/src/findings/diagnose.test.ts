@@ -126,6 +126,11 @@ test('the incident for a broken link between running NATS servers advises checki
   expect(only({ cutLinks: ['a b'], nats: ownNats }).nextStep).toContain('between their NATS servers');
 });
 
+test('the incident for a link that is refused because of a version does not blame the network', () => {
+  const change = { 'a-1': { warnings: [{ id: 'rejected region b', what: 'x', todo: 'y' }] } };
+  expect(diagnose(clusterWith(three, { cutLinks: ['a b'], change }))[0]?.nextStep).toContain('skerry upgrade status');
+});
+
 test('NATS is not reported as down while other nodes are connected to it', () => {
   const change = { 'a-2': { nats: { servers: ['nats://x'], connected: false } } };
   expect(only({ nats: oneNats, change })).toMatchObject({

@@ -82,6 +82,14 @@ function routeText(pairs: readonly Pair[]): string {
     : 'the network between their peer ports';
 }
 
+function repairStep(pairs: readonly Pair[]): string {
+  const rejects = ({ nodes }: RegionView, other: RegionView): boolean =>
+    nodes.some(({ status }) => status?.warnings?.some(({ id }) => id === `rejected region ${other.name}`));
+  return pairs.every(({ ends: [a, b] }) => rejects(a, b) || rejects(b, a))
+    ? 'The regions refuse each other because of their versions. Run `skerry upgrade status`.'
+    : `The regions are running, so check ${routeText(pairs)}. Replication then resumes automatically.`;
+}
+
 function startOf(pairs: readonly Pair[], kind: NodeEvent['kind']): number | null {
   return latest(
     pairs.flatMap(({ ends: [a, b] }) => [...faultStarts(a.nodes, kind, b.name), ...faultStarts(b.nodes, kind, a.name)]),
@@ -103,9 +111,7 @@ function partition(title: string, pairs: readonly Pair[], overview: Overview): F
       globalLockEffect(overview),
       backlogEffect(links),
     ),
-    nextStep: isInjected
-      ? healStep
-      : `The regions are running, so check ${routeText(pairs)}. Replication then resumes automatically.`,
+    nextStep: isInjected ? healStep : repairStep(pairs),
     startedAtMs: startOf(pairs, 'regionDown'),
     mayBeTransient: !isInjected,
   };

@@ -8,10 +8,15 @@ export function peerWarning({ node, detail }: { readonly node: string; readonly 
 /** The warnings that `skerry status` and the console show about an incomplete upgrade. */
 export function upgradeWarnings(status: UpgradeStatus | null, configured: Release | null): Warning[] {
   if (status === null) return [];
-  const rejected = status.regions.flatMap(({ region, rejection }) =>
+  const rejected: Warning[] = status.regions.flatMap(({ region, rejection }) =>
     rejection === null
       ? []
-      : { what: `Replication with ${region} is stopped: ${rejection}.`, todo: 'See docs/upgrading.md.' },
+      : {
+          id: `rejected region ${region}`,
+          title: `The version of ${region} does not match`,
+          what: `Replication with ${region} is stopped: ${rejection}.`,
+          todo: 'See docs/upgrading.md.',
+        },
   );
   if (configured !== null && configured < Number(status.clusterVersion.slice('0.'.length)))
     rejected.push({

@@ -18,14 +18,15 @@ export function exposureProblems(config: ServerConfig): Problem[] {
   return [...listenProblems(config), ...(config.allowPlaintext ? [] : plaintextProblems(config))];
 }
 
-function listenProblems({ host, tlsCert, tlsProxy, secure, insecure }: ServerConfig): Problem[] {
+function listenProblems({ host, tlsCert, tlsProxy, secure, insecure, bootstrapToken }: ServerConfig): Problem[] {
   if (secure && insecure) return [['insecure', 'cannot be combined with secure: remove one of them']];
   if (isLoopbackHost(host) || tlsCert !== null || tlsProxy || insecure) return [];
+  const missing = secure || bootstrapToken !== null ? 'tlsCert and tlsKey' : 'tlsCert, tlsKey and bootstrapToken';
   return [
     [
       'host',
-      `${host} is not a loopback address, so the node needs TLS and access control: set tlsCa, tlsCert, tlsKey and ` +
-        `bootstrapToken (see docs/security.md), or tlsProxy behind a proxy that ends TLS. ${acceptOpen}`,
+      `${host} is not a loopback address, so the node needs TLS and access control: set tlsCa, ${missing} ` +
+        `(see docs/security.md), or tlsProxy behind a proxy that ends TLS. ${acceptOpen}`,
     ],
   ];
 }

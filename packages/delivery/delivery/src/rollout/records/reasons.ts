@@ -70,3 +70,6 @@ export function listText(names: readonly string[]): string {
 
 /** The endings that judge a candidate, the most binding first. Outages, timeouts and freezes say nothing about it. */
 export const verdictCodes: readonly AbortReason[] = ['operator', 'instance-failed', 'gate-failed'];
+
+export const behindText =
+  'this region may lack data until it has caught up with another region, so its instances and rollouts are unknown; see skerry status';

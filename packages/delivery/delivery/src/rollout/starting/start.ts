@@ -15,7 +15,7 @@ import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } fro
 import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from '../decisions/gaps.ts';
 import { requireFixedStages, requireNoNestedReaders, requireStagesReach } from '../decisions/fixed-stages.ts';
 import { situationOf } from '../decisions/members.ts';
-import { listText, RolloutRefusal } from '../records/reasons.ts';
+import { behindText, listText, RolloutRefusal } from '../records/reasons.ts';
 import { candidateWrite, undoEntry } from '../ending/schemas.ts';
 import { chooseStage, findUnreachableStage } from '../decisions/selection.ts';
 import { settingsProblem, stageText, type RolloutSettings } from '../records/settings.ts';
@@ -81,7 +81,7 @@ export async function startAdmitted(
   const problem = sizeProblem(candidate, start);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
   const rules = bindingRules(plan, options);
-  await checkStages(store, start, { ...options, changes, commit, isRun: reach.isRun, rules });
+  await checkStages(store, start, { ...options, changes, commit, isRun: reach.isRun, rules, plan });
   const record = applyRecordKey(prefix);
   // This `else` branch never runs, but the node still refuses it if the prefix is nested with another managed prefix.
   // The rollout then fails now, instead of at its promotion.
@@ -193,8 +193,10 @@ async function checkStages(
   {
     onGaps,
     rules,
+    plan,
     ...verdicts
-  }: Pick<StartOptions, 'onGaps' | 'retry'> & VerdictInput & { readonly rules: readonly PlanRule[] },
+  }: Pick<StartOptions, 'onGaps' | 'retry'> &
+    VerdictInput & { readonly rules: readonly PlanRule[]; readonly plan: Plan },
 ): Promise<void> {
   const reachable = await store.probe();
   const records = await store.read();
@@ -211,6 +213,7 @@ async function checkStages(
   const first = chooseStage(situation, survey.effects, 1);
   if (hasGaps(gaps)) onGaps?.(gaps);
   if ('code' in first) {
+    if (plan.behind) throw new RolloutRefusal(first.code, `${first.reason}. Note that ${behindText}`);
     const others = gaps.instances.filter(({ why }) => why === 'other-prefix');
     const names = listText(others.map(({ name, prefix }) => `${name} (under ${prefix})`));
     const cause =

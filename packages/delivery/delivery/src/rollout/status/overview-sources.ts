@@ -16,6 +16,7 @@ import {
 } from '@skerry/delivery-records';
 import { decodeRecord, lastApplyOf, type LastApply } from '../../record.ts';
 import { backlogOf, type Backlog } from '../decisions/backlog.ts';
+import { behindText } from '../records/reasons.ts';
 import type { RolloutCallOptions, RolloutClient } from '../records/store.ts';
 
 /* The records of all prefixes, read with calls that each cover many prefixes. */
@@ -27,8 +28,9 @@ export interface Source {
 
 const pageEntries = 1_000;
 
-export function outdated(): SkerryError {
-  return new SkerryError({ code: 'TIMEOUT', detail: 'while reading the current delivery records', definite: true });
+export function outdated({ behind }: { readonly behind?: boolean | undefined } = {}): SkerryError {
+  const detail = behind === true ? behindText : 'while reading the current delivery records';
+  return new SkerryError({ code: 'TIMEOUT', detail, definite: true });
 }
 
 /** Rejects unless the page is current. */
@@ -38,7 +40,7 @@ export async function listPage(
   options: { readonly after?: string; readonly limit: number; readonly keysOnly: boolean },
 ): Promise<Page<Uint8Array>> {
   const page = await db.list(under, { ...call, ...options, as: 'bytes' });
-  if (page.timeout || page.behind === true) throw outdated();
+  if (page.timeout || page.behind === true) throw outdated(page);
   return page;
 }
 
@@ -117,7 +119,7 @@ export class Mirror<T extends Collector> {
     // The previous state stays in use until a new one is complete.
     let target = this.#watched;
     const onBatch = ({ events, reset, resetBegins, behind }: WatchBatch<Uint8Array>): void => {
-      if (behind === true) throw outdated();
+      if (behind === true) throw outdated({ behind });
       if (resetBegins === true) target = new Map();
       for (const event of events) this.#collect(target, event);
       if (reset !== 'last') return;
