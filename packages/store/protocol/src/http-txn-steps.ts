@@ -42,9 +42,10 @@ export const updatedTypes: Readonly<Record<string, ValueType>> = {
 
 export const key: z.ZodString = z.string().min(1);
 export const encoding: z.ZodExactOptional<z.ZodType<'base64' | 'text'>> = z.enum(['base64', 'text']).exactOptional();
+const deadlineRule = 'must be an integer of milliseconds above 0, or null for no deadline';
 export const expiring: Readonly<Record<keyof Expiring, z.ZodExactOptional<z.ZodType<number | null>>>> = {
-  expiresInMs: z.int().min(1).max(expiresInMsMax).nullable().exactOptional(),
-  expiresAtMs: z.int().min(1).max(expiresAtMsMax).nullable().exactOptional(),
+  expiresInMs: z.int(deadlineRule).min(1).max(expiresInMsMax).nullable().exactOptional(),
+  expiresAtMs: z.int(deadlineRule).min(1).max(expiresAtMsMax).nullable().exactOptional(),
 };
 
 const typeNames = Object.keys(valueTypes) as ValueType[];
@@ -92,8 +93,7 @@ export function stepProblem(step: unknown): string {
   const [deadline] =
     Object.entries(expiring).find(([name, schema]) => has(name) && !schema.safeParse((step as never)[name]).success) ??
     [];
-  if (deadline !== undefined)
-    return `"${deadline}" must be an integer of milliseconds above 0, or null for no deadline`;
+  if (deadline !== undefined) return `"${deadline}" ${deadlineRule}`;
   if (verb !== undefined) return `a step with "${verb}": key needs ${needs[verb]}`;
   if (has('document')) return 'a transaction cannot update a document; use a map';
   return `a step must have its key in one of the fields ${Object.keys(needs).join(', ')}`;

@@ -96,10 +96,10 @@ export const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Ki
   // `z.record` would copy the object without a field named `__proto__`.
   jsonObject: z
     .unknown()
-    .refine((value) => typeof value === 'object' && value !== null && !Array.isArray(value), {
-      error: 'must be a JSON object',
-      // Otherwise a union would report only this form, instead of listing all valid ones.
-      abort: true,
+    // A union would report only this form if a refinement rejected it, instead of listing all valid ones.
+    .check(({ value, issues }) => {
+      if (typeof value !== 'object' || value === null || Array.isArray(value))
+        issues.push({ code: 'custom', message: 'must be a JSON object', input: value });
     })
     // openapi-python-client drops a body whose union has an unnamed object.
     .meta({ $ref: '#/components/schemas/MapFields' }) as z.ZodType<JsonFields>,

@@ -42,7 +42,7 @@ test.each([
   ['{"then":[{"set":"k","value":"v","expiresAtMs":"1829638800000"}]}', 'expiresAtMs'],
   ['{"then":[{"map":"k","update":{},"expiresInMs":1.5}]}', 'expiresInMs'],
 ])('the error for %s names its deadline', (text, name) => {
-  expect(() => read(text, httpTxnBodySchema)).toThrow(`"${name}" must be an integer`);
+  expect(() => read(text, httpTxnBodySchema)).toThrow(new RegExp(`${name}[":] must be an integer`));
 });
 
 /** Zod calls this hook for each error that it builds. */
