@@ -65,16 +65,20 @@ test('a killed instance shows in both status commands, across a failover and a r
   expect(await vanished()).toEqual([]);
   cluster.stop(leader());
   await cluster.advance(6_000);
-  expect(await vanished()).toEqual(['web-1', 'web-2']);
-  expect(await status()).toMatch(/^Vanished instances: shop\/: 2 .* web-1 \(since .*Z\), web-2/);
+  // The new leader notices both at once, so either can come first.
+  const names = await vanished();
+  expect(names.toSorted()).toEqual(['web-1', 'web-2']);
+  expect(await status()).toMatch(
+    new RegExp(`^Vanished instances: shop/: 2 .* ${names[0]} \\(since .*Z\\), ${names[1]}`),
+  );
   expect((await cli.line('rollout status shop/')).out).toMatch(/^Vanished instances: .* web-1/m);
 
   await restart('region-1');
   await cluster.advance(3_000);
-  expect(await vanished()).toEqual(['web-1', 'web-2']);
+  expect(await vanished()).toEqual(names);
   await start('web-4');
   await cluster.advance(2_000);
-  expect(await vanished()).toEqual(['web-2']);
+  expect(await vanished()).toEqual(names.slice(1));
   cluster.moveClock(86_400_000);
   await cluster.advance(11_000);
   expect(await status()).toBe('');

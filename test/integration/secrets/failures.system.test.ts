@@ -71,9 +71,9 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
     expect(await reasonFor('tls.key.age', truncated)).toMatch(/^cannot decrypt "tls.key.age": .*(truncated|damaged)/);
   });
 
-  test('if a SOPS file is truncated, and no manifest refuses it earlier', async () => {
+  test('if a SOPS file is truncated, and the apply is told not to check it', async () => {
     const whole = database(rotated, identity);
-    const line = 'apply services/shop --prefix shop/ --stages 1,100% --bake 200ms';
+    const line = 'apply services/shop --prefix shop/ --generated db.sops.yaml --stages 1,100% --bake 200ms';
     expect(await reasonFor('db.sops.yaml', whole.slice(0, whole.indexOf('    mac:')), line)).toMatch(
       /^cannot decrypt "db.sops.yaml": /,
     );

@@ -42,30 +42,39 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)(
   },
 );
 
+/** Kills a node one sync later in each run, until it has migrated. Returns whether a kill left the migration half done. */
+async function migrateDespiteKills(): Promise<boolean> {
+  const fixture = 'release-0.8-killed-unfinalized';
+  const region = cleanedUp(await Region.plan({ ...killedRegion, folder: unpack(fixture) }));
+  const [victim, second, third] = region.nodes as [RegionNode, RegionNode, RegionNode];
+  const [dyingAt, recorded] = [dyingAtSyncs(region.folder), await inspect(victim)];
+  // The third node is down, so no entry is committed without the victim.
+  second.start();
+  let wasInterrupted = false;
+  for (let step = 2; await isKilledBy(dyingAt(step), victim); step += 2) {
+    const { header, lastIndex } = await inspect(victim);
+    const isOld = header.clusterVersion.release === recorded.header.clusterVersion.release;
+    wasInterrupted ||= isOld && lastIndex > recorded.lastIndex;
+  }
+
+  await victim.kill();
+  for (const node of [victim, third]) node.start();
+  await region.ready();
+  await expectClusterVersion(region.nodes, floor);
+  await expectContents(region, fixture);
+  region.requireNoCrash();
+  await region.stop();
+  return wasInterrupted;
+}
+
 // Skipped where there is no C compiler.
 test.skipIf(missingPrograms(['cc']).length > 0)(
   'a node that is killed again and again during its migration loses nothing (skipped without a C compiler)',
   { timeout: 180_000 },
   async () => {
-    const fixture = 'release-0.8-killed-unfinalized';
-    const region = cleanedUp(await Region.plan({ ...killedRegion, folder: unpack(fixture) }));
-    const [victim, second, third] = region.nodes as [RegionNode, RegionNode, RegionNode];
-    const [dyingAt, recorded] = [dyingAtSyncs(region.folder), await inspect(victim)];
-    // The third node is down, so no entry is committed without the victim.
-    second.start();
-    let interruptions = 0;
-    for (let step = 2; await isKilledBy(dyingAt(step), victim); step += 2) {
-      const { header, lastIndex } = await inspect(victim);
-      const isOld = header.clusterVersion.release === recorded.header.clusterVersion.release;
-      if (isOld && lastIndex > recorded.lastIndex) interruptions++;
-    }
-    expect(interruptions).toBeGreaterThan(0);
-
-    await victim.kill();
-    for (const node of [victim, third]) node.start();
-    await region.ready();
-    await expectClusterVersion(region.nodes, floor);
-    await expectContents(region, fixture);
-    region.requireNoCrash();
+    // The number of syncs varies with the election, so all kills of a round can miss the migration. Every round must keep the data.
+    let wasInterrupted = false;
+    for (let round = 0; round < 5 && !wasInterrupted; round++) wasInterrupted = await migrateDespiteKills();
+    expect(wasInterrupted).toBe(true);
   },
 );

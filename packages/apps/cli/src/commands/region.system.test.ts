@@ -378,7 +378,7 @@ describe('region wait', () => {
     cli.script = () => ({ regions: () => Promise.reject(new SkerryError({ code: 'TIMEOUT' })) });
     expect(await cli.line('region wait --timeout 700')).toMatchObject({
       code: exitCode.timeout,
-      err: 'skerry: timed out while waiting: a response from the cluster\n',
+      err: 'Waiting: region-1-1 does not respond\nskerry: timed out while waiting: region-1-1 does not respond\n',
     });
   });
 
