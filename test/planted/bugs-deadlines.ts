@@ -48,7 +48,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
   }`,
       },
     ],
-    caughtBy: plan('deadlines-6'),
+    caughtBy: plan('deadlines-3510033'),
   },
   {
     name: 'deadline-ignored-by-read-repair',
@@ -136,7 +136,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
         replace: "if (key !== '') return;",
       },
     ],
-    caughtBy: plan('deadlines-51'),
+    caughtBy: plan('deadlines-63793118'),
   },
   {
     name: 'deadline-sweep-falls-behind',

@@ -57,7 +57,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'this.own.endCommand(null);',
       },
     ],
-    caughtBy: plan('history+keys-3'),
+    caughtBy: plan('history+keys-43710260'),
   },
   {
     name: 'history-purge-stays-home',
@@ -84,7 +84,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'chunkNamePrefix(2 ** 47), to',
       },
     ],
-    caughtBy: plan('history+keys-43710260'),
+    caughtBy: plan('history+keys-98757747'),
   },
   {
     name: 'history-trims-late',

@@ -78,7 +78,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'if (isHotfixed) return this.drop();',
       },
     ],
-    caughtBy: plan('rollouts-103027'),
+    caughtBy: plan('rollouts-5024'),
   },
   {
     name: 'rollout-returns-after-promotion',
@@ -96,7 +96,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (position === 'equal' && change.replaces === null) return false;",
       },
     ],
-    caughtBy: plan('rollouts-3014'),
+    caughtBy: plan('rollouts-106017'),
   },
   {
     name: 'rollout-ignores-layers',

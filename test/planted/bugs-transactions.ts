@@ -138,7 +138,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'return this.#reservedKeys.has(key) && this.prepared.size === 0;',
       },
     ],
-    caughtBy: plan('sales-70490817'),
+    caughtBy: plan('sales-93661822'),
   },
   {
     name: 'order-without-increment',
@@ -150,7 +150,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (written.marker !== undefined && header.context.has(written.marker)) return true;',
       },
     ],
-    caughtBy: plan('sales-36378195'),
+    caughtBy: plan('full-disks+sales-62000309'),
   },
   {
     name: 'demand-not-repeated',
