@@ -34,7 +34,7 @@ test('two new regions work although the third has never run, and say what they w
   expect((await db.get('app/app.json')).value).not.toBeNull();
 });
 
-test('a new region that is alone says why it has no rollouts, and goes on by the steps of the manual', async () => {
+test('a new region that is alone says why it has no rollouts, and continues by the steps of the manual', async () => {
   const [region] = cleanedUp(await Cluster.plan({ sizes: [1, 1] })).regions;
   region!.found();
   await region!.ready();
