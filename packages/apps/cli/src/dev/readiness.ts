@@ -81,9 +81,11 @@ export function logTail(file: string): string {
 export async function isReadyByStatus(node: DevNode, linkCount: number, credentials: Credentials): Promise<boolean> {
   try {
     const response = await request(`${adminUrl(node)}/status`, { ...credentials, signal: AbortSignal.timeout(2_000) });
-    const { partitions, links, synchronized } = (await response.json()) as NodeAnswer;
+    const { partitions, links, regions, synchronized } = (await response.json()) as NodeAnswer;
     const isLed = partitions.length > 0 && partitions.every(({ leader, quorum }) => leader !== null && quorum);
-    return isLed && synchronized !== false && links.filter(({ up }) => up).length >= linkCount;
+    // A link is up shortly before the other region's nodes are known, which a client needs for a global lock.
+    const knownCount = regions.filter(({ state, nodes }) => state !== 'self' && nodes.length > 0).length;
+    return isLed && synchronized !== false && Math.min(knownCount, links.filter(({ up }) => up).length) >= linkCount;
   } catch {
     return false;
   }
@@ -94,4 +96,5 @@ interface NodeAnswer {
   readonly partitions: readonly { readonly leader: string | null; readonly quorum: boolean }[];
   readonly synchronized?: boolean;
   readonly links: readonly { readonly up: boolean }[];
+  readonly regions: readonly { readonly state: string; readonly nodes: readonly unknown[] }[];
 }
