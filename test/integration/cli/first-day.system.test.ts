@@ -45,7 +45,6 @@ test('a new region that is alone says why it has no rollouts, and continues by t
     expect((await run(line)).err, line).toContain('until it has caught up with another region');
   expect((await run('upgrade status')).out).toContain('evict it, and run: skerry upgrade finalize');
   const steps = ['region evict region-2 --force --yes', 'region declare-first', 'upgrade finalize'];
-  for (const line of [...steps, 'kv set k v --wait-regions majority'])
+  for (const line of [...steps, 'rollout ls', 'kv set k v --wait-regions majority'])
     expect(await run(line), line).toMatchObject({ code: 0 });
-  await expect.poll(() => run('rollout ls'), { timeout: 20_000 }).toMatchObject({ code: 0 });
 });

@@ -10,24 +10,28 @@ export class LeaderContact {
   readonly #lostSinceMs: WeakMap<Replica, number> = new WeakMap();
   readonly #behind: WeakSet<Replica> = new WeakSet();
   readonly #catchingUp: WeakSet<Replica> = new WeakSet();
+  /** The partitions whose watchers must learn that the region has synchronized. */
+  readonly #unsynchronized: WeakSet<Replica> = new WeakSet();
 
   constructor(onChange: (replica: Replica) => void) {
     this.#onChange = onChange;
   }
 
   isBehind(replica: Replica): boolean {
-    // A rebuilt region lacks the other regions' data. The partition is recorded, so that its watchers learn when that ends.
-    if (!replica.nodeContext.isSynchronized) this.#behind.add(replica);
-    return this.#behind.has(replica) || replica.outOfService !== null;
+    // A rebuilt region lacks the other regions' data.
+    const { isSynchronized } = replica.nodeContext;
+    if (!isSynchronized) this.#unsynchronized.add(replica);
+    return !isSynchronized || this.#behind.has(replica) || replica.outOfService !== null;
   }
 
   check(replica: Replica): void {
     const { now, storageStalled, isSynchronized } = replica.nodeContext;
+    if (isSynchronized && this.#unsynchronized.delete(replica)) this.#onChange(replica);
     // A follower with a full disk is in contact with the leader, but cannot store its entries.
     const isInService = replica.outOfService === null;
     if (!replica.hasState || (isInService && replica.canPropose && (replica.isLeader || !storageStalled))) {
       this.#lostSinceMs.delete(replica);
-      if (this.#behind.has(replica) && replica.hasState && isSynchronized) this.#catchUp(replica);
+      if (this.#behind.has(replica) && replica.hasState) this.#catchUp(replica);
       return;
     }
     const lostMs = this.#lostSinceMs.get(replica) ?? now.monoMs - (replica.staleness.contactMs ?? 0);

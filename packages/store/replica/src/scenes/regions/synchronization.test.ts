@@ -66,6 +66,17 @@ describe('a region that starts empty', () => {
     expect(watch.answers.at(-1)).not.toHaveProperty('behind');
   });
 
+  it('does not mark a watch that starts right after the declaration, and tells an earlier one', () => {
+    const world = rebuilt();
+    const watch = (): Call => world.call('r2', { kind: 'watch', key: 'k', prefix: false, cursor: '' });
+    const early = watch();
+    world.settle(early);
+    world.world('r2').linkEvent('n1', (core, now) => core.declareFirstRegion(now));
+    expect(world.settle(watch())).not.toHaveProperty('behind');
+    world.run(500);
+    expect(early.answers.map((answer) => 'behind' in answer)).toEqual([true, false]);
+  });
+
   it('is synchronized from the start if no other region is configured', () => {
     expect(synchronized(new RegionsWorld({ nodes: [3] }), 'r1')).toEqual([true, true, true]);
   });
