@@ -46,10 +46,13 @@ export class VoterWait {
   }
 
   hold(open: OpenRequest): void {
-    const names = writtenKeysOf(open);
-    const queue = names.map((name) => this.#queues.get(name)).find((one) => one !== undefined) ?? [];
-    for (const name of names) this.#queues.set(name, queue);
-    if (queue.push(open) === 1) this.#releaseWhenDue(queue);
+    // A transaction can follow several queues, which then become one.
+    const earlier = writtenKeysOf(open).map((name) => this.#queues.get(name));
+    const [queue = [], ...others] = new Set(earlier.filter((one) => one !== undefined));
+    const joining = [...others.flatMap((other) => other.splice(0)), open];
+    for (const name of joining.flatMap(writtenKeysOf)) this.#queues.set(name, queue);
+    for (const one of joining) queue.push(one);
+    if (queue.length === 1) this.#releaseWhenDue(queue);
   }
 
   #releaseWhenDue(queue: readonly OpenRequest[]): void {
@@ -57,7 +60,7 @@ export class VoterWait {
     const waiting = queue.filter(({ open }) => open);
     if (waiting.some(this.#lacksVoters) && waiting.every((one) => monoMs < waitEndMs(one)))
       return this.#nodeContext.at(monoMs + checkEveryMs, () => this.#releaseWhenDue(queue));
-    for (const name of queue.flatMap(writtenKeysOf)) if (this.#queues.get(name) === queue) this.#queues.delete(name);
+    for (const name of queue.flatMap(writtenKeysOf)) this.#queues.delete(name);
     for (const one of waiting) this.#resume(one);
   }
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { expiring } from '../../testing/deadlines.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
-import { txn } from '../../testing/spanning.ts';
+import { put, txn } from '../../testing/spanning.ts';
 import { add, alone, update } from '../../testing/typed-steps.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -90,6 +90,17 @@ describe('while the first voters are not agreed', () => {
     world.until(() => calls.every(({ answer }) => answer !== undefined));
     expect(calls.map(({ answer }) => answer)).toMatchObject([{ valid: true }, { valid: true }]);
     expect(valueOf(world.ask('r1', get('k')))).toBe('second');
+  });
+
+  it("a transaction overtakes none of its client's waiting writes", () => {
+    const world = withoutR3();
+    const r1 = world.world('r1');
+    world.run(3_000);
+    r1.call('n1', set('a', 'first'), { regions: 'majority', timeoutMs: 1_000 });
+    const longer = r1.call('n1', set('b', 'first'), { regions: 'majority' });
+    const both = r1.call('n1', txn([put('a', 'second'), put('b', 'second')]));
+    world.until(() => both.answer !== undefined);
+    expect([longer.answer, both.answer]).toMatchObject([{ kind: 'error' }, { succeeded: true }]);
   });
 
   it("such a call delays neither its client's renewals nor the calls of others", () => {
