@@ -1,9 +1,12 @@
+import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { planDevCluster } from './layout.ts';
-import { waitUntilReady, type ReadinessOptions } from './readiness.ts';
+import { isReadyByStatus, waitUntilReady, type ReadinessOptions } from './readiness.ts';
 
 const timeoutMs = 200;
 
@@ -37,4 +40,22 @@ test('waitUntilReady times out if the log is idle, and at a later limit if the l
     return false;
   });
   await expect(endless).rejects.toThrow(/^not ready after [2-9]\d{3} ms/);
+});
+
+test("a node with a link is ready only once it knows the other region's nodes", async () => {
+  const nodes: object[] = [];
+  const regions = [
+    { state: 'self', nodes: [{}] },
+    { state: 'up', nodes },
+  ];
+  const status = { partitions: [{ leader: 'a', quorum: true }], links: [{ up: true }], regions };
+  const server = createServer((_, response) => response.end(JSON.stringify(status))).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  const [region] = planDevCluster({ sizes: [1], partitions: 1, dataDir: '.', basePort: 9_000, link: 'direct' });
+  const node = { ...region!.nodes[0]!, adminPort: (server.address() as AddressInfo).port };
+  const isReady = (): Promise<boolean> => isReadyByStatus(node, 1, {});
+  expect(await isReady()).toBe(false);
+  nodes.push({});
+  expect(await isReady()).toBe(true);
 });

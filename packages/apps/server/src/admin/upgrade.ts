@@ -1,5 +1,6 @@
 import type { Release, UpgradeStatus } from '@skerry/replica';
 import type { Warning } from '@skerry/node';
+import { minorOf } from '../config/cluster-version.ts';
 
 export function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
   return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };
@@ -18,7 +19,7 @@ export function upgradeWarnings(status: UpgradeStatus | null, configured: Releas
           todo: 'See docs/upgrading.md.',
         },
   );
-  if (configured !== null && configured < Number(status.clusterVersion.slice('0.'.length)))
+  if (configured !== null && configured < minorOf(status.clusterVersion))
     rejected.push({
       what: `The setting clusterVersion has no effect, because the region is finalized at ${status.clusterVersion}.`,
       todo: 'Remove the setting.',

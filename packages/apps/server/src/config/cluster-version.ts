@@ -18,6 +18,7 @@ export function configuredRelease(clusterVersion: string | null): Release | null
   return clusterVersion === null ? null : Math.max(minorOf(clusterVersion), previousRelease);
 }
 
-function minorOf(version: string): number {
+/** The release that a version such as `0.9` names. */
+export function minorOf(version: string): number {
   return Number(version.slice('0.'.length));
 }
