@@ -17,7 +17,9 @@ export const upgradeHandles: Scenario = {
     const skipped = whyNoBuilds(previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const options = { bin: await binOf(previousRelease), settings: { partitions: 2, bootstrapToken } };
-    return report([], await withRegion(options, upgrade));
+    return withRegion(options, async (region) =>
+      report([{ name: 'nodes upgraded', value: region.nodes.length, unit: 'count' }], await upgrade(region)),
+    );
   },
 };
 
