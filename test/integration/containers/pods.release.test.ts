@@ -121,7 +121,7 @@ describe.skipIf(hasNoMachine)(`agents on a kubelet${skipReason}`, () => {
     machine.write('config/greeting', 'unused');
     machine.write('config/app.env', 'GREETING=first\n');
     await machine.run(
-      `${operator}; rm -f config/*.age config/*.sops.*; skerry apply config --prefix shop/ --allow-mass-delete`,
+      `${operator}; rm -f config/*.age config/*.sops.*; skerry apply config --prefix shop/ --prune --allow-mass-delete`,
     );
     const agent =
       'skerry agent --prefix=shop/ --dir=/run/config --env-from=app.env --health=http://127.0.0.1:8080/ --min-healthy=2s';
