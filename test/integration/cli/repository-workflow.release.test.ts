@@ -94,7 +94,8 @@ describe.skipIf(!['curl', 'jq'].every((name) => hasCommand(name)))(
       github.claims = claimsOf.schedule;
       await outputOf(github.step('check', 0));
       await site.db.delete('prod/search/default/http.yaml');
-      expect(await github.step('check', 0).ended).toMatchObject({ code: 2 });
+      const { code, stderr } = await github.step('check', 0).ended;
+      expect(code, stderr).toBe(2);
     });
 
     test('pass the signal of a cancellation to apply, which leaves its rollout ready to resume', async () => {
