@@ -268,6 +268,8 @@ describe.skipIf(chromiumPath === null)(
           'Stopped cleanly during the rollout: web-3',
         ]);
       await inspect(page, 'aborted');
+      // Without a stop notice, web-2 would stay in the banner as vanished.
+      await db.set(keys.stopped('p2'), '{}');
     });
 
     test('the promote dialog lists untested keys and instances, and the promotion waits for the instances to confirm their health', async () => {
