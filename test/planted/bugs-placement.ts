@@ -115,6 +115,6 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'if ((isSoleVoter || options.isSoleVoter === true) && !isMissing',
       },
     ],
-    caughtBy: plan('survivors+splits+keys-46100496'),
+    caughtBy: plan('survivors+splits+keys-33168784'),
   },
 ];

@@ -24,7 +24,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "this.#readAll('l', preparedLayout).slice(0, 0)",
       },
     ],
-    caughtBy: plan('bank-4177'),
+    caughtBy: plan('bank-1'),
   },
   {
     name: 'spanning-decided-twice',
@@ -126,7 +126,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "if (session.done.has(id.sequence) && !('added' in command)) {",
       },
     ],
-    caughtBy: plan('sales-79832429'),
+    caughtBy: plan('sales-3858369'),
   },
   {
     name: 'reserved-share-moves',
