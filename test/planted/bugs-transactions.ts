@@ -162,7 +162,10 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'repeatsDemand: () => false,',
       },
     ],
-    caughtBy: plan('sales-39625395'),
+    caughtBy: test(
+      'packages/store/replica/src/scenes/regions/bounded.test.ts',
+      'writes its unmet demand for each refused take',
+    ),
   },
   {
     name: 'share-moves-between-steps',

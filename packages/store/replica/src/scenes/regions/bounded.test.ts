@@ -134,6 +134,18 @@ it("a region that receives its first bounded counter through anti-entropy keeps 
   expect(world.regions.map((region) => shop.left(region).total)).toEqual([30, 30, 30]);
 });
 
+it('a region writes its unmet demand for each refused take, because the others give only when a write arrives', () => {
+  const shop = new Shop({ nodes: [1, 1] });
+  shop.ask('r1', change('add', 30));
+  shop.world.until(() => shop.left('r2').here >= 3 && shop.world.isConverged());
+  shop.world.cut('r1', 'r2');
+  const versions = Array.from({ length: 5 }, () => {
+    expect(shop.ask('r1', change('take', 30)).outcome).toBe('refused');
+    return JSON.stringify(shop.ask('r1', read).version);
+  });
+  expect(new Set(versions).size).toBe(5);
+});
+
 it('a region that requested a share while it was evicted gets it when it asks again after its return', () => {
   const shop = new Shop({ nodes: [1, 1, 1] });
   shop.ask('r1', change('add', 30));
