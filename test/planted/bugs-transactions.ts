@@ -164,7 +164,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     ],
     caughtBy: test(
       'packages/store/replica/src/scenes/regions/bounded.test.ts',
-      'writes its unmet demand for each refused take',
+      'a region writes its unmet demand for each refused take, because the others give only when a write arrives',
     ),
   },
   {
