@@ -125,9 +125,9 @@ export class Pipeline {
     return this.#checked(await promoteRollout(this.#tap(db, command), prefix, { ...this.options, force }), command);
   }
 
-  async abort(db: Client): Promise<RolloutOutcome> {
+  async abort(db: Client, options: RolloutOptions = this.options): Promise<RolloutOutcome> {
     const command = new Command(this.world);
-    return this.#checked(await abortRollout(this.#tap(db, command), prefix, this.options), command);
+    return this.#checked(await abortRollout(this.#tap(db, command), prefix, options), command);
   }
 
   #checked(outcome: RolloutOutcome, command: Command): RolloutOutcome {

@@ -180,10 +180,12 @@ export class RolloutsRun implements Workload {
         .filter((name) => /^(stopped|heartbeat)\//.test(name));
     const before = find();
     const findLeft = (): string[] => find().filter((name) => before.includes(name));
+    // A cleanup waits for all regions. If a small log is trimmed first, that takes the several round trips of anti-entropy.
+    const { confirmMs: _shortened, ...withDefaultWaits } = pipeline.options;
     let rollouts = 0;
     for (let attempt = 0; attempt < 5 && findLeft().length > 0; attempt++) {
       const started = pipeline.start(db, { stages: [{ count: 1 }], includeUnhealthy: true, untested: 'warn' });
-      await fleet.attempt(started.then(() => pipeline.abort(db)).then(() => rollouts++));
+      await fleet.attempt(started.then(() => pipeline.abort(db, withDefaultWaits)).then(() => rollouts++));
       await fleet.sleep(lookEveryMs);
     }
     if (rollouts > 1 && findLeft().length > 0)
