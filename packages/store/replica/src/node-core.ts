@@ -72,11 +72,11 @@ export class NodeCore {
   readonly #admin: Admin;
   readonly #regions: RegionDirectory;
   readonly #transactions: Transactions;
-  readonly #places: Places;
+  readonly #places: Places<Replica>;
   readonly #placementReconciler: PlacementReconciler;
   readonly #leaderBalancer: LeaderBalancer;
   readonly #router: RequestRouter;
-  readonly #splits: Splits;
+  readonly #splits: Splits<Replica>;
   readonly #gossipMembership: GossipMembership;
   readonly #splitPolicy: SplitPolicy;
   readonly #upgrade: Upgrade;

@@ -51,6 +51,7 @@ import { currentRelease, isAtLeast } from './state/cluster-version.ts';
 import { awaitsFloor } from './state/legacy/migration.ts';
 import { DeadlineSweep } from './writes/deadline-sweep.ts';
 import { ExpiryBarrier } from './writes/expiry-barrier.ts';
+import { Renewals } from './writes/renewals.ts';
 
 export interface ReplicaOptions {
   readonly id: PartitionId;
@@ -75,6 +76,7 @@ export class Replica implements OfflineContext {
   readonly pendingWriteBarriers: PendingWriteBarriers = new PendingWriteBarriers();
   readonly clusterTime: ClusterTime;
   readonly proposals: Proposals;
+  readonly renewals: Renewals;
   readonly writes: Writes;
   readonly promotions: Promotions;
   readonly membership: Membership;
@@ -168,6 +170,7 @@ export class Replica implements OfflineContext {
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
     this.#reads = new ReadIndexQueue(raft);
     this.proposals = new Proposals(this);
+    this.renewals = new Renewals(this);
     this.writes = new Writes(this, {
       isEmpty: () => this.pending.count === 0,
       wait: (keys, run, isOpen) => this.pendingWriteBarriers.wait(this.pending.ofKeys(keys), run, isOpen),
@@ -233,10 +236,6 @@ export class Replica implements OfflineContext {
     if (stored !== null) this.log.putHardState({ ...stored, commit: logIndex(applied) });
   }
 
-  /**
-   * Runs `serve` once this node has applied everything that was committed at the time of the call (a linearizable
-   * read).
-   */
   linearize(read: WaitingRead): void {
     this.#reads.add(read);
     this.nodeContext.schedule.markBusy(this.id);
@@ -400,10 +399,6 @@ export class Replica implements OfflineContext {
     if (this.isLeader) this.#diskFailover.tick(stalledMs);
   }
 
-  /**
-   * Transfers leadership to `to`, or to the most up-to-date voter. Returns false if there is no such voter or this node
-   * is not the leader.
-   */
   transferLeadership(to: NodeId | null): boolean {
     if (!this.isLeader) return false;
     const target = to ?? successorOf(this);
@@ -709,9 +704,6 @@ export class Replica implements OfflineContext {
     this.#events.onTopology(this);
   }
 
-  /**
-   * True if this node has the partition's state, and false if the partition is only a placeholder or is still joining.
-   */
   get hasState(): boolean {
     return !isJoining(this.config);
   }
@@ -841,7 +833,6 @@ export class Replica implements OfflineContext {
     };
   }
 
-  /** The dots of the writes whose outcome the applied state has decided. */
   get context(): CausalContext {
     return this.state.header.context;
   }

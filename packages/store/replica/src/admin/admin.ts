@@ -2,8 +2,7 @@ import type { Responder } from '../turn/responder.ts';
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
 import { isJoining, joiningConfig } from '../group/membership.ts';
-import type { Replica } from '../replica.ts';
-import type { Places } from '../placement/places.ts';
+import type { Places, PlacedReplica } from '../placement/places.ts';
 import { changedTraits } from '../placement/traits.ts';
 import type { DirectoryEntry } from '../core-api.ts';
 import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
@@ -11,12 +10,12 @@ import { commandBytes, type Command } from '../state/command.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 import { usableAddresses, addressFields } from '../validation/addresses.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import { changeTimedOut } from '../writes/answers.ts';
 import { QuorumGuard } from './quorum-guard.ts';
 import { RemovalDetector } from './removal.ts';
 import { Replacements } from './replacements.ts';
 import { parentOf } from '../state/slice.ts';
+import type { Refusal } from '../validation/refusals.ts';
 
 type AdminOperation = Extract<ControlOperation, { kind: 'transferLeadership' | 'changeMembers' }>;
 
@@ -35,7 +34,7 @@ const remoteStatusFields = { role: 'elsewhere', commit: 0, applied: 0, firstInde
 export class Admin {
   readonly replacements: Replacements;
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly PlacedReplica[];
   readonly #places: Places;
   readonly #removal: RemovalDetector;
   readonly #guard: QuorumGuard;
@@ -45,7 +44,7 @@ export class Admin {
   readonly #lastKnownMembers: Map<NodeId, MemberRecord> = new Map();
   #lastAnnounceMs = 0;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+  constructor(nodeContext: NodeContext, replicas: readonly PlacedReplica[], places: Places) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.#places = places;
@@ -185,11 +184,11 @@ export class Admin {
     };
   }
 
-  #statusOf(replica: Replica): NodeStatus['partitions'][number] {
+  #statusOf(replica: PlacedReplica): NodeStatus['partitions'][number] {
     const { slices } = this.#nodeContext;
     if (!slices.has(replica.id)) {
       // This partition awaits a split, so its parent still serves its keys.
-      const parentStatus = this.#statusOf(this.#replicas[parentOf(replica.id, slices.roots).id] as Replica);
+      const parentStatus = this.#statusOf(this.#replicas[parentOf(replica.id, slices.roots).id] as PlacedReplica);
       return { ...parentStatus, ...remoteStatusFields, partition: replica.id, pending: 0 };
     }
     // This only reads Raft. The flush is not needed for correctness, but the timing of the stored simulator plans includes it.
@@ -212,7 +211,7 @@ export class Admin {
   }
 
   /** The status of a partition that this node does not host, as its leader last reported it. */
-  #remoteStatus({ id, pending }: Replica): NodeStatus['partitions'][number] {
+  #remoteStatus({ id, pending }: PlacedReplica): NodeStatus['partitions'][number] {
     const group = this.#places.groupOf(id);
     const leader = group === null || this.#nodeContext.dead?.has(group.leader) === true ? null : group.leader;
     return {
@@ -304,8 +303,8 @@ export class Admin {
       };
     if (to !== null && !chosen.some(({ config }) => config.voters.includes(to)))
       return { code: 'MEMBER_UNKNOWN', detail: `${to} is not a voter` };
-    const before: Map<Replica, NodeId | null> = new Map(chosen.map((one) => [one, one.leader]));
-    const isMoved = (one: Replica): boolean =>
+    const before: Map<PlacedReplica, NodeId | null> = new Map(chosen.map((one) => [one, one.leader]));
+    const isMoved = (one: PlacedReplica): boolean =>
       one.leader !== null && (to === null ? one.leader !== before.get(one) : one.leader === to);
     const act = (): void => {
       for (const one of chosen) {

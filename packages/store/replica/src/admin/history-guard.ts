@@ -1,8 +1,11 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { HistoryDifference, HistoryNotice, PartitionMarks } from '../messages/history-notices.ts';
 import { isRaftGroupMessage, type PeerMessage } from '../messages/peer-message.ts';
-import type { Replica } from '../replica.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
+import type { OutOfService } from '../turn/out-of-service.ts';
+
+type GuardedReplica = ReplicaContext & { setOutOfService(reason: OutOfService): void };
 
 const repeatEveryMs = 200;
 /** A leader that was deposed or paused stops claiming a majority within an election timeout. A claim must last this many. */
@@ -29,13 +32,13 @@ interface Difference {
  */
 export class HistoryGuard {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly GuardedReplica[];
   readonly #differences: Map<NodeId, Map<PartitionId, Difference>> = new Map();
   /** The peers that are ignored in a partition while this node leads it in `term`; see {@link #doubt}. */
-  #doubts: { readonly peer: NodeId; readonly replica: Replica; readonly term: number }[] = [];
+  #doubts: { readonly peer: NodeId; readonly replica: ReplicaContext; readonly term: number }[] = [];
   #reportedMs = 0;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+  constructor(nodeContext: NodeContext, replicas: readonly GuardedReplica[]) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
   }
@@ -79,7 +82,7 @@ export class HistoryGuard {
    * The peer has compacted its log beyond the end of this leader's, so they have no entry to compare. Either this node is
    * deposed, or the histories differ. A majority that still confirms its leadership proves the latter.
    */
-  #doubt(peer: NodeId, replica: Replica): void {
+  #doubt(peer: NodeId, replica: ReplicaContext): void {
     if (!replica.canPropose) return;
     const doubt = { peer, replica, term: replica.currentTerm };
     const index = replica.raft.lastPosition.index + 1;
@@ -141,7 +144,7 @@ export class HistoryGuard {
 
   /** The partition's leader, if it has a majority and this node shares its history. */
   #workingLeaderOf(id: PartitionId): NodeId | null {
-    const { leader, canPropose, raft } = this.#replicas[id] as Replica;
+    const { leader, canPropose, raft } = this.#replicas[id] as ReplicaContext;
     return leader !== null && canPropose && raft.isCurrent && !this.#differences.has(leader) ? leader : null;
   }
 
@@ -182,6 +185,6 @@ export class HistoryGuard {
   }
 }
 
-function leadsIn({ isLeader, currentTerm }: Replica, term: number): boolean {
+function leadsIn({ isLeader, currentTerm }: ReplicaContext, term: number): boolean {
   return isLeader && currentTerm === term;
 }

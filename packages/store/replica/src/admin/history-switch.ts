@@ -1,15 +1,15 @@
 import type { Answer } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Refusal } from '../validation/validate.ts';
 import type { Admin } from './admin.ts';
 import { frontEndIn } from './lock-regions.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 const pollMs = 20;
 
 export interface HistorySwitchParts {
   /** Partition 0. */
-  readonly first: Replica;
+  readonly first: ReplicaContext;
   readonly admin: Admin;
   /** Makes a consistent read of every partition's history status. */
   readonly status: (responder: Responder) => void;

@@ -1,17 +1,18 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import type { Answer, LockRegionOperation } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
 import { lockRegionRules } from '../state/lock-regions/status.ts';
 import { frontEndsOf, hasUnsavedLockState, readLockState } from '../state/lock-regions/stored.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import { changeTimedOut, errorAnswer, writeAnswer } from '../writes/answers.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';
 import { newInternalClientId } from '../writes/internal-client.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Admin } from './admin.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 const checkEveryMs = 200;
 /** If one of the node's own commands is not applied within this time, the node computes it again. */
@@ -23,7 +24,7 @@ const ownCommandTimeoutMs = 2_000;
  */
 export class LockRegions {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly LinkedReplica[];
   readonly #admin: Admin;
   #lastCheckMs = Number.NEGATIVE_INFINITY;
   /** The applied index at which the leader last found no step to take. */
@@ -32,7 +33,7 @@ export class LockRegions {
   #withoutRulesAt = '';
   #isWriting = false;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], admin: Admin) {
+  constructor(nodeContext: NodeContext, replicas: readonly LinkedReplica[], admin: Admin) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.#admin = admin;
@@ -70,8 +71,8 @@ export class LockRegions {
     return null;
   }
 
-  get #partitionZero(): Replica {
-    return this.#replicas[0] as Replica;
+  get #partitionZero(): LinkedReplica {
+    return this.#replicas[0] as LinkedReplica;
   }
 
   /** True if the cluster has one partition and no split has begun. */
@@ -131,7 +132,7 @@ export class LockRegions {
  * Describes, for an error message, the first node in `regions` that serves the etcd or Consul API. Returns null if
  * there is none.
  */
-export function frontEndIn(regions: readonly RegionId[], { state, nodeContext }: Replica): string | null {
+export function frontEndIn(regions: readonly RegionId[], { state, nodeContext }: ReplicaContext): string | null {
   const { node: own, region: ownRegion, hasFrontEnd } = nodeContext.options;
   if (hasFrontEnd === true) return `node ${own} of ${ownRegion}`;
   const found = regions.flatMap((region) => frontEndsOf(state, region).map((node) => `node ${node} of ${region}`));

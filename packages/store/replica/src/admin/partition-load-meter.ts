@@ -1,5 +1,5 @@
-import type { Replica } from '../replica.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /** A write rate must be sustained this long, because a short burst does not justify an irreversible split. */
 const measurementMs = 60_000;
@@ -27,7 +27,7 @@ interface Measurement {
 export class PartitionLoadMeter {
   readonly #nodeContext: NodeContext;
   /** Keyed by state machine, so that a split or snapshot, which replaces it, starts a new measurement. */
-  readonly #measurements: WeakMap<Replica['state'], Measurement> = new WeakMap();
+  readonly #measurements: WeakMap<ReplicaContext['state'], Measurement> = new WeakMap();
 
   constructor(nodeContext: NodeContext) {
     this.#nodeContext = nodeContext;
@@ -37,13 +37,13 @@ export class PartitionLoadMeter {
    * Advances the measurements by one step. Only partitions with the modulus `wanted` count, because the others will
    * split anyway.
    */
-  isAnyTooLarge(replicas: readonly Replica[], wanted: number): boolean {
+  isAnyTooLarge(replicas: readonly ReplicaContext[], wanted: number): boolean {
     const { splitAboveBytes, splitAboveWritesPerSecond } = this.#nodeContext.options.limits;
     if (splitAboveBytes === 0 && splitAboveWritesPerSecond === 0) return false;
     return replicas.some((one) => one.isLeader && one.slice.modulus === wanted && this.#isTooLarge(one));
   }
 
-  #isTooLarge({ state }: Replica): boolean {
+  #isTooLarge({ state }: ReplicaContext): boolean {
     const { now, options } = this.#nodeContext;
     const { splitAboveBytes, splitAboveWritesPerSecond } = options.limits;
     const writes = state.regions.received(state.header.origin);
@@ -59,7 +59,7 @@ export class PartitionLoadMeter {
   }
 }
 
-function countBytes(state: Replica['state'], measurement: Measurement): void {
+function countBytes(state: ReplicaContext['state'], measurement: Measurement): void {
   if (measurement.next === null) return;
   const untilBytes = measurement.bytes + bytesPerStep;
   const records = state.keyRecords({ from: measurement.next, to: state.keys.userTo, limit: recordsPerStep });

@@ -1,9 +1,9 @@
 import type { RegionStatus } from '@skerry/api';
 import type { PartitionId, RegionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { ProgressMessage, RegionProgress } from '../messages/progress-message.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 type Report = Extract<ProgressMessage, { kind: 'progress' }>;
 
@@ -17,14 +17,14 @@ const reportAgeMsMax = 3_000;
  */
 export class ReplicationProgress {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly LinkedReplica[];
   readonly #places: Places;
   readonly #reports: Map<PartitionId, Report & { readonly atMs: number }> = new Map();
   #lastReportMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     nodeContext: NodeContext,
-    { replicas, places }: { readonly replicas: readonly Replica[]; readonly places: Places },
+    { replicas, places }: { readonly replicas: readonly LinkedReplica[]; readonly places: Places },
   ) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
@@ -69,13 +69,13 @@ export class ReplicationProgress {
   }
 
   clockOffsetMs(region: RegionId): number | null {
-    const [first] = this.#replicas as [Replica];
+    const [first] = this.#replicas as [LinkedReplica];
     return (
       (first.isLeader ? localProgress(first, region) : this.#reportedProgress(first.id, region))?.clockOffsetMs ?? null
     );
   }
 
-  #existingReplicas(): Replica[] {
+  #existingReplicas(): LinkedReplica[] {
     return this.#replicas.filter(({ id }) => this.#nodeContext.slices.has(id));
   }
 
@@ -90,7 +90,7 @@ export class ReplicationProgress {
   }
 }
 
-function localProgress({ state, links }: Replica, region: RegionId): RegionProgress | null {
+function localProgress({ state, links }: LinkedReplica, region: RegionId): RegionProgress | null {
   const record = state.header.regions.get(region);
   return record === undefined ? null : links.outbound.progress(record);
 }

@@ -1,15 +1,15 @@
 import type { ControlOperation } from '@skerry/api';
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 export type MemberChange = Extract<ControlOperation, { kind: 'changeMembers' }>;
 
 interface GuardParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly ReplicaContext[];
   readonly places: Places;
   readonly members: () => readonly MemberRecord[];
 }
@@ -105,7 +105,7 @@ export class QuorumGuard {
 
   #votersOf(id: PartitionId): readonly NodeId[] {
     const { places, replicas } = this.#parts;
-    return !places.isHosted(id) ? places.replicasOf(id) : (replicas[id] as Replica).config.voters;
+    return !places.isHosted(id) ? places.replicasOf(id) : (replicas[id] as ReplicaContext).config.voters;
   }
 }
 

@@ -1,8 +1,7 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Responder } from '../turn/responder.ts';
 import { dropCoveredMarks, dropRetiredLogs, sessionPositions } from '../offline/session-marks.ts';
-import type { Replica } from '../replica.ts';
-import type { Places } from '../placement/places.ts';
+import type { Places, PlacedReplica } from '../placement/places.ts';
 import { receivingEveryMs, type LogBatch } from '../ports/link.ts';
 import type { DirectoryEntry, Seen } from '../core-api.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
@@ -10,7 +9,6 @@ import type { ControlOperation, LockRegionOperation, RegionStatus } from '@skerr
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import type { Parcel } from '../messages/parcel.ts';
 import { linkSilenceMs } from '../traffic/region-timing.ts';
 import { isDataFrame, partitionOfFrame, tryDecodeLinkFrame } from '../regions/link-message.ts';
@@ -19,11 +17,12 @@ import { ReplicationProgress } from './progress.ts';
 import { Synchronization } from './synchronization.ts';
 import { compareStamps } from '@skerry/crdt';
 import type { Admin } from './admin.ts';
-import type { SplitPolicy } from './split-policy.ts';
 import { refusalOfRole, roleOrder } from './role-orders.ts';
 import { roleOf } from '../state/regions/region-roles.ts';
 import { LockRegions } from './lock-regions.ts';
 import { removeRegion } from './region-removal.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 type RegionOperation = Extract<
   ControlOperation,
@@ -33,10 +32,10 @@ type RegionOperation = Extract<
 type Voters = NonNullable<RegionDirectoryEntry['voters']>;
 
 interface RegionDirectoryParts {
-  readonly replicas: readonly Replica[];
-  readonly places: Places;
+  readonly replicas: readonly LinkedReplica[];
+  readonly places: Places<LinkedReplica & PlacedReplica>;
   readonly admin: Admin;
-  readonly splitPolicy: SplitPolicy;
+  readonly splitPolicy: { followRegion(region: RegionId, modulus: number): void };
   /** Returns the same object until the voters change. */
   readonly voters: () => Voters;
 }
@@ -53,10 +52,10 @@ export class RegionDirectory {
   readonly progress: ReplicationProgress;
   readonly synchronization: Synchronization;
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
-  readonly #places: Places;
+  readonly #replicas: readonly LinkedReplica[];
+  readonly #places: RegionDirectoryParts['places'];
   readonly #admin: Admin;
-  readonly #splitPolicy: SplitPolicy;
+  readonly #splitPolicy: RegionDirectoryParts['splitPolicy'];
   readonly #lockRegions: LockRegions;
   readonly #voters: () => Voters;
   /** The voters in the last result of {@link takeIfChanged}. */
@@ -354,7 +353,7 @@ export class RegionDirectory {
     return this.#records().has(region) || count <= partitionCountMax(slices.roots, this.#records().size + 2);
   }
 
-  #reachesLeaderOf({ id, isLeader }: Replica): boolean {
+  #reachesLeaderOf({ id, isLeader }: LinkedReplica): boolean {
     const leader = this.#places.leaderOf(id);
     return isLeader || (leader !== null && this.#nodeContext.connected.has(leader));
   }
@@ -377,8 +376,8 @@ export class RegionDirectory {
     };
   }
 
-  get #first(): Replica {
-    return this.#replicas[0] as Replica;
+  get #first(): LinkedReplica {
+    return this.#replicas[0] as LinkedReplica;
   }
 
   #records(): ReadonlyMap<RegionId, RegionRecord> {
@@ -386,7 +385,7 @@ export class RegionDirectory {
   }
 
   /** `number` identifies a hash range (`Slice`). */
-  #replicaOf(number: PartitionId | null): Replica | null {
+  #replicaOf(number: PartitionId | null): LinkedReplica | null {
     const id = number === null ? null : this.#nodeContext.slices.idOf(number);
     return id === null ? null : (this.#replicas[id] ?? null);
   }

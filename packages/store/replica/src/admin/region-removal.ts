@@ -1,11 +1,11 @@
 import type { RegionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import { readLockState } from '../state/lock-regions/stored.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Refusal } from '../validation/validate.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { Admin } from './admin.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 const pollMs = 200;
 
@@ -16,7 +16,11 @@ interface RemovalRequest {
 }
 
 /** Serves `removeRegion`. `first` is partition 0. Removing a region that is already removed succeeds. */
-export function removeRegion(first: Replica, admin: Admin, { region, timeoutMs, responder }: RemovalRequest): void {
+export function removeRegion(
+  first: ReplicaContext,
+  admin: Admin,
+  { region, timeoutMs, responder }: RemovalRequest,
+): void {
   // The eviction or the reassignment of a prefix may just have been committed through another node.
   let isCurrent = false;
   first.linearize({ isOpen: responder.isOpen, serve: () => void (isCurrent = true) });
@@ -30,7 +34,7 @@ export function removeRegion(first: Replica, admin: Admin, { region, timeoutMs, 
   admin.retryUntil({ isDone, act, timeoutMs, responder, pollMs });
 }
 
-function refusalOfRemoval({ state, nodeContext }: Replica, region: RegionId): Refusal | null {
+function refusalOfRemoval({ state, nodeContext }: ReplicaContext, region: RegionId): Refusal | null {
   const { header } = state;
   const refused = (detail: string): Refusal => ({ code: 'BAD_REQUEST', detail });
   if (region === nodeContext.options.region)

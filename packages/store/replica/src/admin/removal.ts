@@ -1,6 +1,6 @@
-import type { Replica } from '../replica.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 const notifyEveryMs = 500;
 
@@ -10,12 +10,12 @@ const notifyEveryMs = 500;
  */
 export class RemovalDetector {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReplicaContext[];
   /** The highest index of partition 0 at which a peer's member list lacked this node. */
   #absentAtIndex = 0;
   #lastNotifyMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReplicaContext[]) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
   }
@@ -25,7 +25,7 @@ export class RemovalDetector {
    * resumes serving.
    */
   isRemoved(members: readonly MemberRecord[]): boolean {
-    const [first] = this.#replicas as [Replica];
+    const [first] = this.#replicas as [ReplicaContext];
     if (!first.hasState) return false;
     if (this.#absentAtIndex > first.state.applied) return true;
     // A bootstrap member has no member list until it has applied the region's first entries.
@@ -36,7 +36,7 @@ export class RemovalDetector {
    * Records a peer's report that this node was not a member at `index`. Returns true if the report is new information.
    */
   receiveReport(index: number): boolean {
-    const { applied } = (this.#replicas[0] as Replica).state;
+    const { applied } = (this.#replicas[0] as ReplicaContext).state;
     const isNew = this.#absentAtIndex <= applied && index > applied;
     this.#absentAtIndex = Math.max(this.#absentAtIndex, index);
     return isNew;
@@ -46,7 +46,7 @@ export class RemovalDetector {
     const { now, connected } = this.#nodeContext;
     if (now.monoMs - this.#lastNotifyMs < notifyEveryMs || members.length === 0) return;
     this.#lastNotifyMs = now.monoMs;
-    const { applied } = (this.#replicas[0] as Replica).state;
+    const { applied } = (this.#replicas[0] as ReplicaContext).state;
     for (const peer of connected)
       if (!members.some(({ node }) => node === peer)) this.#nodeContext.send(peer, { kind: 'removed', index: applied });
   }

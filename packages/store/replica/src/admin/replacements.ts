@@ -1,11 +1,11 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { isJoining } from '../group/membership.ts';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import { count, decoded, encoded } from '../state/record.ts';
 import { admittedKey } from '../store/keys.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 interface Admission {
   readonly replica: ReplicaId;
@@ -23,7 +23,7 @@ interface Admission {
  */
 export class Replacements {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReplicaContext[];
   readonly #places: Places;
   /** The index of this node's own admission, or null until all groups have admitted it. */
   #ownIndex: number | null;
@@ -33,7 +33,7 @@ export class Replacements {
    */
   readonly #accepted: Map<NodeId, Admission> = new Map();
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReplicaContext[], places: Places) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.#places = places;
@@ -51,7 +51,7 @@ export class Replacements {
   tick(members: readonly MemberRecord[]): void {
     const { node, replica } = this.#nodeContext.options;
     if (this.#ownIndex !== null || !isListed(members, node, replica)) return;
-    const isAdmittedTo = ({ id, config, state }: Replica): boolean =>
+    const isAdmittedTo = ({ id, config, state }: ReplicaContext): boolean =>
       !this.#places.isHosted(id)
         ? this.#places.isRemovedFrom(id, node)
         : !isJoining(config) && state.admittedAs(node) === replica;
@@ -69,7 +69,7 @@ export class Replacements {
     const found = [...tokens].map((token) => /^admitted=(\d{1,15})\.(\d{1,15})$/.exec(token)).find(Boolean);
     if (found == null) return false;
     const [epoch, index] = [Number(found[1]), Number(found[2])];
-    const isFounded = (this.#replicas[0] as Replica).state.header.origin !== 0;
+    const isFounded = (this.#replicas[0] as ReplicaContext).state.header.origin !== 0;
     if (isFounded && epoch !== this.#nodeContext.epoch.value) return false;
     const earlier = this.#accepted.get(node);
     if (earlier !== undefined && earlier.index > index) return false;
@@ -89,7 +89,7 @@ export class Replacements {
   }
 
   get #applied(): number {
-    return (this.#replicas[0] as Replica).state.applied;
+    return (this.#replicas[0] as ReplicaContext).state.applied;
   }
 }
 

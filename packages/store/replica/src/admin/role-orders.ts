@@ -1,8 +1,8 @@
 import type { RegionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Command } from '../state/command.ts';
 import { compareRoles, orderedRole, roleOf } from '../state/regions/region-roles.ts';
-import type { Refusal } from '../validation/validate.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /** An operator's decision whether a region votes. */
 export interface RoleChoice {
@@ -17,7 +17,7 @@ export interface RoleOrder {
 }
 
 /** `first` returns partition 0. */
-export function roleOrder(first: () => Replica, { region, voting }: RoleChoice): RoleOrder {
+export function roleOrder(first: () => ReplicaContext, { region, voting }: RoleChoice): RoleOrder {
   const current = (): ReturnType<typeof roleOf> => roleOf(first().state.header.roles, region);
   const role = orderedRole(current(), voting, first().nodeContext.clocks.wallMs());
   return {
@@ -27,7 +27,7 @@ export function roleOrder(first: () => Replica, { region, voting }: RoleChoice):
 }
 
 export function refusalOfRole(
-  { state, nodeContext, regionState }: Replica,
+  { state, nodeContext, regionState }: ReplicaContext,
   { region, voting }: RoleChoice,
 ): Refusal | null {
   const { roles } = state.header;

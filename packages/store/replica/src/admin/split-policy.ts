@@ -1,23 +1,23 @@
 import type { RegionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
 import { sliceNumberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { Admin } from './admin.ts';
 import { PartitionLoadMeter } from './partition-load-meter.ts';
 import type { MissingRegions, RegionReports } from './region-reports.ts';
 import { frontEndIn } from './lock-regions.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 const repeatEveryMs = 500;
 /** How long the first split waits for the reports of all regions. */
 const reportsMsMax = 10_000;
 
 interface SplitPolicyParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly LinkedReplica[];
   readonly places: Places;
   readonly admin: Admin;
   readonly reports: RegionReports;
@@ -125,8 +125,8 @@ export class SplitPolicy {
     });
   }
 
-  get #partitionZero(): Replica {
-    return this.#parts.replicas[0] as Replica;
+  get #partitionZero(): LinkedReplica {
+    return this.#parts.replicas[0] as LinkedReplica;
   }
 
   get #desiredCount(): number {

@@ -1,14 +1,14 @@
 import type { NodeId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { synchronizedKey } from '../store/keys.ts';
 import type { Effects } from '../core-api.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { markBehind } from '../writes/answers.ts';
 import type { ReplicationProgress } from './progress.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 interface SynchronizationParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly ReplicaContext[];
   readonly places: Places;
   readonly progress: ReplicationProgress;
 }
@@ -27,7 +27,7 @@ export class Synchronization {
    * For each partition, whether this node's catch-up read has completed. Null until a peer reports that the region is
    * synchronized.
    */
-  #reads: Map<Replica, boolean> | null = null;
+  #reads: Map<ReplicaContext, boolean> | null = null;
   /** True from a start with `--restored` until the region has caught up with another. Its backup was synchronized, but is old. */
   #isRestoredBehind: boolean;
 
@@ -83,7 +83,7 @@ export class Synchronization {
    * this.
    */
   #isOnlyRegion(): boolean {
-    const [first] = this.#parts.replicas as [Replica];
+    const [first] = this.#parts.replicas as [ReplicaContext];
     return first.hasState && first.regionState.otherRegions({ withEvicted: true }).length === 0;
   }
 

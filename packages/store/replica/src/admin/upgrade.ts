@@ -22,7 +22,7 @@ import { obstaclesOf, upgradeStatus } from './upgrade-status.ts';
 
 interface UpgradeParts {
   readonly replicas: readonly Replica[];
-  readonly places: Places;
+  readonly places: Places<Replica>;
   /** Called when the cluster version or the rejection of a region has changed. */
   readonly onChange: () => void;
 }

@@ -2,7 +2,6 @@ import { assertPresent, type RegionId } from '@skerry/base';
 import { globalTicketText, type Answer, type ClientRequest, type GlobalTicket, type GlobalWrite } from '@skerry/api';
 import { valueAsOf, type Value } from '@skerry/crdt';
 import { fullRegionDetail, isPartitionFull, sentBytesMax } from '../group/space.ts';
-import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Replica } from '../replica.ts';
 import { commandBytes } from '../state/command.ts';
 import { messageCommand } from '../state/commands/global.ts';
@@ -28,6 +27,7 @@ import { expiryTimeMs, hearsMajority, majorityTimeMaxMs, majorityTimeMs } from '
 import { bytesOf } from './request-queue.ts';
 import { horizonStepMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 /** A request is repeated after the retry interval, which doubles up to this many times. */
 const doublingsMax = 3;

@@ -1,5 +1,5 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { HybridClock } from '@skerry/crdt';
+import type { HybridClock, CausalContext } from '@skerry/crdt';
 import type { ConfigState, Raft } from '@skerry/raft';
 import type { ClusterTime } from './cluster-time.ts';
 import type { Command } from '../state/command.ts';
@@ -8,6 +8,7 @@ import type { OutOfService } from '../turn/out-of-service.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { Slice } from '../state/slice.ts';
 import type { RegionState } from './region-state.ts';
+import type { WaitingRead } from './reads.ts';
 
 /** The members of `Raft` that only read it. */
 export type RaftState = Pick<
@@ -41,6 +42,16 @@ export interface ReplicaContext {
   readonly config: ConfigState;
   /** True if commands can be sent to a leader that is likely to commit them. */
   readonly canPropose: boolean;
+  /** False if the partition is only a placeholder on this node, or is still joining. */
+  readonly hasState: boolean;
+  /** The dots of the writes whose outcome the applied state has decided. */
+  readonly context: CausalContext;
+  /** Runs `read` once this node has applied everything that was committed at the time of the call. */
+  linearize(read: WaitingRead): void;
+  /** Makes the next batch record that a restart must apply the log as far as it is applied now. */
+  persistCommit(): void;
+  /** Transfers leadership to `to`, or to the most up-to-date voter. Returns false if there is none, or this node does not lead. */
+  transferLeadership(to: NodeId | null): boolean;
   readonly proposals: ProposalQueue;
   readonly linkCounters: LinkCounters;
 }

@@ -1,9 +1,9 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import { noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
 import type { VoterView } from '../voters/voter-view.ts';
 import type { Introduction } from './introduction.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 /** `unknown` means that one of the two regions knows no life under the other's name, as a new or rebuilt region does. */
 export type Kinship = 'related' | 'strangers' | 'unknown';
@@ -32,7 +32,7 @@ export class KnownLives {
     this.#voters = voters;
   }
 
-  get #first(): Replica {
+  get #first(): LinkedReplica {
     return this.#voters.firstPartition;
   }
 

@@ -1,5 +1,4 @@
 import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { LinkedLives, LinkVerdict, RegionCaller } from '../ports/link.ts';
 import { currentRelease } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
@@ -13,6 +12,7 @@ import { abridged, encodeIntroduction } from './introduction.ts';
 import { KnownLives } from './known-lives.ts';
 import { LastingRefusals } from './refusals.ts';
 import { Standing } from './standing.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 const updateEveryMs = 250;
 /** A longer gap between two ticks means that the process was paused. */
@@ -140,7 +140,7 @@ export class RegionLives {
     return this.#isNews('link', lives) ? lives : undefined;
   }
 
-  get #first(): Replica {
+  get #first(): LinkedReplica {
     return this.#voters.view.firstPartition;
   }
 

@@ -1,6 +1,7 @@
 import type { ClientId, NodeId, PartitionId, RegionId } from '@skerry/base';
 import type { Dot, Value } from '@skerry/crdt';
 import type { Message, SnapshotMeta } from '@skerry/raft';
+import type { ClientRequest } from '@skerry/api';
 import type { GossipMessage } from '../gossip/message.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
@@ -167,3 +168,16 @@ const raftGroupKinds: ReadonlySet<PeerMessage['kind']> = new Set([
 export function isRaftGroupMessage({ kind }: PeerMessage): boolean {
   return raftGroupKinds.has(kind);
 }
+
+export type SubRequest = ClientRequest & {
+  /** The receiver runs only the wait stage, and returns an empty key response that may be marked `behind`. */
+  readonly waitOnly?: true;
+  /** The removal has been applied, and is repeated for the writes of other regions. */
+  readonly isSecondStep?: true;
+  /** The write has not read from other regions, so it must not clear a hidden value. */
+  readonly sparesHidden?: true;
+  /** The write's time ran out during that read. The receiver only determines its outcome, with a fence. */
+  readonly fenceOnly?: true;
+  /** How long ago a global call arrived in this region. */
+  readonly waitedMs?: number;
+};

@@ -11,8 +11,6 @@ export interface OfflineContext extends ReplicaContext {
   readonly newerRemoteValues: NewerRemoteValues;
   /** The nodes that count for `w` and `r`, reachable or not. The list is empty until this node knows them. */
   replicas(): readonly NodeId[];
-  /** Makes the next batch record that a restart must apply the log as far as it is applied now. */
-  persistCommit(): void;
   /**
    * The peers that store this node's pending writes. Together with this node they number at least `least`, if the
    * region is large enough.

@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 const reportEveryMs = 500;
 const reportTtlMs = 3_000;
@@ -29,12 +29,12 @@ interface Report {
  */
 export class Connectivity {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReplicaContext[];
   readonly #reports: Map<NodeId, Report> = new Map();
   #unreached: readonly NodeId[] = [];
   #reportedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReplicaContext[]) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
   }

@@ -1,8 +1,8 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { Connectivity } from './connectivity.ts';
 import type { Places } from './places.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /** A partition's current leader, and the voters that could replace it. */
 export interface LedGroup {
@@ -27,13 +27,13 @@ export class LeaderBalancer {
   /** Moves leaders around broken links, which takes precedence over balance. */
   readonly connectivity: Connectivity;
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReplicaContext[];
   readonly #places: Places;
   #lastLeaders = '';
   #stableSinceMs = 0;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReplicaContext[], places: Places) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.#places = places;

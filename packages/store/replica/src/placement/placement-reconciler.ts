@@ -1,5 +1,4 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Command } from '../state/command.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
@@ -7,6 +6,7 @@ import type { NodeContext } from '../turn/node-context.ts';
 import { placePartitions } from './place.ts';
 import type { Places } from './places.ts';
 import { agreedReplicationFactor, eligibleMembers, placeMembers } from './traits.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 const planEveryMs = 200;
 /**
@@ -33,14 +33,14 @@ interface Plan {
  */
 export class PlacementReconciler {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReplicaContext[];
   readonly #places: Places;
   #plannedMs = Number.NEGATIVE_INFINITY;
   /** The time since which this leader has seen each member as down. */
   readonly #downSinceMs: Map<NodeId, number> = new Map();
   #plan: Plan | null = null;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], places: Places) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReplicaContext[], places: Places) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.#places = places;

@@ -1,7 +1,6 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { isVoter } from '@skerry/raft';
 import type { Dot } from '@skerry/crdt';
-import type { Replica } from '../replica.ts';
 
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
@@ -11,6 +10,9 @@ import type { NodeContext } from '../turn/node-context.ts';
 import { eligibleMembers, placeMembers } from './traits.ts';
 import { sliceNumberOf, sliceOf, type Slice } from '../state/slice.ts';
 import { ringOrders, type PlaceMember } from './place.ts';
+import type { OfflineContext } from '../offline/offline-context.ts';
+import type { Membership } from '../group/membership.ts';
+import type { ReplicaRemoval } from '../group/replica-removal.ts';
 
 /** A Raft group's membership, as its last known leader reported it. */
 export interface KnownGroup extends GroupMembership {
@@ -39,12 +41,21 @@ const silentMsMax = 3 * reportEveryMs;
 const dotsAskedMax = 4_096;
 const noNodes: ReadonlySet<NodeId> = new Set();
 
+/** The members of a replica with which a node joins and leaves its group. */
+export interface PlacedReplica extends OfflineContext {
+  readonly membership: Membership;
+  readonly removal: ReplicaRemoval;
+  readonly isConfigDurable: boolean;
+  readonly hasWork: boolean;
+  leave(leader: NodeId | null): void;
+}
+
 /**
  * Tracks which partitions this node serves, and which nodes host the others. The region's placement table gives the
  * desired placement, and the leader of each Raft group reports the actual one. Without a table, every node hosts every
  * partition or is about to receive it.
  */
-export class Places {
+export class Places<Replica extends PlacedReplica = PlacedReplica> {
   readonly #nodeContext: NodeContext;
   readonly #replicas: readonly Replica[];
   readonly #events: PlacesEvents;
@@ -147,7 +158,7 @@ export class Places {
   }
 
   /** True if the replica needs no ticks, because this node has no data of the partition and is not assigned to it. */
-  isPlaceholder(replica: Replica): boolean {
+  isPlaceholder(replica: PlacedReplica): boolean {
     const { slices, options } = this.#nodeContext;
     if (!slices.has(replica.id)) return true;
     if (this.isHosted(replica.id) || replica.hasState) return false;
@@ -285,7 +296,7 @@ export class Places {
   }
 
   /** Initializes `half`, which has split off `parent`. It has its parent's members until its own leader reports. */
-  inherit(half: Replica, parent: PartitionId): void {
+  inherit(half: PlacedReplica, parent: PartitionId): void {
     const group = this.groupOf(parent);
     if (group !== null && !this.#reports.has(half.id))
       this.#reports.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#nodeContext.now.monoMs });
@@ -296,7 +307,7 @@ export class Places {
    * Decides whether this node serves the partition or forwards its requests, and advances the removal of an unwanted
    * replica.
    */
-  #checkPartition(replica: Replica): void {
+  #checkPartition(replica: PlacedReplica): void {
     const { id, config, hasState, membership, removal } = replica;
     const { node } = this.#nodeContext.options;
     // A node that is being removed from the region keeps its replicas, because it will be shut down.
@@ -330,7 +341,7 @@ export class Places {
    * Queries a replica for which of this node's pending writes, including hints, have been promoted and can be dropped.
    * This node does not follow the partition's log, so it cannot see the promotions itself.
    */
-  #queryPromoted({ id, pending }: Replica): void {
+  #queryPromoted({ id, pending }: PlacedReplica): void {
     const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);
     if (replica === null) return;
     const replicaNodes = this.#knownReplicasOf(id);
@@ -355,7 +366,7 @@ export class Places {
     for (const peer of connected) this.#nodeContext.send(peer, { kind: 'groups', groups });
   }
 
-  #factsOf({ id, config, currentTerm }: Replica): KnownGroup {
+  #factsOf({ id, config, currentTerm }: PlacedReplica): KnownGroup {
     const { voters, learners, votersOutgoing } = config;
     const leader = this.#nodeContext.options.node;
     return { partition: id, term: currentTerm, voters, learners, isChanging: votersOutgoing.length > 0, leader };

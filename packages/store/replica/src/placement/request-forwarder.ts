@@ -14,7 +14,8 @@ import { globalTimeoutAnswer } from '../writes/global-tickets.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
 import { afterOf, consistentKeysOf, isKeyRead, isQuorumlessWrite, isRegionWide, withRemainingTime } from './scope.ts';
-import type { SubRequestServer, SubRequest } from './sub-requests.ts';
+import type { SubRequestServer } from './sub-requests.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 const retryDelayMs = 25;
 /** Time for a response that was sent before the deadline to arrive. */

@@ -1,9 +1,9 @@
 import type { PartitionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import { halvesOf, splitFactorMax, type Slice } from '../state/slice.ts';
 import { slicesKey } from '../store/keys.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Places } from './places.ts';
+import type { Places, PlacedReplica } from './places.ts';
+import type { PartitionSplit } from '../group/partition-split.ts';
 
 const proposeEveryMs = 50;
 /**
@@ -12,7 +12,12 @@ const proposeEveryMs = 50;
  */
 const campaignAfterHeartbeats = 1.5;
 
-interface SplitsParts {
+interface SplittingReplica extends PlacedReplica {
+  readonly split: PartitionSplit;
+  completeSplit(): void;
+}
+
+interface SplitsParts<Replica> {
   /** The partitions by ID. A split extends the array, and replaces the placeholder for the new partition. */
   readonly replicas: Replica[];
   readonly places: Places;
@@ -30,12 +35,12 @@ interface SplitsParts {
  * Raft log (`group/partition-split.ts`). A node learns of a split from that log or from a snapshot, or, if it does not host
  * the partition, from the leader of one half.
  */
-export class Splits {
+export class Splits<Replica extends SplittingReplica> {
   readonly #nodeContext: NodeContext;
-  readonly #parts: SplitsParts;
+  readonly #parts: SplitsParts<Replica>;
   #proposedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nodeContext: NodeContext, parts: SplitsParts) {
+  constructor(nodeContext: NodeContext, parts: SplitsParts<Replica>) {
     this.#nodeContext = nodeContext;
     this.#parts = parts;
   }

@@ -1,26 +1,13 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { ClientRequest } from '@skerry/api';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Notice } from '../messages/notice.ts';
 import type { PlacementMessage } from '../messages/placement-message.ts';
 import type { NodeAnswer, RequestHandle, Seen } from '../core-api.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { isRegionWide, partitionsSeenBy } from './scope.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }> | Extract<Notice, { kind: 'progressAsk' }>;
-
-export type SubRequest = ClientRequest & {
-  /** The receiver runs only the wait stage, and returns an empty key response that may be marked `behind`. */
-  readonly waitOnly?: true;
-  /** The removal has been applied, and is repeated for the writes of other regions. */
-  readonly isSecondStep?: true;
-  /** The write has not read from other regions, so it must not clear a hidden value. */
-  readonly sparesHidden?: true;
-  /** The write's time ran out during that read. The receiver only determines its outcome, with a fence. */
-  readonly fenceOnly?: true;
-  /** How long ago a global call arrived in this region. */
-  readonly waitedMs?: number;
-};
 
 /** The part of a request that one node serves. */
 export interface Assignment {

@@ -1,16 +1,16 @@
-import type { Replica } from '../replica.ts';
 import type { Answer, ConflictEntry, ReadOperation } from '@skerry/api';
 import { conflictEntry, conflictKey, decodeConflict } from '../state/values/ledger.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeConflicts, positionOf } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 type ConflictsOperation = Extract<ReadOperation, { kind: 'conflicts' }> & Narrowed;
 
 const positionText = /^\d{1,5}:\d{1,15}$/;
 
 /** Reads one page from the conflict ledgers of the partitions. */
-export function conflictsPage(replicas: readonly Replica[], operation: ConflictsOperation): Answer {
+export function conflictsPage(replicas: readonly ReplicaContext[], operation: ConflictsOperation): Answer {
   const { limit, before } = operation;
   const parts = before?.split(',');
   if (parts?.every((part) => positionText.test(part)) === false)
@@ -24,7 +24,7 @@ export function conflictsPage(replicas: readonly Replica[], operation: Conflicts
 
 /** The partition's matching records whose number is less than `upperBound`, newest first. */
 function* readLedger(
-  { id, state }: Replica,
+  { id, state }: ReplicaContext,
   operation: ConflictsOperation,
   upperBound: number,
 ): Iterable<ConflictEntry> {

@@ -15,11 +15,12 @@ import { errorAnswer } from '../writes/answers.ts';
 import type { CursorPositions, CursorFormatter } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
 import type { TxnMarks } from './txn-marks.ts';
-import { EventBatch, eventBytes, isOutdatedRecord, PendingEvent, type WatchTarget } from './watch-events.ts';
+import { EventBatch, isOutdatedRecord, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
 import { sharedEvents, Watcher, type EntryChanges, type WatchHost } from './watcher.ts';
 import { hasRetiredAny, mayBeLost, PartitionProgress } from './whole-progress.ts';
+import { eventBytes } from './merge.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 

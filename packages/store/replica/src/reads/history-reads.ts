@@ -1,6 +1,5 @@
 import { Fifo, type PartitionId } from '@skerry/base';
 import { intervalOf, shareList, type Answer, type RangeOperation, type KeyInterval } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { buildBlocks } from '../state/history/block-reads.ts';
 import { stateBytes } from '../state/history/selection.ts';
@@ -22,6 +21,7 @@ import { whenLinearized } from './lists.ts';
 import type { ReadCache } from './read-cache.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
 import { SuccessorHints } from './successor-hints.ts';
+import type { ReadableReplica } from './readable-replica.ts';
 
 interface Call {
   readonly timeoutMs: number | null;
@@ -53,7 +53,7 @@ const heldBytesMax = 32 * 1_024 * 1_024;
  */
 export class HistoryReads {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReadableReplica[];
   readonly #cache: ReadCache;
   readonly #hints = new SuccessorHints();
   readonly #jobs: Fifo<Job> = new Fifo();
@@ -63,7 +63,7 @@ export class HistoryReads {
   /** The bytes that all unfinished jobs hold. */
   #heldBytes = 0;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], cache: ReadCache) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReadableReplica[], cache: ReadCache) {
     this.#nodeContext = nodeContext;
     this.#cache = cache;
     this.#replicas = replicas;
@@ -96,7 +96,7 @@ export class HistoryReads {
         responder.answer(timedOutQuery(operation)),
       );
     if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
-    const replicas = scope.map((id) => this.#replicas[id] as Replica);
+    const replicas = scope.map((id) => this.#replicas[id] as ReadableReplica);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
     const revisionsIn = operation.kind === 'historyStatus' ? [] : currentIntervalsOf(operation);
     whenLinearized(replicas, keys, { run: begin, isOpen: responder.isOpen, revisionsIn });
@@ -107,13 +107,13 @@ export class HistoryReads {
    * without a front end needs it once it has applied their transactions.
    */
   tick(): void {
-    if (this.isIndexing) buildBlocks((this.#replicas[0] as Replica).state);
+    if (this.isIndexing) buildBlocks((this.#replicas[0] as ReadableReplica).state);
   }
 
   get isIndexing(): boolean {
     const { options, slices } = this.#nodeContext;
     if (slices.count !== 1) return false;
-    const { blocks } = (this.#replicas[0] as Replica).state.values.history;
+    const { blocks } = (this.#replicas[0] as ReadableReplica).state.values.history;
     return (options.hasFrontEnd === true || blocks.isWanted) && blocks.hasStep;
   }
 
@@ -160,14 +160,16 @@ export class HistoryReads {
     if (callers.length > 1) shareList(entries);
     for (const [at, { responder, isLocal }] of callers.entries()) {
       if (at > 0 && !this.#nodeContext.mayRespond) yield;
-      responder.answer('kind' in outcome ? outcome : answerOf(this.#replicas[0] as Replica, outcome, isLocal));
+      responder.answer('kind' in outcome ? outcome : answerOf(this.#replicas[0] as ReadableReplica, outcome, isLocal));
       this.#nodeContext.countResponse(bytes);
     }
   }
 
   #select(operation: RangeOperation, { timeoutMs, responder }: Call): void {
     const nodeContext = this.#nodeContext;
-    whenHistoryBegun(this.#replicas[0] as Replica, responder.isOpen, () => this.#beginSelect(operation, responder));
+    whenHistoryBegun(this.#replicas[0] as ReadableReplica, responder.isOpen, () =>
+      this.#beginSelect(operation, responder),
+    );
     if (timeoutMs !== null && responder.isOpen())
       nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, () =>
         responder.answer(timedOutQuery(operation)),
@@ -175,20 +177,20 @@ export class HistoryReads {
   }
 
   #beginSelect(operation: RangeOperation, responder: Responder): void {
-    const refusal = refusalOfRevisions(this.#replicas[0] as Replica);
+    const refusal = refusalOfRevisions(this.#replicas[0] as ReadableReplica);
     if (refusal !== null) return responder.answer(refusal);
     let hasBegun = false;
     const begin = (isLocal: boolean): void => {
       if (hasBegun) return;
       hasBegun = true;
-      const answer = readKey(this.#replicas[0] as Replica, operation, isLocal);
+      const answer = readKey(this.#replicas[0] as ReadableReplica, operation, isLocal);
       if (answer !== null) return responder.answer(answer);
       this.#joinOrStartJob(JSON.stringify(operation), { responder, isLocal }, (held) =>
         this.#readWithRestarts(0, (one) => readInterval(one, operation, { cache: this.#cache, held })),
       );
     };
     if (!operation.consistent) return begin(true);
-    const replica = this.#replicas[0] as Replica;
+    const replica = this.#replicas[0] as ReadableReplica;
     const { isOpen } = responder;
     const run = (): void =>
       replica.expiryBarrier.whenPublished(currentIntervalsOf(operation), { run: () => begin(false), isOpen });
@@ -210,9 +212,9 @@ export class HistoryReads {
   }
 
   /** Starts again if a snapshot replaces the state, or trimming overtakes the read. */
-  *#readWithRestarts<Result>(id: number, read: (replica: Replica) => Steps<Result>): Steps<Result> {
+  *#readWithRestarts<Result>(id: number, read: (replica: ReadableReplica) => Steps<Result>): Steps<Result> {
     for (; ; yield) {
-      const replica = this.#replicas[id] as Replica;
+      const replica = this.#replicas[id] as ReadableReplica;
       const { state } = replica;
       const { generation } = state.header.history;
       const steps = read(replica);

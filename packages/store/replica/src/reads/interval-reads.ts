@@ -10,7 +10,6 @@ import {
   type RangeOperation,
   type RangeSummary,
 } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import { IntervalCounts, intervalCountsBytes } from '../state/history/interval-counts.ts';
 import { currentState, revisionErrorOf } from '../state/history/interval-reader.ts';
 import type { Steps } from '../state/history/reader.ts';
@@ -20,6 +19,7 @@ import { historyDisabled } from './history-queries.ts';
 import { selectInterval, type Failure, type HeldBytes, type Selected } from './interval-selection.ts';
 import type { ReadCache } from './read-cache.ts';
 import { singlePartitionRequired } from './revisions.ts';
+import type { ReadableReplica } from './readable-replica.ts';
 
 /* Serves a `range` with a selection, in a region with one partition. */
 
@@ -38,7 +38,7 @@ interface Wait {
 
 /** Runs a consistent read once the interval's pending writes are promoted and this node has caught up with the leader. */
 export function whenReadable(
-  { pending, pendingWriteBarriers, lockedKeyReads }: Replica,
+  { pending, pendingWriteBarriers, lockedKeyReads }: ReadableReplica,
   interval: KeyInterval,
   wait: Wait,
 ): void {
@@ -53,7 +53,7 @@ export function whenReadable(
  * Runs `wait` once the node has no quorum. If the node has never had contact with a leader, the time counts from
  * `startedMs`.
  */
-export function whenWithoutQuorum(replica: Replica, startedMs: number, wait: Wait): void {
+export function whenWithoutQuorum(replica: ReadableReplica, startedMs: number, wait: Wait): void {
   const { nodeContext, staleness, quiet } = replica;
   const leftMs = (): number =>
     noQuorumAfterMs - Math.min(quiet.msSinceQuiet, staleness.ms ?? nodeContext.now.monoMs - startedMs);
@@ -67,7 +67,7 @@ export function whenWithoutQuorum(replica: Replica, startedMs: number, wait: Wai
 }
 
 /** The response to a read of one key at the latest revision, which takes one lookup; null: the read needs {@link readInterval}. */
-export function readKey(replica: Replica, operation: RangeOperation, isLocal: boolean): Answer | null {
+export function readKey(replica: ReadableReplica, operation: RangeOperation, isLocal: boolean): Answer | null {
   const { key, select = {}, within } = operation;
   const { state } = replica;
   const { isEnabled, revision } = state.header.history;
@@ -99,7 +99,7 @@ interface ReadContext {
 
 /** Reads the interval in steps. The first step fixes the revision, so later writes are not visible. */
 export function* readInterval(
-  replica: Replica,
+  replica: ReadableReplica,
   operation: RangeOperation,
   context: ReadContext,
 ): Steps<IntervalOutcome | Answer> {
@@ -124,7 +124,7 @@ export function* readInterval(
 }
 
 function* findOrSelect(
-  replica: Replica,
+  replica: ReadableReplica,
   operation: RangeOperation,
   { cache, held }: ReadContext,
 ): Steps<Found | Failure> {
@@ -149,7 +149,7 @@ function* findOrSelect(
 }
 
 export function answerOf(
-  replica: Replica,
+  replica: ReadableReplica,
   { entries, count, more, revision, lastChange }: IntervalOutcome,
   isLocal: boolean,
 ): RangeAnswer {

@@ -9,7 +9,6 @@ import {
   type RangeOperation,
   type Selection,
 } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import { lastChangeUnder } from '../state/history/block-reads.ts';
 import type { IntervalCounts } from '../state/history/interval-counts.ts';
 import { scanInOrder, scanInterval, type KeyStateScan } from '../state/history/interval-reader.ts';
@@ -18,6 +17,7 @@ import { isPage, isWithoutValues, Selector } from '../state/history/selection.ts
 import { errorAnswer } from '../writes/answers.ts';
 import { scanDirectories } from './directory-scan.ts';
 import { itemHeapBytes } from './read-cache.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /* An error response. */
 
@@ -35,7 +35,7 @@ export interface Selected extends IntervalResult {
 }
 
 export interface SelectionContext {
-  readonly replica: Replica;
+  readonly replica: ReplicaContext;
   readonly revision: number;
   readonly counts: IntervalCounts;
   readonly held: HeldBytes;

@@ -1,13 +1,13 @@
 import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Replica } from '../replica.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
 import { deadlineOf, stampToText, valueAsOf, valueVersion, type Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
+import type { ReadableReplica } from './readable-replica.ts';
 
 type KeyRead = Extract<ClientRequest['operation'], { kind: 'get' | 'read' }>;
 
@@ -24,7 +24,7 @@ export class KeyReads {
   }
 
   /** Returns the response immediately if the read needs only this node's view, and otherwise null. */
-  readImmediately(replica: Replica, operation: KeyRead): Answer | null {
+  readImmediately(replica: ReadableReplica, operation: KeyRead): Answer | null {
     return isLocal(operation) ? localAnswer(replica, operation) : null;
   }
 
@@ -32,7 +32,7 @@ export class KeyReads {
    * Prepares a fallback response for a read whose wait stage may last until its deadline. No time would be left to
    * contact other nodes, so a read that needs them also starts immediately.
    */
-  prepareFallback(replica: Replica, operation: KeyRead, isOpen: () => boolean): () => Answer {
+  prepareFallback(replica: ReadableReplica, operation: KeyRead, isOpen: () => boolean): () => Answer {
     if (isLocal(operation)) return () => localAnswer(replica, operation);
     let fallback: Answer = timedOutRead;
     const answer = (given: Answer): void => {
@@ -42,7 +42,7 @@ export class KeyReads {
     return () => fallback;
   }
 
-  receive(replica: Replica, from: NodeId, message: ReadMessage): void {
+  receive(replica: ReadableReplica, from: NodeId, message: ReadMessage): void {
     switch (message.kind) {
       case 'viewAsk':
       case 'repair':
@@ -70,13 +70,13 @@ export class KeyReads {
   }
 
   read(
-    replica: Replica,
+    replica: ReadableReplica,
     operation: KeyRead,
     { timeoutMs, responder }: { timeoutMs: number | null; responder: Responder },
   ): void {
     if (!operation.consistent) {
       const { key, r = 1 } = operation;
-      const answerOf = (value: Value | null, { views, staleness }: Replica): Answer =>
+      const answerOf = (value: Value | null, { views, staleness }: ReadableReplica): Answer =>
         localReadAnswer(views.shown(value), typeOf(operation), staleness.ms);
       return this.#replicaReads.read(replica, { key, r, timeoutMs, responder, answerOf });
     }
@@ -92,7 +92,7 @@ export class KeyReads {
   }
 
   /** A consistent read for a node that cannot follow the log because its disk is full. */
-  #readAtLeader(replica: Replica, operation: KeyRead, responder: Responder): void {
+  #readAtLeader(replica: ReadableReplica, operation: KeyRead, responder: Responder): void {
     const { key } = operation;
     const onResponse = (_from: NodeId, response: PeerResponse): void => {
       if (response.kind !== 'read') return;
@@ -118,7 +118,7 @@ export class KeyReads {
 
 /** Promotes the key's pending writes, catches up with the leader, and waits for the transactions that hold the key. */
 function readLinearizably(
-  replica: Replica,
+  replica: ReadableReplica,
   key: string,
   { isOpen, respond }: { readonly isOpen: () => boolean; readonly respond: (value: Value | null) => void },
 ): void {
@@ -134,7 +134,7 @@ function isLocal({ consistent, r = 1 }: KeyRead): boolean {
   return !consistent && r <= 1;
 }
 
-function localAnswer({ views, staleness }: Replica, operation: KeyRead): Answer {
+function localAnswer({ views, staleness }: ReadableReplica, operation: KeyRead): Answer {
   const value = views.shown(views.durableView(operation.key));
   return withDeletion(operation, value, localReadAnswer(value, typeOf(operation), staleness.ms));
 }

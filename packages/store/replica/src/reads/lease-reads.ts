@@ -1,11 +1,11 @@
 import { compareText, Fifo } from '@skerry/base';
 import type { Answer, LeaseInfo, LeasesAnswer, LeasesOperation } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import type { Lease } from '../state/leases/leases.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { isForeignLease, leaseKeysOf, type LeaseUser } from '../writes/lease-keys.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /** Leases that a listing examines before it lets other work run. */
 const leasesPerStep = 256;
@@ -20,7 +20,7 @@ export const timedOutLeases: LeasesAnswer = {
 };
 
 interface Query {
-  readonly replica: Replica;
+  readonly replica: ReplicaContext;
   readonly operation: LeasesOperation;
   /** Null if the caller may read every key. */
   readonly viewer: LeaseUser | null;
@@ -134,7 +134,7 @@ function isVisible(state: StateMachine, lease: string, viewer: LeaseUser | null)
   return viewer === null || !isForeignLease(leaseKeysOf(state, lease, viewer.prefixes), viewer);
 }
 
-function infoOf({ proposals }: Replica, name: string, { ttlMs, expiresMs, keyless }: Lease): LeaseInfo {
+function infoOf({ proposals }: ReplicaContext, name: string, { ttlMs, expiresMs, keyless }: Lease): LeaseInfo {
   const remainingMs = Math.min(ttlMs, Math.max(0, Math.floor(expiresMs - proposals.clusterMs())));
   const session = keyless?.session ?? null;
   return { lease: name, ttlMs, remainingMs, ...(session !== null && { session }) };

@@ -1,7 +1,6 @@
 import type { Responder } from '../turn/responder.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
 import { isTombstone, stampToText, valueVersion, expiredForm, type Value } from '@skerry/crdt';
-import type { Replica } from '../replica.ts';
 import { contentBytes, shareList, intervalOf, type ListEntry, type ReadOperation, type KeyInterval } from '@skerry/api';
 import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
@@ -9,9 +8,9 @@ import { deletedRecord } from '../state/values/deleted-ranges.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { flagsOf, entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
-import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
+import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage, eventBytes } from './merge.ts';
 import type { ReadCache, Reservation } from './read-cache.ts';
-import { eventBytes } from './watch-events.ts';
+import type { ReadableReplica } from './readable-replica.ts';
 
 /** A scan checks the turn's time budget after this many records or bytes. */
 const stepRecords = 256;
@@ -42,13 +41,13 @@ interface Listing extends Query {
 /** Lists this node's partitions in key order, page by page. A scan that exceeds the turn's time budget continues in the next turns. */
 export class Lists {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReadableReplica[];
   readonly #cache: ReadCache;
   readonly #queue: Fifo<Listing> = new Fifo();
   /** The listings whose scan has not begun, by {@link queryKeyOf}. */
   readonly #waiting: Map<string, Listing> = new Map();
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[], cache: ReadCache) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReadableReplica[], cache: ReadCache) {
     this.#nodeContext = nodeContext;
     this.#cache = cache;
     this.#replicas = replicas;
@@ -144,7 +143,7 @@ interface LinearizedRead {
  * separately and each key is read when the scan reaches it, so a page is not a snapshot.
  */
 export function whenLinearized(
-  replicas: readonly Replica[],
+  replicas: readonly ReadableReplica[],
   keys: readonly string[] | string,
   { run: read, isOpen, revisionsIn }: LinearizedRead,
 ): void {
@@ -173,7 +172,7 @@ export function whenLinearized(
   }
 }
 
-export function inScope(replicas: readonly Replica[], scope: Query['scope']): readonly Replica[] {
+export function inScope(replicas: readonly ReadableReplica[], scope: Query['scope']): readonly ReadableReplica[] {
   return scope === null ? replicas : replicas.filter(({ id }) => scope.includes(id));
 }
 
@@ -192,13 +191,13 @@ class ListPart implements ListPage {
   /** The page shows pending writes, or expiries that are not published yet. */
   hasPending = false;
   readonly stalenessMs?: number;
-  readonly #replica: Replica;
+  readonly #replica: ReadableReplica;
   readonly #operation: ListOperation;
   /** The last key scanned. */
   #after: string;
   #bytes = 0;
 
-  constructor(replica: Replica, operation: ListOperation) {
+  constructor(replica: ReadableReplica, operation: ListOperation) {
     this.#replica = replica;
     this.#operation = operation;
     this.#after = operation.after;

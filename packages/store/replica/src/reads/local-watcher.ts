@@ -3,8 +3,9 @@ import type { Replica } from '../replica.ts';
 import type { RequestHandle, WatchPage } from '../core-api.ts';
 import { FeedWatcher, type FeedHost, type FeedStart, type WatchOperation } from './feed-watcher.ts';
 import { committedEvent, mayBeHidden, type LocalEvents } from './local-events.ts';
-import { eventBytes, eventOverheadBytes, isWatched } from './watch-events.ts';
+import { eventOverheadBytes, isWatched } from './watch-events.ts';
 import { hasRoom, type PageRoom, type WatchState } from './watch-state.ts';
+import { eventBytes } from './merge.ts';
 
 interface LocalStart extends FeedStart {
   readonly pendingKeys: readonly string[];

@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import { contentBytes, type Answer, type ClientRequest, type ConflictEntry } from '@skerry/api';
+import { contentBytes, type Answer, type ClientRequest, type ConflictEntry, type WatchEvent } from '@skerry/api';
 
 export type ListPage = Extract<Answer, { kind: 'list' }>;
 type ConflictsPage = Extract<Answer, { kind: 'conflicts' }>;
@@ -84,4 +84,8 @@ export function mergeConflicts(
 export function positionOf(text: string): [partition: number, number: number] {
   const [partition, number] = text.split(':');
   return [Number(partition), Number(number)];
+}
+
+export function eventBytes({ key, value, view }: WatchEvent): number {
+  return key.length + (value?.length ?? 0) + contentBytes(view ?? null);
 }

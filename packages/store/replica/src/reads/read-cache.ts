@@ -1,8 +1,8 @@
 import { shareList } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { WatchIndex, type Watched } from './watch-index.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /**
  * The size of a node's cached results, including their encodings. Beyond this limit or `resultsMax`, the least recently
@@ -46,7 +46,7 @@ interface Source {
  */
 export class ReadCache {
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly ReplicaContext[];
   /** The slots by name, least recently used first. */
   readonly #slots: Map<string, Slot> = new Map();
   readonly #byKeys: WatchIndex<Slot> = new WatchIndex();
@@ -55,7 +55,7 @@ export class ReadCache {
   #hitCount = 0;
   #missCount = 0;
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+  constructor(nodeContext: NodeContext, replicas: readonly ReplicaContext[]) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
   }
@@ -161,7 +161,7 @@ export class ReadCache {
   /** A snapshot, a move or a split changes keys without writing them one by one, so it drops all results. */
   #dropIfSourcesChanged(): void {
     const { slices } = this.#nodeContext;
-    const isKnown = ({ id, state }: Replica): boolean => {
+    const isKnown = ({ id, state }: ReplicaContext): boolean => {
       const source = this.#sources[id];
       return (
         source?.state === state &&

@@ -3,14 +3,14 @@ import type { Dot } from '@skerry/crdt';
 import type { Responder } from '../turn/responder.ts';
 import { versionOf } from '../state/public-ids.ts';
 import { withSubject } from '../writes/answers.ts';
-import type { Replica } from '../replica.ts';
+import type { QuorumlessReplica } from '../offline/quorumless.ts';
 
 /**
  * Responds with the state of a quorum-less write's receipt. With `wait`, it responds once the write is decided or the
  * timeout expires.
  */
 export function readReceipt(
-  replica: Replica,
+  replica: QuorumlessReplica,
   { dot, dotText }: { readonly dot: Dot; readonly dotText: string },
   {
     wait,

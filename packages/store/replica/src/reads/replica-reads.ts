@@ -2,7 +2,6 @@ import type { Answer } from '@skerry/api';
 import type { NodeId, PartitionId } from '@skerry/base';
 import { compareStamps, equalDots, equalStamps, valueDigest, valueStamp, type Value } from '@skerry/crdt';
 import { withPendingWrite } from '../offline/local-views.ts';
-import type { Replica } from '../replica.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -10,12 +9,13 @@ import type { ReplicaValue, PeerMessage } from '../messages/peer-message.ts';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { timedOutRead } from '../writes/answers.ts';
+import type { ReadableReplica } from './readable-replica.ts';
 
 /** A read waits this long for the confirmations of its repairs, unless links are slow. */
 const repairMsMax = 100;
 
 export interface ReplicaReadParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly ReadableReplica[];
   readonly places: { isRemote(partition: PartitionId): boolean };
   readonly peerRequests: PeerRequests;
   /** The positions that this node reports to sessions have changed. */
@@ -27,7 +27,7 @@ interface ReplicaRead {
   readonly r: number;
   readonly timeoutMs: number | null;
   readonly responder: Responder;
-  readonly answerOf: (value: Value | null, replica: Replica) => Answer;
+  readonly answerOf: (value: Value | null, replica: ReadableReplica) => Answer;
 }
 
 type View = Extract<PeerResponse, { kind: 'replicaView' }>;
@@ -49,11 +49,11 @@ export class ReplicaReads {
     this.#parts = parts;
   }
 
-  read({ id }: Replica, { key, r, timeoutMs, responder, answerOf }: ReplicaRead): void {
+  read({ id }: ReadableReplica, { key, r, timeoutMs, responder, answerOf }: ReplicaRead): void {
     const { replicas, places, peerRequests } = this.#parts;
     const nodeContext = this.#nodeContext;
     // The object is replaced if this node leaves the group meanwhile.
-    const replica = (): Replica => replicas[id] as Replica;
+    const replica = (): ReadableReplica => replicas[id] as ReadableReplica;
     // Only a hinted read is served without a replica here, and it consults the hint nodes.
     const isHinted = places.isRemote(id);
     const eligibleNodes = (): readonly NodeId[] =>
@@ -106,7 +106,7 @@ export class ReplicaReads {
   }
 
   /** `viewAsk` requests this replica's view of a key, and `repair` carries a newer value for it. */
-  receive(replica: Replica, from: NodeId, message: Extract<PeerMessage, { kind: 'viewAsk' | 'repair' }>): void {
+  receive(replica: ReadableReplica, from: NodeId, message: Extract<PeerMessage, { kind: 'viewAsk' | 'repair' }>): void {
     const { ask, key } = message;
     const { id, pending } = replica;
     if (message.kind === 'repair') {
@@ -133,7 +133,7 @@ export class ReplicaReads {
   }
 
   /** Repairs this node's view. */
-  #repair(replica: Replica, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
+  #repair(replica: ReadableReplica, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
     const { id, state, newerRemoteValues, clock } = replica;
     if (this.#parts.places.isRemote(id)) return;
     if (!state.owns(key) || !isNewer(key, copy, replicaValueOf(replica, key))) return;
@@ -144,14 +144,14 @@ export class ReplicaReads {
   }
 }
 
-function replicaValueOf({ state, newerRemoteValues }: Replica, key: string): ReplicaValue {
+function replicaValueOf({ state, newerRemoteValues }: ReadableReplica, key: string): ReplicaValue {
   const positions = laterPositions(state.regions.positions(), state.regions.positionsAhead());
   const own = { value: state.read(key)?.value ?? null, applied: state.applied, positions };
   return newerRemoteValues.replicaValueOf(key, state.applied) ?? own;
 }
 
 /** All replicas apply one log, so the highest index has the newest value. A merge would undo a delete whose tombstone was collected. */
-function newestOf(replica: Replica, key: string, views: readonly View[]): Newest {
+function newestOf(replica: ReadableReplica, key: string, views: readonly View[]): Newest {
   let copy = replicaValueOf(replica, key);
   const writes: PendingWrite[] = replica.pending.ofKey(key).filter(({ durable }) => durable);
   for (const view of views) {
@@ -162,7 +162,7 @@ function newestOf(replica: Replica, key: string, views: readonly View[]): Newest
   return { key, copy, writes: writes.sort((a, b) => compareStamps(a.write.op.stamp, b.write.op.stamp)) };
 }
 
-function mergedView({ state }: Replica, { copy, writes }: Newest): Value | null {
+function mergedView({ state }: ReadableReplica, { copy, writes }: Newest): Value | null {
   let { value } = copy;
   for (const op of state.duplicates.distinctOperations(writes, value))
     value = withPendingWrite(value, op, state.header.context);

@@ -1,7 +1,7 @@
 import type { ClientRequest } from '@skerry/api';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import { historyDisabled } from './history-queries.ts';
+import type { Refusal } from '../validation/refusals.ts';
 
 /** True for the operations that order all keys of the region by revision. */
 export function needsSinglePartition(operation: ClientRequest['operation']): boolean {

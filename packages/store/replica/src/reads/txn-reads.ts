@@ -1,11 +1,11 @@
 import { registerValue } from '@skerry/crdt';
 import type { NodeLimits } from '../core-api.ts';
 import { hasTypedSteps, type TxnOperation, type WriteOperation } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import { isReadOnly, txnCommands, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import { limitExceededMessage, type Refusal } from '../validation/validate.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
+import { limitExceededMessage, type Refusal } from '../validation/refusals.ts';
+import type { ReadParticipant } from '../transactions/ticket-resolver.ts';
 
 /**
  * Returns a refusal if the transaction would read more than `txnReadBytesMax`, and otherwise null. The limit exists
@@ -56,7 +56,7 @@ export function withReadLimit(command: TxnCommand, { txnReadBytesMax }: NodeLimi
  * committed when the retry arrived.
  */
 export function rereadIfResultDropped(
-  replica: Pick<Replica, 'lockedKeyReads' | 'state' | 'nodeContext'>,
+  replica: Pick<ReadParticipant, 'lockedKeyReads' | 'state' | 'nodeContext'>,
   command: TxnCommand,
   { waiter, timeoutMs }: { readonly waiter: WriteWaiter; readonly timeoutMs: number | null },
 ): void {

@@ -1,4 +1,4 @@
-import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
+import type { TxnMark, WatchEvent, WatchSpan, WholeRequest } from '@skerry/api';
 import { compareStamps, stampToText, valueVersion, type Value } from '@skerry/crdt';
 import type { Replica } from '../replica.ts';
 import type { Change } from '../state/values/feed.ts';
@@ -19,10 +19,6 @@ export function isWatched(key: string, target: WatchTarget): boolean {
 
 /** The size that an event counts for in addition to its key and value. */
 export const eventOverheadBytes = 64;
-
-export function eventBytes({ key, value, view }: WatchEvent): number {
-  return key.length + (value?.length ?? 0) + contentBytes(view ?? null);
-}
 
 /** Returns null if the key does not exist. */
 export function eventOf(key: string, value: Value | null): WatchEvent | null {

@@ -9,7 +9,8 @@ import { publishedValue } from '../state/values/key-record.ts';
 import type { CursorPositions } from './cursors.ts';
 import { isWithin } from './narrowed.ts';
 import type { ReadCache } from './read-cache.ts';
-import { belongsTo, eventBytes, eventOf, eventOverheadBytes, stateEventOf, type WatchTarget } from './watch-events.ts';
+import { belongsTo, eventOf, eventOverheadBytes, stateEventOf, type WatchTarget } from './watch-events.ts';
+import { eventBytes } from './merge.ts';
 
 /** The remaining capacity of a page. */
 export interface PageRoom {

@@ -41,6 +41,9 @@ import { linkNumberOf } from './link-number.ts';
 import { ticksToMultiple } from '../timing/quiet-timing.ts';
 import { idleBeatMs } from '../traffic/region-timing.ts';
 import { awaitsFloor } from '../state/legacy/migration.ts';
+import type { OfflineContext } from '../offline/offline-context.ts';
+import type { Writes } from '../writes/writes.ts';
+import type { LockedKeyReads } from '../transactions/locked-key-reads.ts';
 
 const reconcileEveryMs = 200;
 /** How long beats and the choice of sources stay prompt after `hurry`. This is longer than the interval at which a waiting call repeats its request. */
@@ -582,4 +585,11 @@ export class RegionLinks {
       if (!state.header.regions.has(region))
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: configuredAt });
   }
+}
+
+/** A replica as the node's components for other regions see it. */
+export interface LinkedReplica extends OfflineContext {
+  readonly writes: Writes;
+  readonly lockedKeyReads: LockedKeyReads;
+  readonly links: RegionLinks;
 }

@@ -4,14 +4,9 @@ import type { Reports, StablePositions } from '../state/regions/region-changes.t
 import { withPositionIn, type Positions, type RegionReport } from '../state/regions/region-record.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
+import type { ReportedTime } from '../writes/deadline-sweep.ts';
 
 const commitEveryMs = 500;
-
-/** The wall clock of a region in its report, and this partition's cluster time when the report arrived. */
-export interface ReportedTime {
-  readonly wallMs: number;
-  readonly clusterMs: number;
-}
 
 type TimedReport = RegionReport & { readonly time: ReportedTime };
 

@@ -3,9 +3,9 @@ import type { ClientRequest } from '@skerry/api';
 import type { Places } from '../placement/places.ts';
 import { consistentKeysOf, isQuorumlessWrite } from '../placement/scope.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf } from './route.ts';
+import type { Refusal } from '../validation/refusals.ts';
 
 /* How a node responds to requests while a partition is halted (I35). */
 

@@ -1,9 +1,9 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, RegionCount } from '@skerry/api';
-import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { RequestHandle } from '../core-api.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 export interface RequestTable {
   readonly nowMs: () => number;

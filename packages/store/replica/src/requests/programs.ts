@@ -13,13 +13,13 @@ import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitionsRejection, historyDisabledRejection } from '../state/commands/program.ts';
 import { needsScan } from '../state/program/shape.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
 import { spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../validation/needs-space.ts';
 import type { OpenRequest } from './open-request.ts';
 import { afterHiddenDeletes, certainDeletesOf } from './hidden-deletes.ts';
+import type { Refusal } from '../validation/refusals.ts';
 
 /** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
 function refusalOfRegion(nodeContext: NodeContext, { id }: ClientRequest): Refusal | null {

@@ -8,7 +8,6 @@ import {
   type ClientRequest,
 } from '@skerry/api';
 import { consistentKeysOf } from '../placement/scope.ts';
-import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
 import type { Effects } from '../core-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
@@ -20,6 +19,7 @@ import { noVoterText, type VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
 import { isRemovalStep } from '../validation/needs-space.ts';
 import { isRemoval } from './second-step.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 type Operation = ClientRequest['operation'];
 

@@ -7,14 +7,14 @@ import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
 import { RequestForwarder } from '../placement/request-forwarder.ts';
 import { afterOf, firstPartition, isRegionWide, scopeOf, withRemainingTime } from '../placement/scope.ts';
-import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
+import { SubRequests, type SubRequestServer, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
 import type { Effects, RequestHandle } from '../core-api.ts';
 import type { NodeContext } from '../turn/node-context.ts';
-import { refusalOf, type Refusal } from '../validation/validate.ts';
+import { refusalOf } from '../validation/validate.ts';
 import { markBehind, readAnswer } from '../writes/answers.ts';
 import { localLeaseKeys, type LocalLeaseKeys } from '../writes/local-lease-keys.ts';
 import { readsHaltedState, refusalOfHalted } from './halted-partitions.ts';
@@ -28,6 +28,8 @@ import { WakeStage } from './wake-stage.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
 import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlines.ts';
 import { VoterWait } from './voter-wait.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 /** The delay before an unlimited wait or a read of a transaction is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
@@ -36,7 +38,7 @@ const tooManyWatches = 'too many watches; raise limits.watchersMax';
 
 export interface RequestRouterParts
   extends ServeParts, Pick<WaitParts, 'issuedDots'>, Pick<SubRequestServer, 'seen' | 'onSeen'> {
-  readonly places: Places;
+  readonly places: Places<Replica>;
   readonly peerRequests: PeerRequests;
 }
 

@@ -273,7 +273,7 @@ export class ServeStage {
   #renew(open: OpenRequest, operation: RenewalOperation, request: RenewalRequest): Refusal | null {
     const replica = this.#partitionOfKey(open, operation.key);
     const leases = sharedLeasesOf(request);
-    if (leases !== null) replica.writes.renewals.add(request, leases, open);
+    if (leases !== null) replica.renewals.add(request, leases, open);
     // The partition has moved since the authorization, and only `leaseRenewals` can check that it still holds.
     else if (request.authorizedAtMs !== undefined) return { code: 'NO_LEADER', detail: 'the replica is catching up' };
     else if (operation.kind === 'leaseKeepAlive') return this.#write(open, operation, request);

@@ -5,12 +5,12 @@ import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { monotonicWaitMsMax, responseSlackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
 import { afterOf, isKeyRead, isQuorumlessWrite, withRemainingTime, partitionsSeenBy } from '../placement/scope.ts';
-import type { SubRequest } from '../placement/sub-requests.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
 import { isSeenIn } from '../state/regions/session-slices.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf, type Route } from './route.ts';
+import type { SubRequest } from '../messages/peer-message.ts';
 
 /** A quorum-less write must not depend on other nodes, so it waits only briefly for the timestamps that its session has seen. */
 const localWriteWaitMsMax = 250;

@@ -1,9 +1,8 @@
 import { isReadStep } from '@skerry/api';
-import type { PartitionId } from '@skerry/base';
+import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import { isPartitionFull, sentBytesMax } from '../group/space.ts';
 import { commandBytes, type Command, type CommandId } from '../state/command.ts';
 import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
-import type { RegionHeartbeats } from '../regions/region-heartbeats.ts';
 import type { OfflineContext } from '../offline/offline-context.ts';
 import {
   idAt,
@@ -17,6 +16,13 @@ import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-wri
 import type { Writes } from '../writes/writes.ts';
 import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts';
 import { currentAttempt, promptRestartsMax } from '../state/transactions/one-time.ts';
+
+/** What the heartbeats of the other regions tell about their logs. */
+interface RegionHeartbeats {
+  isUp(region: RegionId): boolean;
+  of(region: RegionId): { readonly heartbeat: { readonly origin: ReplicaId | null } } | null;
+  regionsWith(origin: ReplicaId, sequence: number): readonly RegionId[];
+}
 
 /** The parts of a partition that a transaction needs. */
 export interface Participant extends OfflineContext {

@@ -1,5 +1,4 @@
 import type { PartitionId } from '@skerry/base';
-import type { WaitingRead } from '../group/reads.ts';
 import type { CommandId } from '../state/command.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { LockedKeyReads } from './locked-key-reads.ts';
@@ -10,7 +9,6 @@ import { ProxyWaiter } from '../writes/proxy-waiter.ts';
 /** The parts of a partition that a consistent read needs. */
 export interface ReadParticipant extends Participant {
   readonly lockedKeyReads: LockedKeyReads;
-  linearize(read: WaitingRead): void;
 }
 
 /** The keys of one partition in which the transaction's writes may not be visible yet. */

@@ -1,6 +1,6 @@
-import { compareText, isWellFormed, utf8Length } from '@skerry/base';
-import { boundBytesMax, intervalOf, prefixInterval, type ChangesOperation, type RangeOperation } from '@skerry/api';
-import type { Refusal } from './refusals.ts';
+import { compareText, isWellFormed } from '@skerry/base';
+import { intervalOf, prefixInterval, type ChangesOperation, type RangeOperation } from '@skerry/api';
+import { type Refusal, refusalOfBound } from './refusals.ts';
 
 /*
  * Validates the operations that read an *interval*: the keys from `key` up to but excluding `end`, like a range in
@@ -30,19 +30,6 @@ export function refusalOfIntervalOperation(operation: RangeOperation | ChangesOp
   if (problem !== null) return badRequest(problem);
   const bounds = isPrefix || end !== undefined ? (refusalOfBound(key) ?? refusalOfBound(end ?? '')) : null;
   return bounds ?? (within === undefined ? null : refusalOfWithin(within));
-}
-
-/** Validates a prefix, or the start or end of an interval. Returns null if it is valid. */
-export function refusalOfBound(bound: string): Refusal | null {
-  if (!isWellFormed(bound))
-    return { code: 'KEY_NOT_UTF8', detail: 'a bound of the interval contains a lone surrogate' };
-  const bytes = utf8Length(bound);
-  if (bytes <= boundBytesMax) return null;
-  return {
-    code: 'KEY_TOO_LONG',
-    detail: `a bound of the interval has ${bytes} bytes, the limit is ${boundBytesMax}`,
-    details: { bytesMax: boundBytesMax },
-  };
 }
 
 function problemOfRange(operation: RangeOperation): string | null {

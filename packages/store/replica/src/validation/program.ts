@@ -14,9 +14,8 @@ import {
 } from '@skerry/api';
 import { isWellFormed, utf8Length } from '@skerry/base';
 import { hasHistory } from '../state/history/history.ts';
-import { badRequest, refusalOfKey, refusalOfLease, refusalOfValue, type Refusal } from './refusals.ts';
+import { badRequest, refusalOfKey, refusalOfLease, refusalOfValue, type Refusal, refusalOfBound } from './refusals.ts';
 import type { NodeLimits } from '../core-api.ts';
-import { refusalOfBound } from './intervals.ts';
 
 const { stepsMax, depthMax, requestBytesMax } = programLimits;
 

@@ -1,5 +1,5 @@
 import { isWellFormed, utf8Length } from '@skerry/base';
-import type { ErrorDetails, ReplicaErrorCode } from '@skerry/api';
+import { type ErrorDetails, type ReplicaErrorCode, boundBytesMax } from '@skerry/api';
 import type { NodeLimits } from '../core-api.ts';
 
 /** The error with which validation rejects a request. */
@@ -56,3 +56,16 @@ export const writeWithoutId: Refusal = {
   code: 'BAD_REQUEST',
   detail: 'a write must include a client ID and a sequence number',
 };
+
+/** Validates a prefix, or the start or end of an interval. Returns null if it is valid. */
+export function refusalOfBound(bound: string): Refusal | null {
+  if (!isWellFormed(bound))
+    return { code: 'KEY_NOT_UTF8', detail: 'a bound of the interval contains a lone surrogate' };
+  const bytes = utf8Length(bound);
+  if (bytes <= boundBytesMax) return null;
+  return {
+    code: 'KEY_TOO_LONG',
+    detail: `a bound of the interval has ${bytes} bytes, the limit is ${boundBytesMax}`,
+    details: { bytesMax: boundBytesMax },
+  };
+}

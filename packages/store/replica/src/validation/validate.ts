@@ -4,7 +4,6 @@ import { refusalOfIntervalOperation, usesSelectFields } from './intervals.ts';
 import { grantProblem, leasesProblem } from './leases.ts';
 import {
   badRequest,
-  limitExceededMessage,
   refusalOfKey,
   refusalOfLease,
   refusalOfTxnSize,
@@ -35,8 +34,6 @@ import {
   wholePrefixesMax,
 } from '@skerry/api';
 import { isVersion } from '../state/transactions/txn-layout.ts';
-
-export { limitExceededMessage, refusalOfLease, type Refusal };
 
 /** Validates an operation's fields against the limits. Returns the error, or null if the operation is valid. */
 export function refusalOf(operation: Operation | ControlOperation, limits: NodeLimits): Refusal | null {

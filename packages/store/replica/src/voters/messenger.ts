@@ -1,10 +1,10 @@
 import { partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame, partitionOfFrame, tryDecodeLinkFrame, type VoterMessage } from '../regions/link-message.ts';
-import type { Replica } from '../replica.ts';
 import type { NodeContext } from '../turn/node-context.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
-type HostedReplicas = { readonly replicas: readonly Replica[]; readonly places: Places };
+type HostedReplicas = { readonly replicas: readonly LinkedReplica[]; readonly places: Places };
 
 /** A message with its sender, and the number of the hash range that it is about (see `numberOf`). */
 export interface Delivery<Message extends VoterMessage = VoterMessage> {

@@ -1,4 +1,3 @@
-import type { Replica } from '../replica.ts';
 import type { Proof, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
@@ -7,6 +6,7 @@ import { countsAsVoter, voterIn } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import { hasApplied, isExchange, isRead, positionsOf } from './progress.ts';
 import type { VoterView } from './voter-view.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 type PositionsRequest = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
 
@@ -23,7 +23,7 @@ const waitMsMax = 1_000;
 const confirmMsMax = 10_000;
 
 interface PositionReportsParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly LinkedReplica[];
   readonly view: VoterView;
   readonly messenger: VoterMessenger;
 }
@@ -71,7 +71,7 @@ export class PositionReports {
     }
   }
 
-  #giveUp(replica: Replica, ask: PositionsRequest): void {
+  #giveUp(replica: LinkedReplica, ask: PositionsRequest): void {
     const { after: positions, proof } = ask.message;
     const source = this.#sourceOf(ask);
     if (source !== undefined && !hasApplied(replica, { positions, proof })) replica.links.unreported.compare(source);
@@ -84,13 +84,13 @@ export class PositionReports {
     return source?.region === this.#nodeContext.options.region ? undefined : source;
   }
 
-  #hasReached(replica: Replica, { message }: PositionsRequest): boolean {
+  #hasReached(replica: LinkedReplica, { message }: PositionsRequest): boolean {
     const { version, after: positions, proof } = message;
     return this.#parts.view.set.version >= version && hasApplied(replica, { positions, proof });
   }
 
   /** A write of this region's current log needs no proof, because no other region can have other entries at its position. */
-  #proofOf({ state: { header, values } }: Replica, purpose: RoundPurpose): Proof | undefined {
+  #proofOf({ state: { header, values } }: LinkedReplica, purpose: RoundPurpose): Proof | undefined {
     if (purpose === 'write' || purpose === 'transaction') return undefined;
     const { era } = this.#parts.view.set;
     return {
@@ -104,7 +104,7 @@ export class PositionReports {
    * positions, or a new voter could report positions from before it caught up. The region confirms its set version
    * afterwards, so a write that it acknowledges under one version is in every report that it makes under the next.
    */
-  #report(replica: Replica, ask: PositionsRequest): void {
+  #report(replica: LinkedReplica, ask: PositionsRequest): void {
     const { view, messenger } = this.#parts;
     const { from, slice, message } = ask;
     const { region } = this.#nodeContext.options;
@@ -138,7 +138,7 @@ export class PositionReports {
     this.isBehind = true;
   }
 
-  #replicaOf({ slice }: PositionsRequest): Replica | null {
+  #replicaOf({ slice }: PositionsRequest): LinkedReplica | null {
     const replica = this.#parts.replicas[this.#nodeContext.slices.idOf(slice) ?? -1];
     return replica?.isLeader === true && linkNumberOf(replica) === slice ? replica : null;
   }

@@ -1,6 +1,6 @@
 import type { LogPosition, Proof, RoundPurpose } from '../regions/link-message.ts';
-import type { Replica } from '../replica.ts';
 import { coversMark } from '../state/global/global-state.ts';
+import type { ReplicaContext } from '../group/replica-context.ts';
 
 /** How far a region's state of a partition has come, or must come. */
 export interface Progress {
@@ -18,7 +18,7 @@ export function isRead(purpose: RoundPurpose): boolean {
   return purpose === 'read' || purpose === 'catchUp';
 }
 
-export function positionsOf({ state }: Replica): LogPosition[] {
+export function positionsOf({ state }: ReplicaContext): LogPosition[] {
   return Array.from(state.header.origins, ([origin, { region, applied: received }]) => ({
     origin,
     region,
@@ -44,7 +44,7 @@ export function hasReached({ positions, proof }: Progress, wanted: Progress): bo
 }
 
 /** The same for a replica on this node. */
-export function hasApplied(replica: Replica, wanted: Progress): boolean {
+export function hasApplied(replica: ReplicaContext, wanted: Progress): boolean {
   const { header, values } = replica.state;
   const era = wanted.proof?.mark?.era;
   const proof = { context: header.context, mark: era === undefined ? undefined : values.global.markOf(era) };

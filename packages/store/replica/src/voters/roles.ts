@@ -1,15 +1,15 @@
 import type { RegionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import { newerRoles, noRoles, roleOf, unrecordedSetting, type RegionRoles } from '../state/regions/region-roles.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 /** Which regions should vote, as the state and the beats of partition 0 tell. */
 export class Roles {
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly LinkedReplica[];
   /** The maps from other regions' beats that have nothing newer than the committed roles. */
   readonly #merged: WeakSet<RegionRoles> = new WeakSet();
 
-  constructor(replicas: readonly Replica[]) {
+  constructor(replicas: readonly LinkedReplica[]) {
     this.#replicas = replicas;
   }
 
@@ -52,7 +52,7 @@ export class Roles {
     return own === null ? noRoles : new Map([[nodeContext.options.region, own]]);
   }
 
-  get #first(): Replica {
-    return this.#replicas[0] as Replica;
+  get #first(): LinkedReplica {
+    return this.#replicas[0] as LinkedReplica;
   }
 }

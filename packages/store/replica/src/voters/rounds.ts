@@ -1,5 +1,4 @@
 import type { PartitionId, RegionId } from '@skerry/base';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import type { RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
@@ -10,6 +9,7 @@ import type { Delivery, VoterMessenger } from './messenger.ts';
 import { hasApplied, hasReached, isExchange, isRead, positionsOf, type Progress } from './progress.ts';
 import { isMet, type Quorum } from './quorums.ts';
 import type { VoterView } from './voter-view.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 /** A wait for other regions. */
 export interface RegionWait {
@@ -56,7 +56,7 @@ interface RoundGroup {
 type Report = Extract<VoterMessage, { kind: 'positions' }>;
 
 interface RoundsParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly LinkedReplica[];
   readonly places: Places;
   readonly view: VoterView;
   readonly messenger: VoterMessenger;

@@ -1,13 +1,13 @@
 import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { RegionCount, VotersAnswer } from '@skerry/api';
 import { randomWriter } from '../node-records/restored.ts';
-import type { Replica } from '../replica.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { NodeContext } from '../turn/node-context.ts';
 import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
 import { electorateOf, quorumOf, type Electorate, type Quorum } from './quorums.ts';
 import { Roles } from './roles.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 /** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
 const missedRecordsMax = 3;
@@ -35,7 +35,7 @@ interface ReceivedRecord {
 export class VoterView {
   readonly roles: Roles;
   readonly #nodeContext: NodeContext;
-  readonly #replicas: readonly Replica[];
+  readonly #replicas: readonly LinkedReplica[];
   readonly #received: Map<RegionId, ReceivedRecord> = new Map();
   #announced: { readonly value: VoterView['announced']; readonly set: VoterSet; readonly isAlone: boolean } | null =
     null;
@@ -44,15 +44,15 @@ export class VoterView {
   readonly #noticed: Map<RegionId, { readonly record: VoterRecord | undefined; readonly roles: object | undefined }> =
     new Map();
 
-  constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
+  constructor(nodeContext: NodeContext, replicas: readonly LinkedReplica[]) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.roles = new Roles(replicas);
   }
 
   /** Partition 0, which every node hosts. */
-  get firstPartition(): Replica {
-    return this.#replicas[0] as Replica;
+  get firstPartition(): LinkedReplica {
+    return this.#replicas[0] as LinkedReplica;
   }
 
   get stored(): VoterRecord {

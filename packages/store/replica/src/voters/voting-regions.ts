@@ -1,6 +1,5 @@
 import { partitionId, type RegionId } from '@skerry/base';
 import type { ControlOperation, VotersAnswer } from '@skerry/api';
-import type { Replica } from '../replica.ts';
 import type { Places } from '../placement/places.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
@@ -14,7 +13,8 @@ import { PositionReports } from './position-reports.ts';
 import { PositionRounds } from './rounds.ts';
 import { VoterChanges } from './voter-changes.ts';
 import { VoterView } from './voter-view.ts';
-import type { Refusal } from '../validation/validate.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { LinkedReplica } from '../regions/region-links.ts';
 
 type VotersOperation = Extract<ControlOperation, { kind: 'voters' | 'forceVoters' }>;
 type ForcedChange = Extract<VotersOperation, { kind: 'forceVoters' }>;
@@ -22,7 +22,7 @@ type ForcedChange = Extract<VotersOperation, { kind: 'forceVoters' }>;
 const imposeEveryMs = 100;
 
 interface VotingRegionsParts {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly LinkedReplica[];
   readonly places: Places;
 }
 

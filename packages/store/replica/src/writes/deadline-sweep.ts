@@ -1,12 +1,17 @@
 import type { RegionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import type { ReportedTime } from '../regions/reports.ts';
 import type { Command } from '../state/command.ts';
 import { deadlineCommands } from '../state/commands/deadlines.ts';
 import { deletableKeys, type DeletionBounds, type SweepLimits } from '../state/expired-values.ts';
 import { DeletionTurn } from './deletion-turn.ts';
 
 const limits: SweepLimits = { countMax: 64, bytesMax: 128 * 1_024 };
+/** The wall clock of a region in its report, and this partition's cluster time when the report arrived. */
+export interface ReportedTime {
+  readonly wallMs: number;
+  readonly clusterMs: number;
+}
+
 /** The most commands of one kind in a round. */
 const commandsPerRound = 8;
 /** The same while keys are written faster than such rounds take them. */

@@ -1,5 +1,5 @@
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { needsUpkeep } from '../state/history/trimming.ts';
+import { firstDueInHistory } from './history-upkeep.ts';
 
 /** The kinds of records that the `expire` command collects. */
 export const collectedKinds = [
@@ -35,10 +35,6 @@ export const firstDue: Readonly<Record<RetentionTask, DueCheck>> = {
   },
   tombstones: ({ state, nodeContext }, clusterMs) =>
     state.regions.firstCollectable(clusterMs - nodeContext.options.timing.tombstoneKeepMs),
-  history({ state, nodeContext }, clusterMs) {
-    const meta = state.header.history;
-    if (!needsUpkeep(meta, clusterMs - nodeContext.options.limits.historyAgeMs)) return null;
-    return [meta.firstStored, state.values.history.floors.changeCount, meta.scrubsDone, meta.scrubbedTo].join();
-  },
+  history: firstDueInHistory,
   regionLogs: ({ state }) => state.regions.firstTrimmable(),
 };

@@ -1,7 +1,7 @@
 import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Command } from '../state/command.ts';
-import { firstDue } from './due-work.ts';
 import { StallBackoff } from './stall-backoff.ts';
+import { needsUpkeep } from '../state/history/trimming.ts';
 
 const retryMs = 1_000;
 const backlogPauseMs = 10;
@@ -30,7 +30,7 @@ export class HistoryUpkeep {
     const generation = command.kind === 'historySwitch' ? command.generation : this.#generation;
     const isUrgent = generation !== this.#generation || command.bytesMax < this.#proposedBytesMax;
     if (monoMs < this.#nextMs && !isUrgent) return;
-    const work = JSON.stringify([command, firstDue.history(this.#replica, this.#replica.proposals.clusterMs())]);
+    const work = JSON.stringify([command, firstDueInHistory(this.#replica, this.#replica.proposals.clusterMs())]);
     if (!this.#backoff.tryAttempt(work, monoMs) || !this.#propose(command)) return;
     this.#nextMs = monoMs + retryMs;
     this.#generation = generation;
@@ -43,7 +43,7 @@ export class HistoryUpkeep {
    */
   onApplied(): void {
     const { state, nodeContext } = this.#replica;
-    if (firstDue.history(this.#replica, state.header.clusterMs) !== null)
+    if (firstDueInHistory(this.#replica, state.header.clusterMs) !== null)
       this.#nextMs = nodeContext.now.monoMs + backlogPauseMs;
   }
 
@@ -71,7 +71,17 @@ export class HistoryUpkeep {
     if (wanted.generation > current.generation)
       return { kind: 'historySwitch', generation: wanted.generation, isEnabled: wanted.isEnabled, bytesMax };
     if (current.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };
-    const isDue = current.bytesMax !== bytesMax || firstDue.history(this.#replica, proposals.clusterMs()) !== null;
+    const isDue = current.bytesMax !== bytesMax || firstDueInHistory(this.#replica, proposals.clusterMs()) !== null;
     return isDue ? { kind: 'historyUpkeep', ageMs, bytesMax } : null;
   }
+}
+
+/** Null if no upkeep is due. Otherwise a text that changes whenever the upkeep makes progress. */
+export function firstDueInHistory(
+  { state, nodeContext }: Pick<ReplicaContext, 'state' | 'nodeContext'>,
+  clusterMs: number,
+): string | null {
+  const meta = state.header.history;
+  if (!needsUpkeep(meta, clusterMs - nodeContext.options.limits.historyAgeMs)) return null;
+  return [meta.firstStored, state.values.history.floors.changeCount, meta.scrubsDone, meta.scrubbedTo].join();
 }

@@ -1,6 +1,6 @@
 import { noKey, type ClientRequest } from '@skerry/api';
 import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/validate.ts';
+import type { Refusal } from '../validation/refusals.ts';
 
 /** The reason why this region cannot serve a keyless lease operation. Null if it can, and for all other operations. */
 export function refusalOfKeyless(operation: ClientRequest['operation'], nodeContext: NodeContext): Refusal | null {

@@ -5,10 +5,10 @@ import type { ReplicaContext } from '../group/replica-context.ts';
 import type { WaitingRead } from '../group/reads.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Responder } from '../turn/responder.ts';
-import { refusalOfLease } from '../validation/validate.ts';
 import { ProxyWaiter } from './proxy-waiter.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from './waiting-writes.ts';
 import type { Writes } from './writes.ts';
+import { refusalOfLease } from '../validation/refusals.ts';
 
 /*
  * The lease information that the server's access rules need.

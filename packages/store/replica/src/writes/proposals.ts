@@ -29,7 +29,7 @@ import { floorVersion, isLaterVersion, type ClusterVersion } from '../state/clus
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
 interface ProposingReplica extends ReplicaContext {
-  readonly writes: { readonly renewals: Pick<Renewals, 'submit' | 'queuedCount'> };
+  readonly renewals: Pick<Renewals, 'submit' | 'queuedCount'>;
 }
 
 interface QueuedCommand {
@@ -218,7 +218,7 @@ export class Proposals implements ProposalQueue {
     if ((state.header.dotTerm ?? state.header.expiry) !== undefined && state.header.term < this.#replica.currentTerm)
       return;
     if (this.renewalWait.isWaiting) return;
-    if (this.#replica.isLeader) this.#replica.writes.renewals.submit();
+    if (this.#replica.isLeader) this.#replica.renewals.submit();
     if (this.#outbox.length === 0) return this.#restartWaitIfEmpty();
     if (
       this.#batching.isWorthWaiting(this.#outboxOperations, nodeContext.now.monoMs, nodeContext.runningTime.isStarved)
@@ -258,7 +258,7 @@ export class Proposals implements ProposalQueue {
   }
 
   #restartWaitIfEmpty(): void {
-    if (this.#outbox.length + this.#replica.writes.renewals.queuedCount === 0) this.renewalWait.recordSend();
+    if (this.#outbox.length + this.#replica.renewals.queuedCount === 0) this.renewalWait.recordSend();
   }
 
   /** Returns false while Raft refuses one of the commands. Whatever follows them in the log is applied at the floor. */
@@ -360,9 +360,9 @@ export class Proposals implements ProposalQueue {
     this.housekeeping.tick();
     if (this.isLogRestored) return;
     this.#lostLeases.tick();
-    const { state, writes } = this.#replica;
+    const { state, renewals } = this.#replica;
     // An expiry never overtakes a waiting renewal.
-    if (state.leases.hasExpired(this.clusterMs())) writes.renewals.submit();
+    if (state.leases.hasExpired(this.clusterMs())) renewals.submit();
     this.#expirySchedule.tick();
   }
 

@@ -2,10 +2,10 @@ import type { Answer, ClientRequest } from '@skerry/api';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Renewal, RenewalsResult } from '../state/commands/renewals.ts';
 import { writeAnswer } from './answers.ts';
-import type { InternalCommandIds } from './internal-client.ts';
 import { ProxyWaiter } from './proxy-waiter.ts';
-import type { RenewalWait } from './renewal-wait.ts';
-import type { WriteOutcome, WriteRequest, WriteWaiter } from './waiting-writes.ts';
+import type { WriteOutcome, WriteWaiter } from './waiting-writes.ts';
+import { RenewalWait } from './renewal-wait.ts';
+import type { Writes } from './writes.ts';
 
 /** A command takes no further request once it has this many renewals, which keeps its entry short to apply. */
 const commandRenewalsMax = 1_024;
@@ -25,12 +25,10 @@ interface WaitingRequest {
   readonly arrivedMs: number;
 }
 
-interface RenewalsParts {
-  readonly ids: InternalCommandIds;
-  /** The wait of the queue through which this node's commands leave: for an entry, or for a message to the leader. */
-  readonly wait: () => RenewalWait;
-  readonly submit: (write: WriteRequest) => void;
-}
+type RenewingReplica = ReplicaContext & {
+  readonly writes: Writes;
+  readonly proposals: { readonly renewalWait: RenewalWait };
+};
 
 /**
  * The leases of a request that can share a command with others, or null. A shared renewal leaves no result under its own
@@ -48,8 +46,8 @@ export function sharedLeasesOf(request: ClientRequest): readonly string[] | null
  * renewal may be applied twice, so a batch without a result simply returns to the queue.
  */
 export class Renewals {
-  readonly #replica: ReplicaContext;
-  readonly #parts: RenewalsParts;
+  readonly forwardWait: RenewalWait;
+  readonly #replica: RenewingReplica;
   /** In order of arrival, like each batch. */
   #queue: WaitingRequest[] = [];
   /** The batches that were submitted, and have no result yet. */
@@ -57,9 +55,14 @@ export class Renewals {
   /** The time of the one timer that serves the timeouts of all requests. */
   #timeoutAtMs: number = Number.POSITIVE_INFINITY;
 
-  constructor(replica: ReplicaContext, parts: RenewalsParts) {
+  constructor(replica: RenewingReplica) {
     this.#replica = replica;
-    this.#parts = parts;
+    this.forwardWait = new RenewalWait(replica, 'forward');
+  }
+
+  /** The wait of the queue through which this node's commands leave: for an entry, or for a message to the leader. */
+  get #wait(): RenewalWait {
+    return this.#replica.isLeader ? this.#replica.proposals.renewalWait : this.forwardWait;
   }
 
   get queuedCount(): number {
@@ -79,7 +82,7 @@ export class Renewals {
     const waiting = { request, leases, caller, arrivedMs: nodeContext.now.monoMs };
     this.#queue.push(waiting);
     const hasNewTimer = this.#timeOutBy(deadlineOf(waiting));
-    if (this.#parts.wait().addShared(leases) && !hasNewTimer) nodeContext.batchedRenewalCount += leases.length;
+    if (this.#wait.addShared(leases) && !hasNewTimer) nodeContext.batchedRenewalCount += leases.length;
   }
 
   /** Submits the queued renewals, if there is a leader that can commit them. */
@@ -87,20 +90,21 @@ export class Renewals {
     if (this.#queue.length === 0 || !this.#replica.canPropose) return;
     const queue = this.#queue.filter(isOpen);
     this.#queue = [];
-    const waitMs = this.#parts.wait().remainingMs;
+    const waitMs = this.#wait.remainingMs;
     let renewals: Renewal[] = [];
     let first = 0;
     for (let at = 0; at < queue.length; at++) {
       const { leases, request } = queue[at] as WaitingRequest;
       for (const lease of leases) renewals.push({ lease, authorizedAtMs: request.authorizedAtMs ?? 0 });
       if (renewals.length < commandRenewalsMax && at < queue.length - 1) continue;
-      this.#parts.submit({
-        command: { kind: 'leaseRenewals', id: this.#parts.ids.next(), waitMs, endedByMs: 0, renewals },
+      this.#replica.writes.submit({
+        command: { kind: 'leaseRenewals', id: this.#replica.writes.ownIds.next(), waitMs, endedByMs: 0, renewals },
         keys: [],
         retry: true,
         timeoutMs: null,
         waiter: this.#waiterOf(queue.slice(first, at + 1)),
       });
+      if (this.#replica.isLeader) this.#replica.writes.send();
       renewals = [];
       first = at + 1;
     }
@@ -113,7 +117,7 @@ export class Renewals {
       this.#requeue(batch);
     }
     this.#batches.clear();
-    if (this.#queue.length > 0) this.#parts.wait().end();
+    if (this.#queue.length > 0) this.#wait.end();
   }
 
   /** Forgets the requests that were canceled or have timed out. */
@@ -139,7 +143,7 @@ export class Renewals {
   #requeue(batch: readonly WaitingRequest[]): void {
     const { nodeContext, id } = this.#replica;
     this.#queue = [...batch, ...this.#queue].sort((a, b) => a.arrivedMs - b.arrivedMs);
-    this.#parts.wait().end();
+    this.#wait.end();
     // This turn's flush has already sent its writes.
     nodeContext.at(nodeContext.now.monoMs, () => nodeContext.schedule.markBusy(id));
   }

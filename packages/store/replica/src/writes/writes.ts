@@ -5,8 +5,6 @@ import { sparedHidden } from '../state/commands/hidden-values.ts';
 import type { CommandResult } from '../state/result.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { InternalCommandIds } from './internal-client.ts';
-import { RenewalWait } from './renewal-wait.ts';
-import { Renewals } from './renewals.ts';
 import {
   tell,
   WaitingWrites,
@@ -29,7 +27,24 @@ export interface WriteBarriers {
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
 
-type WritingReplica = ReplicaContext & { readonly proposals: { readonly renewalWait: RenewalWait } };
+/** The lease renewals that a node collects to send them as one write (`writes/renewals.ts`). */
+interface QueuedRenewals {
+  readonly queuedCount: number;
+  readonly oldestArrivalMs: number | null;
+  /** Lets a queue that has only renewals wait for more, before it is forwarded to the leader. */
+  readonly forwardWait: {
+    readonly isWaiting: boolean;
+    add(command: Uint8Array): void;
+    restartPeriod(): void;
+    recordSend(): void;
+    end(): void;
+  };
+  submit(): void;
+  recall(): void;
+  prune(): void;
+}
+
+type WritingReplica = ReplicaContext & { readonly renewals: QueuedRenewals };
 
 const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
@@ -50,8 +65,8 @@ const bytesInFlightMax = 8 * 1_024 * 1_024;
  */
 export class Writes {
   readonly ownIds: InternalCommandIds;
-  readonly renewals: Renewals;
-  readonly #replica: ReplicaContext;
+  readonly #replica: WritingReplica;
+  readonly #renewals: QueuedRenewals;
   readonly #barriers: WriteBarriers;
   readonly #waiting: WaitingWrites = new WaitingWrites();
   #fences: WaitingWrite[] = [];
@@ -64,30 +79,23 @@ export class Writes {
   /** True if the limits on the bytes in flight have held back a write. */
   #hasBacklog = false;
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
-  readonly #renewalWait: RenewalWait;
+  readonly #renewalWait: QueuedRenewals['forwardWait'];
 
   constructor(replica: WritingReplica, barriers: WriteBarriers) {
     this.#replica = replica;
     this.#barriers = barriers;
-    this.#renewalWait = new RenewalWait(replica, 'forward');
+    this.#renewalWait = replica.renewals.forwardWait;
+    this.#renewals = replica.renewals;
     this.ownIds = new InternalCommandIds(replica);
-    this.renewals = new Renewals(replica, {
-      ids: this.ownIds,
-      wait: () => (replica.isLeader ? replica.proposals.renewalWait : this.#renewalWait),
-      submit: (write) => {
-        this.submit(write);
-        if (replica.isLeader) this.send();
-      },
-    });
   }
 
   get waitingCount(): number {
-    return this.#waiting.size + this.renewals.queuedCount;
+    return this.#waiting.size + this.#renewals.queuedCount;
   }
 
   /** The monotonic time at which this node's oldest open renewal arrived, or null if there is none. */
   get oldestRenewalMs(): number | null {
-    const sharedMs = this.renewals.oldestArrivalMs;
+    const sharedMs = this.#renewals.oldestArrivalMs;
     for (const { sinceMs, waiters } of this.#waiting.renewals)
       if (!waiters.every(isClosed)) return Math.min(sinceMs, sharedMs ?? sinceMs);
     return sharedMs;
@@ -103,7 +111,7 @@ export class Writes {
     const { id } = command;
     const isRenewal = isRenewalKind(command.kind);
     // The write takes the waiting renewals along, in order.
-    if (!isRenewal) this.renewals.submit();
+    if (!isRenewal) this.#renewals.submit();
     const known = this.#knownResult(id);
     if (known !== null) {
       tell(waiter, known);
@@ -248,7 +256,7 @@ export class Writes {
     this.#pause = null;
     this.#waiting.takeQueue();
     this.#renewalWait.end();
-    this.renewals.recall();
+    this.#renewals.recall();
     for (const write of this.#waiting.renewals) if (write.waiters.every(isClosed)) this.#waiting.remove(write);
     this.#fences = [];
     for (const write of this.#waiting.all()) {
@@ -261,7 +269,7 @@ export class Writes {
   /** Sends the queued writes to the leader, if there is a leader that can commit them. */
   send(): void {
     if (this.#fences.length > 0) this.#renewalWait.end();
-    if (!this.#replica.isLeader && !this.#renewalWait.isWaiting) this.renewals.submit();
+    if (!this.#replica.isLeader && !this.#renewalWait.isWaiting) this.#renewals.submit();
     if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#replica.canPropose) return;
     // A restored region accepts writes once its leader has started a new region log, which it does right after its
     // election.
@@ -315,7 +323,7 @@ export class Writes {
     const { nodeContext } = this.#replica;
     if (this.waitingCount === 0 || nodeContext.now.monoMs - this.#lastCheckMs < checkEveryMs) return;
     this.#lastCheckMs = nodeContext.now.monoMs;
-    this.renewals.prune();
+    this.#renewals.prune();
     const before = nodeContext.now.monoMs - nodeContext.options.timing.forwardRetryMs;
     for (const write of [...this.#waiting.all()]) {
       // No caller is waiting. The write may still be applied if it was sent, and never will be otherwise.
