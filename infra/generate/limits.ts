@@ -25,7 +25,7 @@ import { operationsMax as consulOperationsMax } from '../../packages/store/consu
 import { documentDepthMax } from '../../packages/store/crdt/src/document-content.ts';
 import { defaultLimits as valueLimits } from '../../packages/store/crdt/src/limits.ts';
 import { operationsMax as etcdOperationsMax } from '../../packages/store/etcd/src/services/txn.ts';
-import { defaultLimits } from '../../packages/store/replica/src/core-api.ts';
+import { defaultLimits } from '../../packages/store/replica/src/node/core-api.ts';
 import { readCacheBytesMax, resultBytesMax } from '../../packages/store/replica/src/reads/read-cache.ts';
 import { defaultMapBytesMax } from '../../packages/store/storage-lmdb/src/open-folder.ts';
 

@@ -24,23 +24,26 @@ import {
 } from '../../packages/store/raft/src/index.ts';
 import { stateKeys } from '../../packages/store/replica/src/store/keys.ts';
 import { decodePeerFrame } from '../../packages/store/replica/src/messages/peer-frame.ts';
-import { decodePending, encodePending } from '../../packages/store/replica/src/state/promotion/pending-write.ts';
+import { decodePending, encodePending } from '../../packages/store/replica/src/state/offline/pending-write.ts';
 import { MemoryStorage } from '../../packages/store/replica/src/store/memory-storage.ts';
-import { decodeLinkFrame, partitionOfFrame } from '../../packages/store/replica/src/regions/link-message.ts';
+import { decodeLinkFrame, partitionOfFrame } from '../../packages/store/replica/src/regions/frames/link-message.ts';
 import { StagedStore } from '../../packages/store/replica/src/store/staged-store.ts';
-import { encodeIntroduction, tryDecodeIntroduction } from '../../packages/store/replica/src/lives/introduction.ts';
+import {
+  encodeIntroduction,
+  tryDecodeIntroduction,
+} from '../../packages/store/replica/src/regions/lives/introduction.ts';
 import { decodeBatch } from '../../packages/store/replica/src/state/batch.ts';
 import { Digests } from '../../packages/store/replica/src/state/values/digests.ts';
-import { decodeChanges } from '../../packages/store/replica/src/state/values/feed.ts';
+import { decodeChanges } from '../../packages/store/replica/src/state/watch/feed.ts';
 import { decodeHeader } from '../../packages/store/replica/src/state/header.ts';
 import { decodeKeyRecord } from '../../packages/store/replica/src/state/values/key-record.ts';
 import { Leases } from '../../packages/store/replica/src/state/leases/leases.ts';
 import { decodeConflict } from '../../packages/store/replica/src/state/values/ledger.ts';
-import { Members } from '../../packages/store/replica/src/state/cluster/members.ts';
-import { decodeReceipts } from '../../packages/store/replica/src/state/promotion/receipts.ts';
+import { Members } from '../../packages/store/replica/src/state/members/members.ts';
+import { decodeReceipts } from '../../packages/store/replica/src/state/offline/receipts.ts';
 import { decodeEntryList, decodeRegionEntry } from '../../packages/store/replica/src/state/regions/region-entry.ts';
 import { decodeResult } from '../../packages/store/replica/src/state/result.ts';
-import { Sessions } from '../../packages/store/replica/src/state/sessions.ts';
+import { Sessions } from '../../packages/store/replica/src/state/retries/sessions.ts';
 import type { Corpus } from './lib/corpus.ts';
 import { ofBytes, type Target } from './lib/target.ts';
 

@@ -1,6 +1,6 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
-const leaseExpiry = 'packages/store/replica/src/writes/lease-expiry.ts';
+const leaseExpiry = 'packages/store/replica/src/leases/lease-expiry.ts';
 const regionTime = 'packages/store/replica/src/group/region-time.ts';
 
 /** Faults that show only after days or months. */

@@ -35,7 +35,7 @@ export const backupBugs: readonly PlantedBug[] = [
     what: 'The last request of an upload applies the parts that it finds, although one is missing.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/uploads.ts',
+        file: 'packages/store/replica/src/state/backups/uploads.ts',
         find: 'return isComplete ?',
         replace: 'return isComplete || records.length > 0 ?',
       },

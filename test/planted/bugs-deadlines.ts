@@ -2,7 +2,7 @@ import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const crdt = 'packages/store/crdt/src';
 const replica = 'packages/store/replica/src';
-const sweep = `${replica}/writes/deadline-sweep.ts`;
+const sweep = `${replica}/expiry/deadline-sweep.ts`;
 
 /** Bugs in the expiry of values. */
 export const deadlineBugs: readonly PlantedBug[] = [
@@ -179,7 +179,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
     what: 'The committed time is not lowered after a clock was corrected.',
     edits: [
       {
-        file: `${replica}/state/values/expiry-index.ts`,
+        file: `${replica}/state/expiry/expiry-index.ts`,
         find: 'const correctionMsMin = 1_000;',
         replace: 'const correctionMsMin = Infinity;',
       },

@@ -1,8 +1,8 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const directory = 'packages/store/replica/src/state';
-const claims = `${directory}/lock-regions/claims.ts`;
-const model = `${directory}/lock-regions/claims.test.ts`;
+const claims = `${directory}/regions/lock-regions/claims.ts`;
+const model = `${directory}/regions/lock-regions/claims.test.ts`;
 const scenes = 'packages/store/replica/src/scenes/regions/lock-regions.test.ts';
 
 /** Bugs in the operations of the etcd and Consul front ends, and in lock regions. */
@@ -12,7 +12,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
     what: 'A watch that catches up from the history omits deletions, which a watch on another node has reported.',
     edits: [
       {
-        file: 'packages/store/replica/src/reads/revision-watcher.ts',
+        file: 'packages/store/replica/src/watch/revision-watcher.ts',
         find: 'return this.#pageOf(step.value, meta.compactedRevision);',
         replace:
           'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, meta.compactedRevision);',
@@ -25,7 +25,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
     what: 'Every watch reports its events without their flags, so they do not add up to the ranges.',
     edits: [
       {
-        file: 'packages/store/replica/src/reads/revision-watcher.ts',
+        file: 'packages/store/replica/src/watch/revision-watcher.ts',
         find: 'stateOf(key, one, this.operation.keysOnly === true ? null : one.value);',
         replace: "({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },
@@ -37,7 +37,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
     what: 'The conditions of a branch do not make its writes guarded, so every region accepts an etcd transaction.',
     edits: [
       {
-        file: `${directory}/program/guarded.ts`,
+        file: `${directory}/transactions/program/guarded.ts`,
         find: 'conditionsOf(step).length > 0',
         replace: "step.kind !== 'branch' && conditionsOf(step).length > 0",
       },

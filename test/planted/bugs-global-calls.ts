@@ -126,7 +126,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: "A holder's own late commit survives the adoption of a state that has deleted the key.",
     edits: [
       {
-        file: `${replica}/regions/anti-entropy.ts`,
+        file: `${replica}/regions/anti-entropy/anti-entropy.ts`,
         find: 'if (isAdopting(exchange)) exchange.onCommit(message);',
         replace: 'if (!isAdopting(exchange)) exchange.onCommit(message);',
       },
@@ -153,7 +153,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'Anti-entropy adopts commits without their outcomes, so this region applies a retry again.',
     edits: [
       {
-        file: `${replica}/regions/anti-entropy-exchange.ts`,
+        file: `${replica}/regions/anti-entropy/exchange.ts`,
         find: "{ kind: 'adoptOutcomes', outcomes, horizon }",
         replace: "{ kind: 'adoptOutcomes', outcomes: [], horizon }",
       },
@@ -297,7 +297,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'A retry that logged nothing says that the write was not applied.',
     edits: [
       {
-        file: `${replica}/writes/global-tickets.ts`,
+        file: `${replica}/global/tickets.ts`,
         find: ' && id?.retry === false &&',
         replace: ' && id !== undefined &&',
       },
@@ -310,7 +310,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
   {
     name: 'global-keyed-write-not-applied',
     what: 'An attempt with an idempotency key that logged nothing says that the write was not applied.',
-    edits: [{ file: `${replica}/writes/global-tickets.ts`, find: ' && id.idempotency === undefined;', replace: ';' }],
+    edits: [{ file: `${replica}/global/tickets.ts`, find: ' && id.idempotency === undefined;', replace: ';' }],
     caughtBy: test(
       `${global}/retrying.test.ts`,
       'with %s in a cut-off region, which never says that it was not applied',
@@ -483,7 +483,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'The sweep deletes a globally written value without a decision.',
     edits: [
       {
-        file: `${replica}/state/expired-values.ts`,
+        file: `${replica}/state/expiry/expired-values.ts`,
         find: 'values.global.isUsed ? values.read(key) : null',
         replace: 'values.global.isUsed ? null : values.read(key)',
       },
@@ -498,7 +498,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'Outcomes stay after the horizon has passed them.',
     edits: [
       {
-        file: `${replica}/state/commands/global.ts`,
+        file: `${replica}/state/global/commands.ts`,
         find: 'outcomes.drop(limit)',
         replace: 'outcomes.drop(limit - limit)',
       },
@@ -561,7 +561,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'The key in the ticket of a global write can be longer than the storage allows.',
     edits: [
       {
-        file: `${replica}/validation/validate.ts`,
+        file: `${replica}/requests/validate.ts`,
         find: 'return key === undefined ? null : refusalOfKey(key, limits);',
         replace: "return key === '' ? refusalOfKey(key, limits) : null;",
       },
@@ -588,7 +588,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'A forwarded global write times out as `notApplied`, although a duplicate can still apply it.',
     edits: [
       {
-        file: `${replica}/placement/request-forwarder.ts`,
+        file: `${replica}/requests/forwarding/request-forwarder.ts`,
         find: "answer.kind === 'key' && answer.timeout;",
         replace: "answer.kind === 'key' && answer.timeout && answer.valid;",
       },
@@ -600,7 +600,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'Anti-entropy adopts a prefix before it has seen the commits that were proposed before its digests.',
     edits: [
       {
-        file: `${replica}/regions/anti-entropy-exchange.ts`,
+        file: `${replica}/regions/anti-entropy/exchange.ts`,
         find: 'if (isApplied || !this.hasGlobalWrites) this.#complete',
         replace: 'if (isApplied || this.hasGlobalWrites || !isApplied) this.#complete',
       },
@@ -621,7 +621,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     what: 'Anti-entropy leaves the key of a late commit to a page that is compared before the commit is applied.',
     edits: [
       {
-        file: `${replica}/regions/anti-entropy-exchange.ts`,
+        file: `${replica}/regions/anti-entropy/exchange.ts`,
         find: '?? 0)) this.#fetchAgain(key);',
         replace: '?? 0)) this.markStale(key);',
       },
@@ -659,7 +659,11 @@ export const globalCallBugs: readonly PlantedBug[] = [
     name: 'global-forwarded-call-given-up',
     what: 'A node gives up a forwarded global call that waits for other regions, and starts it again.',
     edits: [
-      { file: `${replica}/placement/sub-requests.ts`, find: 'forwardRetryMs / 3 :', replace: 'forwardRetryMs * 3 :' },
+      {
+        file: `${replica}/requests/forwarding/sub-requests.ts`,
+        find: 'forwardRetryMs / 3 :',
+        replace: 'forwardRetryMs * 3 :',
+      },
     ],
     caughtBy: test(`${global}/reading.test.ts`, 'is not started again while the leader waits for other regions'),
   },

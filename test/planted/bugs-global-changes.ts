@@ -1,12 +1,12 @@
 import { test, type PlantedBug } from './lib/bug.ts';
 
 const source = 'packages/store/replica/src';
-const agreement = `${source}/voters/agreement.ts`;
-const voterChanges = `${source}/voters/voter-changes.ts`;
-const reports = `${source}/voters/position-reports.ts`;
+const agreement = `${source}/regions/voters/agreement.ts`;
+const voterChanges = `${source}/regions/voters/voter-changes.ts`;
+const reports = `${source}/regions/voters/position-reports.ts`;
 const proposer = `${source}/global/proposer.ts`;
 const globalState = `${source}/state/global/global-state.ts`;
-const unreportedState = `${source}/regions/unreported-state.ts`;
+const unreportedState = `${source}/regions/anti-entropy/unreported-state.ts`;
 
 const eras = `${source}/global/eras.test.ts`;
 const changes = `${source}/global/cluster-changes.test.ts`;
@@ -19,7 +19,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
     what: 'A forced set keeps the era, although its voters may lack decided dots.',
     edits: [
       {
-        file: `${source}/voters/voter-view.ts`,
+        file: `${source}/regions/voters/voter-view.ts`,
         find: '{ ...forced, era: randomWriter(this.#nodeContext.options.random) }',
         replace: '{ ...forced, era: randomWriter(this.#nodeContext.options.random) && set.era }',
       },
@@ -100,7 +100,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
     what: 'A restored log accepts global entries, at positions that other regions have used.',
     edits: [
       {
-        file: `${source}/writes/proposals.ts`,
+        file: `${source}/leader/proposals.ts`,
         find: '(head !== null || isGlobalEntry(input.command)) && this.isLogRestored',
         replace: 'head !== null && !isGlobalEntry(input.command) && this.isLogRestored',
       },
@@ -134,7 +134,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
   {
     name: 'global-split-drops-records',
     what: 'The new half of a split lacks the records and the outcomes.',
-    edits: [{ file: `${source}/state/split-copy.ts`, find: "'GHIJKLMNPY", replace: "'HIJKLMNPY" }],
+    edits: [{ file: `${source}/state/splits/split-copy.ts`, find: "'GHIJKLMNPY", replace: "'HIJKLMNPY" }],
     caughtBy: test(changes, 'leaves both halves with the outcomes, and with new ballots'),
   },
   {
@@ -214,7 +214,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
     what: "The parts of a lost region's transaction are pulled only once it is evicted.",
     edits: [
       {
-        file: `${source}/regions/lost-logs.ts`,
+        file: `${source}/regions/log/lost-logs.ts`,
         find: 'if (isDown || isGone(origin, known))',
         replace: 'if (isGone(origin, known) || (isDown && origin < 0))',
       },

@@ -64,7 +64,7 @@ export const historyBugs: readonly PlantedBug[] = [
     what: 'A purge does not reach other regions.',
     edits: [
       {
-        file: `${directory}/commands/history.ts`,
+        file: `${directory}/history/commands.ts`,
         find: 'values.own.purge({ key, below });',
         replace: '',
       },
@@ -118,7 +118,7 @@ export const historyBugs: readonly PlantedBug[] = [
     what: 'A read of a prefix that reaches below its floor shows the oldest state that is kept, instead of failing.',
     edits: [
       {
-        file: 'packages/store/replica/src/reads/history-queries.ts',
+        file: 'packages/store/replica/src/history/history-queries.ts',
         find: 'const isKept = oldest !== null && oldest.modRevision <= requested;',
         replace: 'const isKept = prefix || (oldest !== null && oldest.modRevision <= requested);',
       },

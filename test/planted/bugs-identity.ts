@@ -1,6 +1,6 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
-const lives = 'packages/store/replica/src/lives';
+const lives = 'packages/store/replica/src/regions/lives';
 
 /** Faults in how regions, nodes and clients recognize each other. */
 export const identityBugs: readonly PlantedBug[] = [
@@ -108,7 +108,7 @@ export const identityBugs: readonly PlantedBug[] = [
     what: 'A voter is removed although the remaining live voters are no majority.',
     edits: [
       {
-        file: 'packages/store/replica/src/admin/quorum-guard.ts',
+        file: 'packages/store/replica/src/members/quorum-guard.ts',
         find: 'if (change.force === true) return',
         replace: 'if (Boolean(change)) return',
       },

@@ -99,7 +99,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'A node reports writes as lost that another region can still supply.',
     edits: [
       {
-        file: 'packages/store/replica/src/reads/whole-progress.ts',
+        file: 'packages/store/replica/src/watch/whole-progress.ts',
         find: 'if (missing.length === 0) return false;',
         replace: 'if (missing.length >= 0) return false;',
       },

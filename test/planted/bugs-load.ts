@@ -7,7 +7,7 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'The leader responds to the renewal of a live lease when it queues the command, instead of after the commit.',
     edits: [
       {
-        file: 'packages/store/replica/src/writes/renewals.ts',
+        file: 'packages/store/replica/src/leases/renewals.ts',
         find: '    this.#queue.push(waiting);',
         replace: `    const renewed = this.#replica.isLeader ? this.#replica.state.leases.findLive(leases[0] ?? '') : null;
     if (renewed !== null) respond(waiting, [{ kind: 'lease', ttlMs: renewed.ttlMs }]);
@@ -21,12 +21,12 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'A renewal waits for others although its lease is about to expire, and the expiry does not take it along.',
     edits: [
       {
-        file: 'packages/store/replica/src/writes/renewal-wait.ts',
+        file: 'packages/store/replica/src/leases/renewal-wait.ts',
         find: 'const remainingShareMin = 0.4;',
         replace: 'const remainingShareMin = 0;',
       },
       {
-        file: 'packages/store/replica/src/writes/expiry-schedule.ts',
+        file: 'packages/store/replica/src/leader/retention-schedule.ts',
         find: 'if (command !== null) proposals.proposeOwn(command);',
         replace: 'if (command !== null) proposals.proposeTogether([command]);',
       },

@@ -7,7 +7,7 @@ export const lockBugs: readonly PlantedBug[] = [
     what: 'An eviction deletes the votes of the evicted region, which still counts as a voter.',
     edits: [
       {
-        file: 'packages/store/replica/src/writes/lost-leases.ts',
+        file: 'packages/store/replica/src/leases/lost-leases.ts',
         find: 'globalVoteKey.test(key) ? null',
         replace: "globalVoteKey.test('') ? null",
       },

@@ -39,7 +39,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'A write that was handed to a holder which is not heard of any more is called notApplied.',
     edits: [
       {
-        file: 'packages/store/replica/src/placement/request-forwarder.ts',
+        file: 'packages/store/replica/src/requests/forwarding/request-forwarder.ts',
         find: `progress.isSent = true;
     this.#parts.subRequests.send({`,
         replace: 'this.#parts.subRequests.send({',
@@ -71,7 +71,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'What is written to a key after it was copied for the half that goes is not copied again.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/split-copy.ts',
+        file: 'packages/store/replica/src/state/splits/split-copy.ts',
         find: 'for (const name of this.#changed) this.#copy(name, null);',
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
@@ -83,7 +83,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'Writes that are pending when a partition splits stay with the half that keeps its number.',
     edits: [
       {
-        file: 'packages/store/replica/src/placement/splits.ts',
+        file: 'packages/store/replica/src/splits/splits.ts',
         find: 'half.pending.inherit(parent.pending);',
         replace: '',
       },
@@ -98,7 +98,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'The half that goes begins without the sessions of clients.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/split-copy.ts',
+        file: 'packages/store/replica/src/state/splits/split-copy.ts',
         find: "new Set('GHIJKLMNPYcrxzeytagvdw')",
         replace: "new Set('Geytagvdw')",
       },

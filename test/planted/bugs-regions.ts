@@ -9,7 +9,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A rebuilt or restored region counts as a voter before it has been admitted and has caught up.',
     edits: [
       {
-        file: 'packages/store/replica/src/voters/agreement.ts',
+        file: 'packages/store/replica/src/regions/voters/agreement.ts',
         find: 'return voter?.incarnation === record.incarnation && record.caughtUp >= voter.since;',
         replace: 'return voter !== undefined;',
       },
@@ -21,7 +21,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A majority read is served once enough regions have reported, before their positions are applied.',
     edits: [
       {
-        file: 'packages/store/replica/src/voters/rounds.ts',
+        file: 'packages/store/replica/src/regions/voters/rounds.ts',
         find: 'if (!isApplied(wanted)) continue;',
         replace: 'if (!isApplied({ positions: wanted.positions.slice(0, 0) })) continue;',
       },
@@ -58,7 +58,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region reports what it has received of a log as applied: the others drop what a new leader asks for again.',
     edits: [
       {
-        file: 'packages/store/replica/src/regions/log-receiver.ts',
+        file: 'packages/store/replica/src/regions/log/log-receiver.ts',
         find: '    source.needsAck = from !== null;\n',
         replace:
           '    source.needsAck = from !== null;\n    const position = this.#replica.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
@@ -113,7 +113,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join does not look at the keys that the other region has no record of.',
     edits: [
       {
-        file: 'packages/store/replica/src/regions/anti-entropy-exchange.ts',
+        file: 'packages/store/replica/src/regions/anti-entropy/exchange.ts',
         find: 'own.keys.filter((key) => !theirs.has(key));',
         replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
       },
@@ -128,7 +128,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'Entries are applied while a state is taken that has them, and has deleted what they write.',
     edits: [
       {
-        file: 'packages/store/replica/src/regions/log-receiver.ts',
+        file: 'packages/store/replica/src/regions/log/log-receiver.ts',
         find: 'if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;',
         replace: '',
       },
@@ -158,7 +158,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region is on the list again by what it said after an earlier eviction.',
     edits: [
       {
-        file: 'packages/store/replica/src/regions/returning-regions.ts',
+        file: 'packages/store/replica/src/regions/membership/returning-regions.ts',
         find: 'if (!evicted || !equalStamps(evictedAt, changedAt)) return;',
         replace: 'if (!evicted) return;',
       },
@@ -170,7 +170,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region that is put back to a backup goes on with its log.',
     edits: [
       {
-        file: 'packages/store/replica/src/regions/returning-regions.ts',
+        file: 'packages/store/replica/src/regions/membership/returning-regions.ts',
         find: 'if (this.#sentUpTo !== null) this.endLog(origin);',
         replace: 'if (this.#sentUpTo === -1) this.endLog(origin);',
       },
@@ -197,7 +197,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region that is told of its backup goes on with the log of that.',
     edits: [
       {
-        file: 'packages/store/replica/src/node-records/restored.ts',
+        file: 'packages/store/replica/src/node/records/restored.ts',
         find: 'return origin !== 0;',
         replace: 'return origin === -1;',
       },
@@ -212,7 +212,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A node that is told of its backup numbers its quorum-less writes on from there.',
     edits: [
       {
-        file: 'packages/store/replica/src/node-records/restored.ts',
+        file: 'packages/store/replica/src/node/records/restored.ts',
         find: '    this.writer = writer;\n',
         replace: '    writer = this.writer;\n',
       },

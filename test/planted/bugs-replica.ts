@@ -7,7 +7,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'Two nodes accept attempts of one quorum-less HTTP write, and both are promoted.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/offline/commands.ts',
         find: 'earlier !== null && mayDropRepeated(op)',
         replace: 'earlier !== null && !mayDropRepeated(op)',
       },
@@ -22,7 +22,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A repeated cross-partition transaction returns the first result, but writes again.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/cross-partition.ts',
+        file: 'packages/store/replica/src/state/transactions/cross-partition-commands.ts',
         find: 'refusal === null && result === evaluatedResult ?',
         replace: 'refusal === null ?',
       },
@@ -37,7 +37,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A snapshot leaves out the sessions: a retry takes effect again at a leader that had its state by snapshot.',
     edits: [
       {
-        file: 'packages/store/replica/src/group/snapshot-sender.ts',
+        file: 'packages/store/replica/src/group/snapshots/snapshot-sender.ts',
         find: "if (key.startsWith('f/')) continue;",
         replace: "if (key.startsWith('f/') || key.startsWith('c/')) continue;",
       },
@@ -49,7 +49,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'When the log is compacted, the sessions that its entries had made go with them.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/sessions.ts',
+        file: 'packages/store/replica/src/state/retries/sessions.ts',
         find: '  create(client: ClientId,',
         replace:
           '  forgetAll(): void {\n' +
@@ -72,17 +72,17 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'Neither the context of promoted dots nor the session is asked before a promotion takes effect.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/offline/commands.ts',
         find: 'if (header.context.has(dot) || header.reseeding !== null) return;',
         replace: 'if (header.reseeding !== null) return;',
       },
       {
-        file: 'packages/store/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/offline/commands.ts',
         find: '  if (priorOutcome !== null) {',
         replace: "  if (priorOutcome === 'done') {",
       },
       {
-        file: 'packages/store/replica/src/writes/proposals.ts',
+        file: 'packages/store/replica/src/leader/proposals.ts',
         find: '    const dot = promotedDot(command);\n    return dot !== null && this.#replica.state.header.context.has(dot);',
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
@@ -94,7 +94,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'The second copy of a quorum-less write that two nodes accepted takes effect like the first.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/offline/commands.ts',
         find: '  if (priorOutcome !== null) {',
         replace: "  if (priorOutcome === 'done') {",
       },
@@ -231,7 +231,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A transaction takes effect for its first operation only.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/program/overlay.ts',
+        file: 'packages/store/replica/src/state/transactions/program/overlay.ts',
         find: 'for (const write of this.#writes) {',
         replace: 'for (const write of this.#writes.filter(({ value }, i) => i === 0 || value === null)) {',
       },
@@ -243,7 +243,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A swap whose old value does not match is told to be applied.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/writes.ts',
+        file: 'packages/store/replica/src/state/values/commands.ts',
         find: 'if (!sameValue(registerValue(current), oldValue)) return { kind:',
         replace: 'if (registerValue(current) !== null && oldValue === null) return { kind:',
       },
@@ -294,13 +294,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A watcher goes on behind a snapshot as if it had seen what that skipped.',
     edits: [
       {
-        file: 'packages/store/replica/src/reads/feed-watcher.ts',
+        file: 'packages/store/replica/src/watch/feed-watcher.ts',
         find: 'if (!this.endIfStateIsPartial()) this.beginReset();',
         replace: 'void replica;',
       },
     ],
     caughtBy: test(
-      'packages/store/replica/src/reads/watches.test.ts',
+      'packages/store/replica/src/watch/watches.test.ts',
       'I16: a watch gets a reset with the whole state when a snapshot skips changes at its node',
     ),
   },

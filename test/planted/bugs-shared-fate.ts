@@ -7,7 +7,13 @@ export const sharedFateBugs: readonly PlantedBug[] = [
   {
     name: 'halt-without-rollback',
     what: 'A halted replica keeps the changes of the half-applied entry.',
-    edits: [{ file: `${replica}/group/rollback.ts`, find: 'failed.store.discardDeferred(failed.keys);', replace: '' }],
+    edits: [
+      {
+        file: `${replica}/group/integrity/rollback.ts`,
+        find: 'failed.store.discardDeferred(failed.keys);',
+        replace: '',
+      },
+    ],
     caughtBy: plan('halts+keys-109'),
   },
   {
@@ -28,7 +34,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A replica in service leads a halted majority, so cluster time passes and leases expire.',
     edits: [
       {
-        file: `${replica}/group/stand-by.ts`,
+        file: `${replica}/group/integrity/stand-by.ts`,
         find: 'outOfService === null ? !isMajorityHalted : this.#isLastResort()',
         replace: 'outOfService === null || this.#isLastResort()',
       },
@@ -38,7 +44,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
   {
     name: 'partial-hashes-are-compared',
     what: 'A restarted replica compares its partial running hash with complete ones, which raises a false alarm.',
-    edits: [{ file: `${replica}/state/checkpoints.ts`, find: ' && a.after === b.after', replace: '' }],
+    edits: [{ file: `${replica}/state/integrity/checkpoints.ts`, find: ' && a.after === b.after', replace: '' }],
     caughtBy: plan('halts+keys-109'),
   },
   {
@@ -46,7 +52,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A node whose log conflicts with that of the majority declares its disk outdated, and is then wiped.',
     edits: [
       {
-        file: `${replica}/admin/history-guard.ts`,
+        file: `${replica}/group/integrity/history-guard.ts`,
         find: 'this.#differences.set(peer, differences.set(partition, { index, claim: null }));',
         replace:
           'this.#differences.set(peer, differences.set(partition, { index, claim: null }));\nif (this.#workingLeaderOf(partition) === null) this.#nodeContext.outdated.record(peer);',
@@ -59,7 +65,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'Replicas exchange their hashes, but never find them different.',
     edits: [
       {
-        file: `${replica}/group/divergence.ts`,
+        file: `${replica}/group/integrity/divergence.ts`,
         find: 'mine.hash === theirs.hash',
         replace: 'mine.index === theirs.index',
       },
@@ -83,7 +89,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A full disk refuses the deletes that would free it.',
     edits: [
       {
-        file: `${replica}/validation/needs-space.ts`,
+        file: `${replica}/writes/needs-space.ts`,
         find: "      return true;\n    case 'delete':\n",
         replace: "    case 'delete':\n      return true;\n",
       },
@@ -95,7 +101,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A full region never gets the deletes of another region, because they lie behind the writes that do not fit.',
     edits: [
       {
-        file: `${replica}/regions/full-region.ts`,
+        file: `${replica}/regions/anti-entropy/full-region.ts`,
         find: 'if (monoMs < this.#nextSearchMs) return;',
         replace: 'if (monoMs < this.#nextSearchMs || this.#searchCount === 0) return;',
       },
@@ -107,7 +113,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A change of a lock region that times out gets a definite error, although it takes effect later.',
     edits: [
       {
-        file: `${replica}/admin/lock-regions.ts`,
+        file: `${replica}/regions/lock-regions.ts`,
         find: 'return changeTimedOut;',
         replace: "return errorAnswer('NO_LEADER', JSON.stringify(changeTimedOut));",
       },
@@ -122,7 +128,7 @@ export const sharedFateBugs: readonly PlantedBug[] = [
     what: 'A finalization that times out gets a definite error, although it takes effect later.',
     edits: [
       {
-        file: `${replica}/admin/upgrade.ts`,
+        file: `${replica}/upgrades/upgrade.ts`,
         find: 'answer(changeTimedOut)',
         replace: "answer(errorAnswer('NO_LEADER', JSON.stringify(changeTimedOut)))",
       },

@@ -1,6 +1,6 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
-const exchange = 'packages/store/replica/src/regions/anti-entropy-exchange.ts';
+const exchange = 'packages/store/replica/src/regions/anti-entropy/exchange.ts';
 const resumeTests = 'packages/store/replica/src/scenes/regions/exchange-resume.test.ts';
 
 /** Bugs that show only on slow or intermittent links between regions. */
@@ -10,7 +10,7 @@ export const slowLinkBugs: readonly PlantedBug[] = [
     what: 'A large log entry travels as one frame, so heartbeats wait behind it, and a lost connection repeats all of it.',
     edits: [
       {
-        file: 'packages/store/replica/src/regions/log-sender.ts',
+        file: 'packages/store/replica/src/regions/log/log-sender.ts',
         find: 'entry.length > window.pieceBytes;',
         replace: 'entry.length < 0;',
       },

@@ -1,6 +1,6 @@
 import { plan, type PlantedBug } from './lib/bug.ts';
 
-const reports = 'packages/store/replica/src/regions/reports.ts';
+const reports = 'packages/store/replica/src/regions/beats/reports.ts';
 
 /** Faults in the reports by which regions trim their logs and collect tombstones. */
 export const topologyBugs: readonly PlantedBug[] = [

@@ -7,7 +7,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A partition that hears of the end lets go of its keys and writes nothing.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/cross-partition.ts',
+        file: 'packages/store/replica/src/state/transactions/cross-partition-commands.ts',
         find: 'applyBranch(machine, one.preparation, end);',
         replace: "applyBranch(machine, one.preparation, 'neither');",
       },
@@ -31,7 +31,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A late copy of what is decided is decided once more.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/commands/cross-partition.ts',
+        file: 'packages/store/replica/src/state/transactions/cross-partition-commands.ts',
         find: 'if (session === null || hasEnded(session, id) || (localPartition',
         replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
       },

@@ -10,7 +10,7 @@ export const versionBugs: readonly PlantedBug[] = [
     what: 'A leader proposes writes without the floor, so a new partition applies them by the rules of 0.3.',
     edits: [
       {
-        file: `${source}/writes/proposals.ts`,
+        file: `${source}/leader/proposals.ts`,
         find: 'commandsToFloor(this.#replica.state.header)',
         replace: 'commandsToFloor(this.#replica.state.header).slice(0, 1)',
       },
@@ -28,7 +28,7 @@ export const versionBugs: readonly PlantedBug[] = [
     what: 'A region replicates with a region whose cluster version is below the floor.',
     edits: [
       {
-        file: `${source}/versions/region-versions.ts`,
+        file: `${source}/node/versions/region-versions.ts`,
         find: 'if (isBelowFloor(other.clusterVersion)) return false;',
         replace: '',
       },

@@ -2,7 +2,7 @@
 import { nodeId, partitionId, regionId, replicaId, utf8Encode, type ClientId } from '@skerry/base';
 import { simpleConfig } from '@skerry/raft';
 import { expect, test } from 'vitest';
-import { answerQuery } from '../../../packages/store/replica/src/reads/history-queries.ts';
+import { answerQuery } from '../../../packages/store/replica/src/history/history-queries.ts';
 import type { Command } from '../../../packages/store/replica/src/state/command.ts';
 import { StateMachine } from '../../../packages/store/replica/src/state/state-machine.ts';
 import { MemoryStorage } from '../../../packages/store/replica/src/store/memory-storage.ts';

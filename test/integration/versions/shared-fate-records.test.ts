@@ -1,8 +1,8 @@
 // The fixture `format-9-shared-fate`: single records in hexadecimal, which a recorded data directory rarely has.
 import { nodeId, partitionId, replicaId, utf8Encode } from '@skerry/base';
 import { expect, test } from 'vitest';
-import { HistoryConflictRecord } from '../../../packages/store/replica/src/node-records/history-conflict.ts';
-import { RecoveryRecord } from '../../../packages/store/replica/src/node-records/restored.ts';
+import { HistoryConflictRecord } from '../../../packages/store/replica/src/node/records/history-conflict.ts';
+import { RecoveryRecord } from '../../../packages/store/replica/src/node/records/restored.ts';
 import {
   decodeKeyRecord,
   encodeKeyRecord,

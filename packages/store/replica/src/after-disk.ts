@@ -1,6 +1,6 @@
 import type { ConfigState, Message, Raft } from '@skerry/raft';
 import type { ReplicaRemoval, LifeBegun } from './group/replica-removal.ts';
-import type { ChunkStaged, SnapshotReceiver } from './group/snapshot-receiver.ts';
+import type { ChunkStaged, SnapshotReceiver } from './group/snapshots/snapshot-receiver.ts';
 import type { CausalityWaits } from './offline/causality.ts';
 import type { Acknowledgement, PackWritten } from './offline/pending.ts';
 import { acknowledge, acknowledgeRetry, type QuorumlessReplica } from './offline/quorumless.ts';

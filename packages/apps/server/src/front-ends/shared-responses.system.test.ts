@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { GrpcClient } from '../../../../store/etcd/src/testing/grpc-client.ts';
 import { base64 } from '../../../../store/etcd/src/testing/reflection.ts';
-import { NodeContext } from '../../../../store/replica/src/turn/node-context.ts';
+import { NodeContext } from '../../../../store/replica/src/node/node-context.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, SecureRegion, setOf } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';

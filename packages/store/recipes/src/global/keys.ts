@@ -33,7 +33,7 @@ export class LockKeys {
   /**
    * Returns the key of a region's vote. Only one incarnation of one region ever writes it. Replication returns the
    * votes of earlier incarnations to a rebuilt region, and they must neither block nor overwrite a new vote. An
-   * eviction does not delete the key (`replica/src/writes/lost-leases.ts`).
+   * eviction does not delete the key (`replica/src/leases/lost-leases.ts`).
    */
   vote({ region, incarnation }: Voters): string {
     return `${this.#prefix}vote/${region}/${incarnation.toString(16)}`;

@@ -1,16 +1,16 @@
 import { applyOperation, dotToText, type CausalContext } from '@skerry/crdt';
 import type { Replica } from '../replica.ts';
 import type { StorageReader } from '../ports/storage.ts';
-import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
-import { decoded, encoded } from '../state/record.ts';
-import type { RecordedKey } from '../state/recording.ts';
+import { deduplicationKey } from '../state/offline/duplicate-writes.ts';
+import { decoded, encoded } from '../state/encoding/record.ts';
+import type { RecordedKey } from '../state/backups/recording.ts';
 import { readHeader } from '../state/stored-header.ts';
 import { userRange } from '../state/stored.ts';
 import { locksOfTxn } from '../state/transactions/cross-partition-txn.ts';
-import { encodeAttributedValue, keptAttributes } from '../state/values/attributes.ts';
+import { encodeAttributedValue, keptAttributes } from '../state/history/attributes.ts';
 import { decodeKeyRecord, encodeKeyRecord, type KeyRecord } from '../state/values/key-record.ts';
 import { sameRegister } from '../state/values/value-comparison.ts';
-import { deletingLease, type StoredPartition } from '../stored-values.ts';
+import { deletingLease, type StoredPartition } from './stored-values.ts';
 import { knowledgeLayout, savedWriteLayout } from './saved-state.ts';
 
 /** The writes of one partition that its state does not show yet. */

@@ -12,16 +12,16 @@ import {
   type Value,
 } from '@skerry/crdt';
 import type { StorageReader, StorageWrite } from '../ports/storage.ts';
-import { aliasOfAttempt } from '../state/promotion/duplicate-writes.ts';
-import { decoded } from '../state/record.ts';
-import { hasKey } from '../state/slice.ts';
-import { decodeAttributedValue, keptAttributes } from '../state/values/attributes.ts';
+import { aliasOfAttempt } from '../state/offline/duplicate-writes.ts';
+import { decoded } from '../state/encoding/record.ts';
+import { hasKey } from '../state/splits/slice.ts';
+import { decodeAttributedValue, keptAttributes } from '../state/history/attributes.ts';
 import { withoutStaleEffects } from '../state/values/exchanged.ts';
 import { encodeKeyRecord } from '../state/values/key-record.ts';
 import { stateKeys } from '../store/keys.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
-import type { StoredPartition } from '../stored-values.ts';
-import type { Halted } from '../turn/out-of-service.ts';
+import type { StoredPartition } from './stored-values.ts';
+import type { Halted } from '../node/out-of-service.ts';
 import { knowledgeLayout, savedWriteLayout, type Knowledge, type SavedWrite } from './saved-state.ts';
 
 /** One replica in a local backup. It owns the keys whose hash modulo `modulus` is `partition`. */

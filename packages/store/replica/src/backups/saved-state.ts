@@ -1,7 +1,7 @@
 import { decodeOperation, encodeOperation, type Operation } from '@skerry/crdt';
-import { clusterVersionLayout } from '../state/cluster-version.ts';
+import { clusterVersionLayout } from '../state/upgrades/cluster-version.ts';
 import type { StateHeader } from '../state/header.ts';
-import { context, map, record, region, replica, stamp, text, type Field } from '../state/record.ts';
+import { context, map, record, region, replica, stamp, text, type Field } from '../state/encoding/record.ts';
 import { unseenRemovalsLayout } from '../state/values/unseen-removals.ts';
 
 /*

@@ -19,7 +19,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import type { Replica } from '../replica.ts';
-import { sameValue } from '../state/commands/writes.ts';
+import { sameValue } from '../state/values/commands.ts';
 import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
 import type { Ballot, Era, EvaluatedCall, GlobalRequest, RequestId, WriteRequest } from '../state/global/messages.ts';
 import { outcomeName } from '../state/global/outcomes.ts';

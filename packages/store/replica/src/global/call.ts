@@ -4,14 +4,14 @@ import { valueAsOf, type Value } from '@skerry/crdt';
 import { fullRegionDetail, isPartitionFull, sentBytesMax } from '../group/space.ts';
 import type { Replica } from '../replica.ts';
 import { commandBytes } from '../state/command.ts';
-import { messageCommand } from '../state/commands/global.ts';
+import { messageCommand } from '../state/global/commands.ts';
 import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
 import type { DecidedOutcome, Era, GlobalRequest, RequestId } from '../state/global/messages.ts';
 import { outcomeName } from '../state/global/outcomes.ts';
-import { sessionCreatedMs } from '../state/sessions.ts';
+import { sessionCreatedMs } from '../state/retries/sessions.ts';
 import { deadlineMsOf } from '../state/values/write-request.ts';
-import type { Responder } from '../turn/responder.ts';
-import type { VotingRegions } from '../voters/voting-regions.ts';
+import type { Responder } from '../node/responder.ts';
+import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import {
   errorAnswer,
   isResultOfOtherWrite,
@@ -21,7 +21,7 @@ import {
   withSubject,
   writeAnswer,
 } from '../writes/answers.ts';
-import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from '../writes/global-tickets.ts';
+import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from './tickets.ts';
 import { withNote } from '../writes/to-command.ts';
 import { expiryTimeMs, hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
 import { bytesOf } from './request-queue.ts';

@@ -24,7 +24,7 @@ import { answerOf, changesOf, textOf } from '../testing/history.ts';
 import { positionsOf, RegionsWorld } from '../testing/regions-world.ts';
 import { k1, partitionCount } from '../testing/spanning.ts';
 import { get, largeSet, set, swap, valueOf } from '../testing/world.ts';
-import { regionDownAfterMs } from '../traffic/region-timing.ts';
+import { regionDownAfterMs } from '../node/traffic/region-timing.ts';
 
 const create = swap('k', 'a', null);
 const logsOf = (world: RegionsWorld, region: string): string => positionsOf(world.world(region), nodeId('n1'));

@@ -1,11 +1,11 @@
 import { ByteReader, hashText, nodeId, regionId } from '@skerry/base';
 import { partitionOf as partitionOfKey } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import type { LinkMessage } from '../regions/link-message.ts';
-import { linkNumberOf } from '../regions/link-number.ts';
+import type { LinkMessage } from '../regions/frames/link-message.ts';
+import { linkNumberOf } from '../regions/frames/link-number.ts';
 import type { Replica } from '../replica.ts';
 import { commandBytes, decodeCommand } from '../state/command.ts';
-import { messageCommand } from '../state/commands/global.ts';
+import { messageCommand } from '../state/global/commands.ts';
 import { coversMark, openProposalOf, type Mark } from '../state/global/global-state.ts';
 import { compareBallots, type GlobalMessage } from '../state/global/messages.ts';
 import type { StateMachine } from '../state/state-machine.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import type { LinkMessage } from '../regions/link-message.ts';
+import type { LinkMessage } from '../regions/frames/link-message.ts';
 import { bucketOf } from '../state/values/digests.ts';
 import { recordCount } from '../testing/aging.ts';
 import { connectOnly, del, evict, hasRecord } from '../testing/evictions.ts';

@@ -1,7 +1,7 @@
 import { nodeId, regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import type { LinkMessage } from '../regions/link-message.ts';
+import type { LinkMessage } from '../regions/frames/link-message.ts';
 import { openProposalOf } from '../state/global/global-state.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
 import { isVoter, startedWithQuickVoters, votersIn } from '../testing/departures.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '@skerry/base';
 import { valueType } from '@skerry/crdt';
-import { defaultTiming } from '../core-api.ts';
+import { defaultTiming } from '../node/core-api.ts';
 import { expiring } from '../testing/deadlines.ts';
 import { connectOnly, del, evict, hasRecord } from '../testing/evictions.ts';
 import {

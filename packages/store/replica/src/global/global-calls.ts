@@ -3,9 +3,9 @@ import type { ClientRequest } from '@skerry/api';
 import type { Replica } from '../replica.ts';
 import { outcomeName } from '../state/global/outcomes.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import type { Responder } from '../turn/responder.ts';
-import type { VotingRegions } from '../voters/voting-regions.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import type { Responder } from '../node/responder.ts';
+import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import { GlobalCall, type UndecidedWrites } from './call.ts';
 import { Proposer } from './proposer.ts';
 

@@ -1,6 +1,6 @@
 import type { Replica } from '../replica.ts';
-import { majorityOf } from '../voters/agreement.ts';
-import type { VoterView } from '../voters/voter-view.ts';
+import { majorityOf } from '../regions/voters/agreement.ts';
+import type { VoterView } from '../regions/voters/voter-view.ts';
 
 /** True if the replica receives the heartbeats of enough voters to form a majority. */
 export function hearsMajority({ links, nodeContext }: Replica, { set }: VoterView): boolean {

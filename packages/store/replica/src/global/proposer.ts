@@ -1,9 +1,9 @@
 import { randomFloat } from '@skerry/base';
 import { isPartitionFull } from '../group/space.ts';
-import { randomWriter } from '../node-records/restored.ts';
+import { randomWriter } from '../node/records/restored.ts';
 import type { Replica } from '../replica.ts';
 import { commandBytes } from '../state/command.ts';
-import { commitCommand, messageCommand, type EntryCommand } from '../state/commands/global.ts';
+import { commitCommand, messageCommand, type EntryCommand } from '../state/global/commands.ts';
 import { coversMark, openProposalOf, type GlobalState, type Mark } from '../state/global/global-state.ts';
 import {
   compareBallots,
@@ -13,8 +13,8 @@ import {
   type EvaluatedCall,
   type Proposal,
 } from '../state/global/messages.ts';
-import { countsAsVoter } from '../voters/agreement.ts';
-import type { VotingRegions } from '../voters/voting-regions.ts';
+import { countsAsVoter } from '../regions/voters/agreement.ts';
+import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import { Batch } from './batch.ts';
 import { hearsMajority, majorityTimeMaxMs } from './majority.ts';
 import { RequestQueue } from './request-queue.ts';

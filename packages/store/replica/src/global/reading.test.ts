@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replicaId } from '@skerry/base';
-import type { LinkMessage } from '../regions/link-message.ts';
+import type { LinkMessage } from '../regions/frames/link-message.ts';
 import { connectOnly, evict, hasRecord, healed, syncPair } from '../testing/evictions.ts';
 import {
   beginRead,

@@ -1,6 +1,6 @@
 import type { Replica } from '../replica.ts';
-import { messageCommand } from '../state/commands/global.ts';
-import type { VoterView } from '../voters/voter-view.ts';
+import { messageCommand } from '../state/global/commands.ts';
+import type { VoterView } from '../regions/voters/voter-view.ts';
 import { majorityTimeMs } from './majority.ts';
 
 /** The horizon rises this many times in one retention, and lags by one such step. By default, that is an hour. */

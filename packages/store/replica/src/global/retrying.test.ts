@@ -21,7 +21,7 @@ import {
 import { positionsOf, RegionsWorld } from '../testing/regions-world.ts';
 import { k1, partitionCount } from '../testing/spanning.ts';
 import { set, swap, versionIn } from '../testing/world.ts';
-import { regionDownAfterMs } from '../traffic/region-timing.ts';
+import { regionDownAfterMs } from '../node/traffic/region-timing.ts';
 
 const retentionMs = 4_800;
 const timing = { sessionIdleMs: retentionMs, tombstoneKeepMs: 100 };

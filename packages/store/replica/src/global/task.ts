@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
-import type { RoundPurpose } from '../regions/link-message.ts';
+import type { RoundPurpose } from '../regions/frames/link-message.ts';
 import type { Replica } from '../replica.ts';
-import type { VotingRegions } from '../voters/voting-regions.ts';
+import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 
 /** A procedure that yields the condition under which it continues. */
 export type Steps<Result = void> = Generator<() => boolean, Result, void>;

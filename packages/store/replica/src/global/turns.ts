@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import { equalStamps, type Stamp } from '@skerry/crdt';
 import type { WriteRequest } from '../state/global/messages.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 
 /** One lost race says nothing about a retry. After this many in a row, the region is evidently in a loop. */
 const lossesMin = 2;

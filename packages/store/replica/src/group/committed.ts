@@ -1,6 +1,6 @@
 import { Fifo } from '@skerry/base';
 import type { ConfigState, Entry, Output } from '@skerry/raft';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 
 /** Entries that are committed and not yet applied, in order. */
 export class CommittedEntries {

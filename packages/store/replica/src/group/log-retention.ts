@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import type { Status } from '@skerry/raft';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { StoredLog } from './stored-log.ts';
 
 /** The log may grow to this multiple of `logKeepBytes` for a follower that is catching up. */

@@ -1,8 +1,8 @@
 import { nodeId, type NodeId } from '@skerry/base';
 import { simpleConfig, type ConfigState, type MemberChange } from '@skerry/raft';
 import type { ReplicaContext } from './replica-context.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import { blankMember, type MemberRecord } from '../state/members/member-record.ts';
 
 /**
  * The placeholder configuration of a joining node. It does not include the node, which therefore never campaigns. The

@@ -3,11 +3,11 @@ import { simpleConfig, Raft, term, logIndex, type SnapshotMeta } from '@skerry/r
 import { joiningConfig } from './membership.ts';
 import { forceSoleVoter } from './sole-survivor.ts';
 import { wasLogDeleted, StoredLog } from './stored-log.ts';
-import { isPlacedElsewhere } from '../state/cluster/placement.ts';
+import { isPlacedElsewhere } from '../state/placement/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
-import { quietHeartbeatTicks } from '../timing/quiet-timing.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import { quietHeartbeatTicks } from '../node/timing/quiet-timing.ts';
+import type { NodeContext } from '../node/node-context.ts';
 
 /**
  * The log of a new cluster starts after this position, so that a joining node always receives the initial members in a

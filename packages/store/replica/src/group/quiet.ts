@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import { term } from '@skerry/raft';
-import { allowsQuiet } from '../timing/quiet-timing.ts';
+import { allowsQuiet } from '../node/timing/quiet-timing.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
 /** A partition falls quiet after this long without activity. */

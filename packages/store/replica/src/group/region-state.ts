@@ -2,8 +2,8 @@ import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import { HashExchange, type HashedReplica } from './hash-exchange.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import { HashExchange, type HashedReplica } from './integrity/hash-exchange.ts';
 import { RegionTime, type TimedReplica } from './region-time.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
 

@@ -1,12 +1,12 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import { decoded, encoded, record } from '../state/record.ts';
+import { decoded, encoded, record } from '../state/encoding/record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { timesKey } from '../store/keys.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
 import { timeReportFields, type TimeReport } from '../messages/time-report.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { ClusterTime, TimeReading } from './cluster-time.ts';
-import type { HashExchange } from './hash-exchange.ts';
+import type { HashExchange } from './integrity/hash-exchange.ts';
 
 export interface TimedReplica {
   readonly id: PartitionId;

@@ -4,9 +4,9 @@ import type { ConfigState, Raft } from '@skerry/raft';
 import type { ClusterTime } from './cluster-time.ts';
 import type { Command } from '../state/command.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { OutOfService } from '../turn/out-of-service.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import type { Slice } from '../state/slice.ts';
+import type { OutOfService } from '../node/out-of-service.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import type { Slice } from '../state/splits/slice.ts';
 import type { RegionState } from './region-state.ts';
 import type { WaitingRead } from './reads.ts';
 

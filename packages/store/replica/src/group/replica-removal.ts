@@ -1,6 +1,6 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { logIndex, membersOf, type Message } from '@skerry/raft';
-import { decoded, encoded, count } from '../state/record.ts';
+import { decoded, encoded, count } from '../state/encoding/record.ts';
 import { isJoining } from './membership.ts';
 import { raftKeys } from '../store/keys.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';

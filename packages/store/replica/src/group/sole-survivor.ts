@@ -1,9 +1,9 @@
 import type { PartitionId } from '@skerry/base';
 import { logIndex, simpleConfig, type Entry } from '@skerry/raft';
-import { count, decoded, encoded, record } from '../state/record.ts';
+import { count, decoded, encoded, record } from '../state/encoding/record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { StoredLog } from './stored-log.ts';
 
 /**

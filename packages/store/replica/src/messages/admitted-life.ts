@@ -1,8 +1,19 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { RegionCaller } from '../ports/link.ts';
-import { bool, bytes, count, list, optional, record, region, replica, text, type Field } from '../state/record.ts';
+import {
+  bool,
+  bytes,
+  count,
+  list,
+  optional,
+  record,
+  region,
+  replica,
+  text,
+  type Field,
+} from '../state/encoding/record.ts';
 
-/* What nodes and regions tell each other about the lives that they admit (`lives/`). */
+/* What nodes and regions tell each other about the lives that they admit (`regions/lives`). */
 
 /** The life that a region admits under another region's name. */
 export interface AdmittedLife {

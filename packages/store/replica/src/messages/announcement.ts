@@ -5,10 +5,10 @@ import {
   currentRelease,
   type ClusterVersion,
   type Release,
-} from '../state/cluster-version.ts';
+} from '../state/upgrades/cluster-version.ts';
 import { lineageFields, lineageOf, type EncodedLineage } from '../state/legacy/lineage.ts';
-import { count, list, node, oneOf, optional, record, region, type Field } from '../state/record.ts';
-import { flag, tagged } from '../state/tagged.ts';
+import { count, list, node, oneOf, optional, record, region, type Field } from '../state/encoding/record.ts';
+import { flag, tagged } from '../state/encoding/tagged.ts';
 
 export interface MemberRelease {
   readonly node: NodeId;

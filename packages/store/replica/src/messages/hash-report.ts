@@ -1,9 +1,9 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import { hashScopes, type StateHash } from '../state/checkpoints.ts';
-import { count, list, node, oneOf, record, uint32, type Field } from '../state/record.ts';
+import { hashScopes, type StateHash } from '../state/integrity/checkpoints.ts';
+import { count, list, node, oneOf, record, uint32, type Field } from '../state/encoding/record.ts';
 import { partition } from './placement-message.ts';
 
-/** What one replica reports to the others about its state; see `group/divergence.ts`. */
+/** What one replica reports to the others about its state; see `group/integrity/divergence.ts`. */
 export interface HashReport {
   readonly partition: PartitionId;
   /** The modulus of the hash range, because a partition has two states at the index of a split. */

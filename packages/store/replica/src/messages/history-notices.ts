@@ -1,6 +1,16 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { logIndex, term, type HistoryMark, type LogIndex, type LogPosition, type Term } from '@skerry/raft';
-import { bool, count, list, node, optional, record, uint32, type Alternatives, type Field } from '../state/record.ts';
+import {
+  bool,
+  count,
+  list,
+  node,
+  optional,
+  record,
+  uint32,
+  type Alternatives,
+  type Field,
+} from '../state/encoding/record.ts';
 import { partition } from './placement-message.ts';
 
 export interface PartitionMarks {

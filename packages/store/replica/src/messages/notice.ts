@@ -6,7 +6,7 @@ import type { HistoryNotice } from './history-notices.ts';
 export const outOfServiceKinds = ['halted', 'diverged', 'conflicting'] as const;
 export type OutOfServiceKind = (typeof outOfServiceKinds)[number];
 
-/** The replicas of one node that are out of service; see `turn/out-of-service.ts`. */
+/** The replicas of one node that are out of service; see `node/out-of-service.ts`. */
 export type OutOfServiceReport = readonly { readonly partition: PartitionId; readonly kind: OutOfServiceKind }[];
 
 /** The peer messages about the lives of regions. */

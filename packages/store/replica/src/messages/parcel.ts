@@ -1,5 +1,5 @@
 import { ByteWriter, type RegionId } from '@skerry/base';
-import { bool, bytes, list, record, region, type Field } from '../state/record.ts';
+import { bool, bytes, list, record, region, type Field } from '../state/encoding/record.ts';
 
 /** A frame that travels through other regions. Relays never look inside it, so it arrives whole or not at all. */
 export interface Parcel {

@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, DecodeError, plainBytes, Slab, type ClientId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 import { decodeMessage, decodeSnapshotMeta, encodeMessage, encodeSnapshotMeta, type Message } from '@skerry/raft';
-import { decodeGossip, encodeGossip } from '../gossip/message.ts';
-import { decodePending, encodePending } from '../state/promotion/pending-write.ts';
+import { decodeGossip, encodeGossip } from './gossip-message.ts';
+import { decodePending, encodePending } from '../state/offline/pending-write.ts';
 import {
   bool,
   bytes,
@@ -26,9 +26,9 @@ import {
   replica,
   type Alternatives,
   type Field,
-} from '../state/record.ts';
+} from '../state/encoding/record.ts';
 import { positionsLayout } from '../state/regions/region-record.ts';
-import { taggedUnion } from '../state/tagged.ts';
+import { taggedUnion } from '../state/encoding/tagged.ts';
 import { admittedLivesLayout, callerLayout } from './admitted-life.ts';
 import { historyNotices } from './history-notices.ts';
 import { hashReportsLayout, type HashReport } from './hash-report.ts';

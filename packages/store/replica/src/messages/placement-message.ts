@@ -1,6 +1,6 @@
 import { partitionId, type NodeId, type PartitionId } from '@skerry/base';
 import { encodePlain, decodePlain } from './plain.ts';
-import { bool, count, list, node, record, type Alternatives, type Field } from '../state/record.ts';
+import { bool, count, list, node, record, type Alternatives, type Field } from '../state/encoding/record.ts';
 
 /** The membership of a partition's Raft group, as its leader reports it. */
 export interface GroupMembership {

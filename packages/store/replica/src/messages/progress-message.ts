@@ -1,5 +1,14 @@
 import type { PartitionId, RegionId } from '@skerry/base';
-import { bool, count, list, optional, record, region, type Alternatives, type Field } from '../state/record.ts';
+import {
+  bool,
+  count,
+  list,
+  optional,
+  record,
+  region,
+  type Alternatives,
+  type Field,
+} from '../state/encoding/record.ts';
 import { partition } from './placement-message.ts';
 
 /** One partition's replication to one other region. Null means unknown. */

@@ -1,5 +1,5 @@
 import type { PartitionId } from '@skerry/base';
-import { count, list, record, type Fields } from '../state/record.ts';
+import { count, list, record, type Fields } from '../state/encoding/record.ts';
 import { partition } from './placement-message.ts';
 
 /** A node's estimate of a partition's cluster time, after it had applied the log up to `index`. */

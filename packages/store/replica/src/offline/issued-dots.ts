@@ -1,6 +1,6 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
-import { rankOf, writerIdForRank } from '../state/slice.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import { rankOf, writerIdForRank } from '../state/splits/slice.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { OfflineContext } from './offline-context.ts';
 
 /** How long after its start a node waits for peers that do not respond. It must take quorum-less writes without them. */

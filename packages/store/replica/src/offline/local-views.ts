@@ -1,9 +1,9 @@
 import { applyOperation, deadlineOf, valueAsOf, type CausalContext, type Operation, type Value } from '@skerry/crdt';
 import type { HeldWrite, PendingWrites } from './pending.ts';
 import type { NewerRemoteValues } from './newer-remote-values.ts';
-import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
+import { deduplicationKey } from '../state/offline/duplicate-writes.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 
 interface Parts {
   readonly nodeContext: NodeContext;

@@ -1,5 +1,5 @@
 import type { Value } from '@skerry/crdt';
-import { encoded, keyValue } from '../state/record.ts';
+import { encoded, keyValue } from '../state/encoding/record.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { ReplicaValue } from '../messages/peer-message.ts';

@@ -3,9 +3,9 @@ import type { Dot } from '@skerry/crdt';
 import { expect, it } from 'vitest';
 import { PendingWrites, type Acknowledgement, type HeldWrite, type PackWritten } from './pending.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
-import { defaultLimits, defaultTiming, type CoreOptions } from '../core-api.ts';
+import { defaultLimits, defaultTiming, type CoreOptions } from '../node/core-api.ts';
 import { StagedStore } from '../store/staged-store.ts';
-import { NodeContext } from '../turn/node-context.ts';
+import { NodeContext } from '../node/node-context.ts';
 
 const replica = replicaId(7);
 const options = { node: nodeId('n1'), timing: defaultTiming, limits: defaultLimits } as CoreOptions;

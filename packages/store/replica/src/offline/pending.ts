@@ -1,13 +1,13 @@
 import { ByteReader, ByteWriter, type ClientId, type NodeId, type PartitionId, type ReplicaId } from '@skerry/base';
 import { compareDots, compareStamps, type Dot } from '@skerry/crdt';
-import { ClientSequenceMap } from '../turn/client-sequence-map.ts';
+import { ClientSequenceMap } from '../node/client-sequence-map.ts';
 import { pendingKeys, type PendingKeys } from '../store/keys.ts';
-import { commandIdOf, type CommandId } from '../state/command-id.ts';
+import { commandIdOf, type CommandId } from '../state/retries/command-id.ts';
 import { encodeCommand, type Command } from '../state/command.ts';
-import { copyOfPending, decodePending, type PendingWrite } from '../state/promotion/pending-write.ts';
-import type { Promotion } from '../state/promotion/promotion.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import type { Responder } from '../turn/responder.ts';
+import { copyOfPending, decodePending, type PendingWrite } from '../state/offline/pending-write.ts';
+import type { Promotion } from '../state/offline/promotion.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import type { Responder } from '../node/responder.ts';
 import type { Answer, Idempotency } from '@skerry/api';
 
 /** One storage record with the pending writes of one turn. It is deleted when the last of them is settled. */

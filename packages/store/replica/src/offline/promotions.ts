@@ -6,10 +6,10 @@ import { sentBytesMax } from '../group/space.ts';
 import type { OfflineContext } from './offline-context.ts';
 import { ReplicationWaits, type ReplicationWait } from './replication-waits.ts';
 import type { HeldWrite } from './pending.ts';
-import type { PendingWrite } from '../state/promotion/pending-write.ts';
+import type { PendingWrite } from '../state/offline/pending-write.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
 import { RefusedPushes } from './refused-pushes.ts';
-import { Batcher, batchPolicies } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../node/batcher.ts';
 
 /** Limits on the number and size of pending writes that were sent to the leader and are not committed yet. */
 const inFlightMax = 4_096;

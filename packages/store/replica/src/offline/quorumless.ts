@@ -1,4 +1,4 @@
-import type { Responder } from '../turn/responder.ts';
+import type { Responder } from '../node/responder.ts';
 import { deadlineOf, valueType, valueVersion, type HybridClock } from '@skerry/crdt';
 import { ByteReader, ByteWriter } from '@skerry/base';
 import {
@@ -18,25 +18,25 @@ import {
 import { errorAnswer, keyReusedError, reusedIdError, writeAnswer, withDeadline } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
 import { limitRefusal } from '../writes/limit-detail.ts';
-import { formatReceipt, versionOf } from '../state/public-ids.ts';
+import { formatReceipt, versionOf } from '../state/offline/public-ids.ts';
 import { promotableBytes, spaceRefusalOf } from '../group/space.ts';
-import { needsSpace } from '../validation/needs-space.ts';
+import { needsSpace } from '../writes/needs-space.ts';
 import type { OfflineContext } from './offline-context.ts';
 import type { IssuedDots } from './issued-dots.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
 import type { Acknowledgement, HeldWrite, WriteHeld, WriteSettled } from './pending.ts';
 import type { Answer, Idempotency, WriteId, WriteOperation } from '@skerry/api';
-import type { CommandId } from '../state/command-id.ts';
-import { noEarlierAttempt } from '../state/idempotency.ts';
-import { readList } from '../state/fields.ts';
+import type { CommandId } from '../state/retries/command-id.ts';
+import { noEarlierAttempt } from '../state/retries/idempotency.ts';
+import { readList } from '../state/encoding/fields.ts';
 import { updateRequestOf, deadlineMsOf } from '../state/values/write-request.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { viewOf } from '../state/values/view.ts';
-import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
-import { sessionCreatedMs } from '../state/sessions.ts';
-import { refusalOfEdit, withCompactionRules } from '../state/commands/document-writes.ts';
-import { refusalOfDeadline } from '../state/commands/writes.ts';
+import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/splits/slice.ts';
+import { sessionCreatedMs } from '../state/retries/sessions.ts';
+import { refusalOfEdit, withCompactionRules } from '../state/values/document-writes.ts';
+import { refusalOfDeadline } from '../state/values/commands.ts';
 import type { CommandResult } from '../state/result.ts';
 
 /** The components of a partition that a quorum-less write passes through. */

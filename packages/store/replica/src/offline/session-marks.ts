@@ -1,7 +1,7 @@
 import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Positions } from '../state/regions/region-record.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
-import { fromClientForm, type Position } from '../state/slice.ts';
+import { fromClientForm, type Position } from '../state/splits/slice.ts';
 import type { OfflineContext } from './offline-context.ts';
 
 /*

@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
-import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { MemberRecord } from '../state/members/member-record.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 
 const reportEveryMs = 500;

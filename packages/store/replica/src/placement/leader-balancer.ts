@@ -1,5 +1,5 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { Connectivity } from './connectivity.ts';
 import type { Places } from './places.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';

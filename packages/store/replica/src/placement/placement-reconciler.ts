@@ -1,8 +1,8 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { Command } from '../state/command.ts';
-import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { PlacementTable } from '../state/cluster/placement.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { MemberRecord } from '../state/members/member-record.ts';
+import type { PlacementTable } from '../state/placement/placement.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { placePartitions } from './place.ts';
 import type { Places } from './places.ts';
 import { agreedReplicationFactor, eligibleMembers, placeMembers } from './traits.ts';

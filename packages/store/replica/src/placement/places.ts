@@ -2,13 +2,13 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import { isVoter } from '@skerry/raft';
 import type { Dot } from '@skerry/crdt';
 
-import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { PlacementTable } from '../state/cluster/placement.ts';
+import type { MemberRecord } from '../state/members/member-record.ts';
+import type { PlacementTable } from '../state/placement/placement.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
 import type { GroupMembership } from '../messages/placement-message.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { eligibleMembers, placeMembers } from './traits.ts';
-import { sliceNumberOf, sliceOf, type Slice } from '../state/slice.ts';
+import { sliceNumberOf, sliceOf, type Slice } from '../state/splits/slice.ts';
 import { ringOrders, type PlaceMember } from './place.ts';
 import type { OfflineContext } from '../offline/offline-context.ts';
 import type { Membership } from '../group/membership.ts';

@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
-import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { MemberPlacement, PlacementTable } from '../state/cluster/placement.ts';
-import type { CoreOptions } from '../core-api.ts';
+import type { MemberRecord } from '../state/members/member-record.ts';
+import type { MemberPlacement, PlacementTable } from '../state/placement/placement.ts';
+import type { CoreOptions } from '../node/core-api.ts';
 import type { PlaceMember } from './place.ts';
 
 /** The placement table stores weights as integers, in hundredths. */

@@ -1,5 +1,5 @@
-import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { PlacementTable } from '../state/cluster/placement.ts';
+import type { MemberRecord } from '../state/members/member-record.ts';
+import type { PlacementTable } from '../state/placement/placement.ts';
 import { eligibleMembers } from './traits.ts';
 
 /**

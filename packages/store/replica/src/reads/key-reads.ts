@@ -1,11 +1,11 @@
 import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
-import type { Responder } from '../turn/responder.ts';
+import type { Responder } from '../node/responder.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
 import { deadlineOf, stampToText, valueAsOf, valueVersion, type Value } from '@skerry/crdt';
-import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { PeerRequests, PeerResponse } from '../node/peer-requests.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
 import type { ReadableReplica } from './readable-replica.ts';
 

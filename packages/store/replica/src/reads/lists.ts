@@ -1,4 +1,4 @@
-import type { Responder } from '../turn/responder.ts';
+import type { Responder } from '../node/responder.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
 import { isTombstone, stampToText, valueVersion, expiredForm, type Value } from '@skerry/crdt';
 import { contentBytes, shareList, intervalOf, type ListEntry, type ReadOperation, type KeyInterval } from '@skerry/api';
@@ -6,7 +6,7 @@ import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
 import { deletedRecord } from '../state/values/deleted-ranges.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { flagsOf, entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
 import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage, eventBytes } from './merge.ts';
 import type { ReadCache, Reservation } from './read-cache.ts';

@@ -1,6 +1,6 @@
 import { shareList } from '@skerry/api';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { WatchIndex, type Watched } from './watch-index.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 

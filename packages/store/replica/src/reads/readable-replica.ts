@@ -2,7 +2,7 @@ import type { Staleness } from '../group/staleness.ts';
 import type { LocalViews } from '../offline/local-views.ts';
 import type { OfflineContext } from '../offline/offline-context.ts';
 import type { LockedKeyReads } from '../transactions/locked-key-reads.ts';
-import type { ExpiryBarrier } from '../writes/expiry-barrier.ts';
+import type { ExpiryBarrier } from '../expiry/expiry-barrier.ts';
 import type { Promotions } from '../offline/promotions.ts';
 import type { Quiet } from '../group/quiet.ts';
 

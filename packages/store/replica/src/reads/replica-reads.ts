@@ -2,12 +2,12 @@ import type { Answer } from '@skerry/api';
 import type { NodeId, PartitionId } from '@skerry/base';
 import { compareStamps, equalDots, equalStamps, valueDigest, valueStamp, type Value } from '@skerry/crdt';
 import { withPendingWrite } from '../offline/local-views.ts';
-import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
+import { copyOfPending, type PendingWrite } from '../state/offline/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
-import type { Responder } from '../turn/responder.ts';
+import type { Responder } from '../node/responder.ts';
 import type { ReplicaValue, PeerMessage } from '../messages/peer-message.ts';
-import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { PeerRequests, PeerResponse } from '../node/peer-requests.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { timedOutRead } from '../writes/answers.ts';
 import type { ReadableReplica } from './readable-replica.ts';
 

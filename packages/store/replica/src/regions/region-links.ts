@@ -5,20 +5,20 @@ import type { LogBatch } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
-import { Announcements } from './announcements.ts';
-import { Comparisons } from './comparisons.ts';
-import { ReturningRegions } from './returning-regions.ts';
-import { isProbe } from './anti-entropy-requests.ts';
-import { AntiEntropyResponder } from './anti-entropy-responder.ts';
-import { EarlierIncarnations } from './earlier-incarnations.ts';
-import { FullRegion } from './full-region.ts';
-import { AntiEntropy } from './anti-entropy.ts';
-import { completeBeat } from './beat-copies.ts';
-import type { Beat } from './beat-message.ts';
-import { Beats } from './beats.ts';
-import { RegionHeartbeats, type ReceivedHeartbeat } from './region-heartbeats.ts';
-import { ReportCollector } from './reports.ts';
-import { LogReceiver } from './log-receiver.ts';
+import { Announcements } from './beats/announcements.ts';
+import { Comparisons } from './anti-entropy/comparisons.ts';
+import { ReturningRegions } from './membership/returning-regions.ts';
+import { isProbe } from './anti-entropy/requests.ts';
+import { AntiEntropyResponder } from './anti-entropy/responder.ts';
+import { EarlierIncarnations } from './membership/earlier-incarnations.ts';
+import { FullRegion } from './anti-entropy/full-region.ts';
+import { AntiEntropy } from './anti-entropy/anti-entropy.ts';
+import { completeBeat } from './beats/beat-copies.ts';
+import type { Beat } from './frames/beat-message.ts';
+import { Beats } from './beats/beats.ts';
+import { RegionHeartbeats, type ReceivedHeartbeat } from './beats/region-heartbeats.ts';
+import { ReportCollector } from './beats/reports.ts';
+import { LogReceiver } from './log/log-receiver.ts';
 import {
   encodeLinkFrame,
   isPageFrame,
@@ -27,19 +27,19 @@ import {
   type Heartbeat,
   type LinkMessage,
   type LogPosition,
-} from './link-message.ts';
-import { LostLogs } from './lost-logs.ts';
-import { Outbound } from './outbound.ts';
-import { PageTransfers } from './page-transfers.ts';
-import { PayloadComparison } from './payload-comparison.ts';
-import { LogPublisher } from './log-publisher.ts';
-import { LogRetirement } from './log-retirement.ts';
-import { RemovedRegions } from './removed-regions.ts';
-import { LogSender } from './log-sender.ts';
-import { UnreportedState } from './unreported-state.ts';
-import { linkNumberOf } from './link-number.ts';
-import { ticksToMultiple } from '../timing/quiet-timing.ts';
-import { idleBeatMs } from '../traffic/region-timing.ts';
+} from './frames/link-message.ts';
+import { LostLogs } from './log/lost-logs.ts';
+import { Outbound } from './log/outbound.ts';
+import { PageTransfers } from './anti-entropy/page-transfers.ts';
+import { PayloadComparison } from './anti-entropy/payload-comparison.ts';
+import { LogPublisher } from './log/log-publisher.ts';
+import { LogRetirement } from './log/log-retirement.ts';
+import { RemovedRegions } from './membership/removed-regions.ts';
+import { LogSender } from './log/log-sender.ts';
+import { UnreportedState } from './anti-entropy/unreported-state.ts';
+import { linkNumberOf } from './frames/link-number.ts';
+import { ticksToMultiple } from '../node/timing/quiet-timing.ts';
+import { idleBeatMs } from '../node/traffic/region-timing.ts';
 import { awaitsFloor } from '../state/legacy/migration.ts';
 import type { OfflineContext } from '../offline/offline-context.ts';
 import type { Writes } from '../writes/writes.ts';

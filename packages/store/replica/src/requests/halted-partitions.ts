@@ -1,11 +1,11 @@
 import type { PartitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
 import type { Places } from '../placement/places.ts';
-import { consistentKeysOf, isQuorumlessWrite } from '../placement/scope.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import { consistentKeysOf, isQuorumlessWrite } from './forwarding/scope.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf } from './route.ts';
-import type { Refusal } from '../validation/refusals.ts';
+import type { Refusal } from '../node/refusals.ts';
 
 /* How a node responds to requests while a partition is halted (I35). */
 

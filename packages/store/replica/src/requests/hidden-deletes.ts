@@ -1,6 +1,6 @@
 import type { KeyInterval, ProgramStep } from '@skerry/api';
 import type { Replica } from '../replica.ts';
-import { hiddenRegistersIn } from '../state/expired-values.ts';
+import { hiddenRegistersIn } from '../state/expiry/expired-values.ts';
 
 const keysPerCommand = 256;
 

@@ -1,4 +1,4 @@
-import type { NodeAnswer, RequestHandle, WatchPage } from '../core-api.ts';
+import type { NodeAnswer, RequestHandle, WatchPage } from '../node/core-api.ts';
 import type { OpenRequest } from './open-request.ts';
 
 interface LaggingWatch {

@@ -1,10 +1,10 @@
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
 import type { Replica } from '../replica.ts';
-import type { Responder } from '../turn/responder.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import type { Responder } from '../node/responder.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { Places } from '../placement/places.ts';
-import { partitionsSeenBy } from '../placement/scope.ts';
+import { partitionsSeenBy } from './forwarding/scope.ts';
 
 /**
  * A transaction that another node executed may have written to partitions on this node. This class delays its response

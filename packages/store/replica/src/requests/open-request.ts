@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, RegionCount } from '@skerry/api';
-import type { Responder } from '../turn/responder.ts';
-import type { RequestHandle } from '../core-api.ts';
+import type { Responder } from '../node/responder.ts';
+import type { RequestHandle } from '../node/core-api.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 

@@ -7,19 +7,23 @@ import {
 } from '@skerry/api';
 import { assertPresent, Fifo } from '@skerry/base';
 import type { Replica } from '../replica.ts';
-import { consistentKeysOf } from '../placement/scope.ts';
+import { consistentKeysOf } from './forwarding/scope.ts';
 import { whenLinearized } from '../reads/lists.ts';
-import { commandIdOf } from '../state/command-id.ts';
-import { readProgram, severalPartitionsRejection, historyDisabledRejection } from '../state/commands/program.ts';
-import { needsScan } from '../state/program/shape.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import { commandIdOf } from '../state/retries/command-id.ts';
+import {
+  readProgram,
+  severalPartitionsRejection,
+  historyDisabledRejection,
+} from '../state/transactions/program/commands.ts';
+import { needsScan } from '../state/transactions/program/shape.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
 import { spaceRefusalOf } from '../group/space.ts';
-import { needsSpace } from '../validation/needs-space.ts';
+import { needsSpace } from '../writes/needs-space.ts';
 import type { OpenRequest } from './open-request.ts';
 import { afterHiddenDeletes, certainDeletesOf } from './hidden-deletes.ts';
-import type { Refusal } from '../validation/refusals.ts';
+import type { Refusal } from '../node/refusals.ts';
 
 /** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
 function refusalOfRegion(nodeContext: NodeContext, { id }: ClientRequest): Refusal | null {

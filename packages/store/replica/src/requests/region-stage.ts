@@ -7,17 +7,17 @@ import {
   type Answer,
   type ClientRequest,
 } from '@skerry/api';
-import { consistentKeysOf } from '../placement/scope.ts';
-import type { RoundPurpose } from '../regions/link-message.ts';
-import type { Effects } from '../core-api.ts';
-import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import { writeWithoutId, type Refusal } from '../validation/refusals.ts';
+import { consistentKeysOf } from './forwarding/scope.ts';
+import type { RoundPurpose } from '../regions/frames/link-message.ts';
+import type { Effects } from '../node/core-api.ts';
+import { isHistoryQuery, timedOutQuery } from '../history/history-pages.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import { writeWithoutId, type Refusal } from '../node/refusals.ts';
 import { isHiddenAnswer, timedOutRead, writeAnswer } from '../writes/answers.ts';
-import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
-import { noVoterText, type VoterView } from '../voters/voter-view.ts';
+import type { RegionWait, PositionRounds } from '../regions/voters/rounds.ts';
+import { noVoterText, type VoterView } from '../regions/voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
-import { isRemovalStep } from '../validation/needs-space.ts';
+import { isRemovalStep } from '../writes/needs-space.ts';
 import { isRemoval } from './second-step.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 

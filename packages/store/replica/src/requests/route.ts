@@ -1,10 +1,10 @@
 import { partitionId, type PartitionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import type { Places } from '../placement/places.ts';
-import { isRegionWide, scopeOf } from '../placement/scope.ts';
-import { needsSinglePartition } from '../reads/revisions.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import { refusalOfKeyless } from '../writes/keyless-leases.ts';
+import { isRegionWide, scopeOf } from './forwarding/scope.ts';
+import { needsSinglePartition } from '../history/revisions.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import { refusalOfKeyless } from '../leases/keyless-leases.ts';
 import type { OpenRequest } from './open-request.ts';
 
 /**

@@ -2,10 +2,10 @@ import type { ClientRequest, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
 import type { Replica } from '../replica.ts';
 import type { ClientCommand, CommandId } from '../state/command.ts';
-import { isLocalWrite } from '../state/commands/remove-remote.ts';
+import { isLocalWrite } from '../state/regions/remove-remote.ts';
 import { storedValueAt } from '../state/machine.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
-import { isRemovalStep } from '../validation/needs-space.ts';
+import { isRemovalStep } from '../writes/needs-space.ts';
 import { tell, type WriteWaiter } from '../writes/waiting-writes.ts';
 
 type Operation = ClientRequest['operation'];

@@ -1,7 +1,7 @@
-import { consistentKeysOf, isQuorumlessWrite } from '../placement/scope.ts';
-import type { NodeContext } from '../turn/node-context.ts';
-import type { Refusal } from '../validation/refusals.ts';
-import type { VoterView } from '../voters/voter-view.ts';
+import { consistentKeysOf, isQuorumlessWrite } from './forwarding/scope.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import type { Refusal } from '../node/refusals.ts';
+import type { VoterView } from '../regions/voters/voter-view.ts';
 import type { OpenRequest } from './open-request.ts';
 
 const checkEveryMs = 10;

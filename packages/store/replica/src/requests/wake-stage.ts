@@ -1,7 +1,7 @@
 import { isRenewal, type ClientRequest } from '@skerry/api';
 import type { Replica } from '../replica.ts';
-import { firstPartition, isRegionWide, partitionsSeenBy } from '../placement/scope.ts';
-import type { NodeContext } from '../turn/node-context.ts';
+import { firstPartition, isRegionWide, partitionsSeenBy } from './forwarding/scope.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf } from './route.ts';
 

@@ -10,7 +10,7 @@ import { k0, k2, put, read, region, txn, valuesOf } from '../testing/spanning.ts
 import { keysIn, listAll, manyKeys, setOn, split } from '../testing/splits.ts';
 import { get, set, swap, valueOf, type World } from '../testing/world.ts';
 import { lock, session } from '../testing/leases.ts';
-import { Budget } from '../state/program/budget.ts';
+import { Budget } from '../state/transactions/program/budget.ts';
 
 const local = (operation: Operation) => ({ ...operation, consistent: false }) as Operation;
 const add = (amount: number) => update('k', { type: 'counter', action: 'add', amount });

@@ -2,7 +2,7 @@ import { nodeId, regionId } from '@skerry/base';
 import { partitionOf, type ControlOperation, type MemberSpec } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { commandBytes } from '../state/command.ts';
-import type { DirectoryEntry } from '../core-api.ts';
+import type { DirectoryEntry } from '../node/core-api.ts';
 import { World } from '../testing/world.ts';
 
 const member = (change: Partial<MemberSpec> = {}): MemberSpec => ({

@@ -1,7 +1,7 @@
 import type { Answer, MemberSpec } from '@skerry/api';
 import { nodeId, replicaId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import type { MemberChange } from '../admin/quorum-guard.ts';
+import type { MemberChange } from '../members/quorum-guard.ts';
 import { set, World, type WorldOptions } from '../testing/world.ts';
 
 const done = { kind: 'done' };

@@ -1,7 +1,7 @@
 import { utf8Decode, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import type { PendingWrite } from '../state/promotion/pending-write.ts';
-import { defaultLimits } from '../core-api.ts';
+import type { PendingWrite } from '../state/offline/pending-write.ts';
+import { defaultLimits } from '../node/core-api.ts';
 import type { Operation } from '@skerry/api';
 import { get, set, valueOf, World } from '../testing/world.ts';
 

@@ -1,7 +1,7 @@
 import type { Answer, Operation, RestoreOperation, ValueChange } from '@skerry/api';
 import { utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { storedEntries, storedPartitions } from '../stored-values.ts';
+import { storedEntries, storedPartitions } from '../backups/stored-values.ts';
 import { World, type WorldOptions } from '../testing/world.ts';
 
 const adds = (...texts: string[]): ValueChange[] =>

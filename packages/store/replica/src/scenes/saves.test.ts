@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { storedPartitions } from '../stored-values.ts';
+import { storedPartitions } from '../backups/stored-values.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 const savedIndex = (world: World, name: string): number =>

@@ -1,7 +1,7 @@
 import { partitionId, regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import { encodeLinkFrame, type LinkMessage } from '../regions/link-message.ts';
+import { encodeLinkFrame, type LinkMessage } from '../regions/frames/link-message.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 

@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, DecodeError, replicaId, Slab } from '@skerry/base';
 import { decodeCommand, type Command } from './command.ts';
 import type { BatchHeader } from './machine-parts.ts';
-import { clusterVersionLayout, type ClusterVersion } from './cluster-version.ts';
-import { finalizeCommands } from './commands/finalize.ts';
+import { clusterVersionLayout, type ClusterVersion } from './upgrades/cluster-version.ts';
+import { finalizeCommands } from './upgrades/commands.ts';
 
 export type { BatchHeader };
 

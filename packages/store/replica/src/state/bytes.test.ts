@@ -2,7 +2,7 @@ import { clientId, nodeId, partitionId, regionId, replicaId, toHex, utf8Encode, 
 import { CausalContext, prepareOperation, type Operation, type Stamp, type WriteRequest } from '@skerry/crdt';
 import { expect, it } from 'vitest';
 import { commandBytes, decodeCommand, type Command } from './command.ts';
-import { commitCommand, messageCommand } from './commands/global.ts';
+import { commitCommand, messageCommand } from './global/commands.ts';
 import type { GlobalMessage } from './global/messages.ts';
 import { decodeResult, encodeResult, type CommandResult } from './result.ts';
 import { UnseenRemovals } from './values/unseen-removals.ts';

@@ -1,33 +1,33 @@
 import { ByteReader, ByteWriter, DecodeError, Slab, type ClientId } from '@skerry/base';
 import { decodeDot, isRegisterOperation, type Dot } from '@skerry/crdt';
-import { commandId } from './command-id.ts';
-import { antiEntropyCommands, type AntiEntropyCommand } from './commands/exchange.ts';
-import { exactDeleteCommands, type ExactDeleteCommand } from './commands/exact-delete.ts';
-import { expireCommands, type ExpireCommand } from './commands/expire.ts';
-import { finalizeCommands, type FinalizeCommand } from './commands/finalize.ts';
-import { globalCommands, type GlobalCommand } from './commands/global.ts';
-import { historyCommands, purgeCommands, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
-import { leaseCommands, type LeaseCommand } from './commands/leases.ts';
-import { lockRegionCommands, type LockRegionCommand } from './commands/lock-regions.ts';
-import { memberCommands, type MemberCommand } from './commands/members.ts';
-import { placementCommands, type PlacementCommand } from './commands/placement.ts';
-import { programCommands, type ProgramCommand } from './commands/program.ts';
-import { promoteCommands, type PromoteCommand } from './commands/promote.ts';
-import { crossRegionCommands, type RegionCommand } from './commands/regions.ts';
-import { removeRemoteCommands, type RemoveRemoteCommand } from './commands/remove-remote.ts';
-import { renewalCommands, type RenewalsCommand } from './commands/renewals.ts';
-import { crossPartitionCommands, type CrossPartitionCommand } from './commands/cross-partition.ts';
-import { restoreCommands, type RestoreCommand } from './commands/restore.ts';
-import { splitCommands, type SplitCommand } from './commands/split.ts';
-import { txnCommands, type TxnCommand } from './commands/txn.ts';
-import { writeCommands, type WriteCommand } from './commands/writes.ts';
+import { commandId } from './retries/command-id.ts';
+import { antiEntropyCommands, type AntiEntropyCommand } from './regions/exchange-commands.ts';
+import { exactDeleteCommands, type ExactDeleteCommand } from './leases/exact-delete.ts';
+import { expireCommands, type ExpireCommand } from './retention/commands.ts';
+import { finalizeCommands, type FinalizeCommand } from './upgrades/commands.ts';
+import { globalCommands, type GlobalCommand } from './global/commands.ts';
+import { historyCommands, purgeCommands, type HistoryCommand, type PurgeCommand } from './history/commands.ts';
+import { leaseCommands, type LeaseCommand } from './leases/commands.ts';
+import { lockRegionCommands, type LockRegionCommand } from './regions/lock-regions/commands.ts';
+import { memberCommands, type MemberCommand } from './members/commands.ts';
+import { placementCommands, type PlacementCommand } from './placement/commands.ts';
+import { programCommands, type ProgramCommand } from './transactions/program/commands.ts';
+import { promoteCommands, type PromoteCommand } from './offline/commands.ts';
+import { crossRegionCommands, type RegionCommand } from './regions/commands.ts';
+import { removeRemoteCommands, type RemoveRemoteCommand } from './regions/remove-remote.ts';
+import { renewalCommands, type RenewalsCommand } from './leases/renewal-commands.ts';
+import { crossPartitionCommands, type CrossPartitionCommand } from './transactions/cross-partition-commands.ts';
+import { restoreCommands, type RestoreCommand } from './backups/commands.ts';
+import { splitCommands, type SplitCommand } from './splits/commands.ts';
+import { txnCommands, type TxnCommand } from './transactions/commands.ts';
+import { writeCommands, type WriteCommand } from './values/commands.ts';
 import { legacy, type LegacyCommand } from './legacy/commands.ts';
 import type { ChangeDefinition, ChangeDefinitions, WriteDefinition, WriteDefinitions } from './machine.ts';
-import { fieldListOf, readFields, writeFields, type Field, type FieldList } from './record.ts';
-import { skipTagged } from './tagged.ts';
-import { deadlineCommands, type DeadlineCommand } from './commands/deadlines.ts';
+import { fieldListOf, readFields, writeFields, type Field, type FieldList } from './encoding/record.ts';
+import { skipTagged } from './encoding/tagged.ts';
+import { deadlineCommands, type DeadlineCommand } from './expiry/commands.ts';
 
-export type { CommandId } from './command-id.ts';
+export type { CommandId } from './retries/command-id.ts';
 
 /** Client writes, which are deduplicated by their ID and produce a result. */
 export type ClientCommand =
@@ -58,7 +58,7 @@ type InternalCommand =
   | SplitCommand;
 
 /**
- * A command in the Raft log: the deterministic input of the state machine. `commands/` defines each one's encoding and
+ * A command in the Raft log: the deterministic input of the state machine. Each feature's `commands.ts` defines each one's encoding and
  * effect.
  */
 export type Command = ClientCommand | InternalCommand;

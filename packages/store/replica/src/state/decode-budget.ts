@@ -1,7 +1,7 @@
 import { isReadStep, type ProgramStep, type TxnOperation } from '@skerry/api';
 import { ByteReader } from '@skerry/base';
 import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
-import { singlePutKeyOf, needsScan, singleKeysOf } from './program/shape.ts';
+import { singlePutKeyOf, needsScan, singleKeysOf } from './transactions/program/shape.ts';
 import type { KeyRecords } from './values/key-records.ts';
 import type { RegionEntry } from './regions/region-entry.ts';
 

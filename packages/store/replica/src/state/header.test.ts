@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeHeader, emptyHeader, encodeHeader, type StateHeader } from './header.ts';
 import { reseedingStages } from './legacy/records.ts';
 import { UnseenRemovals } from './values/unseen-removals.ts';
-import { initialVersion } from './cluster-version.ts';
+import { initialVersion } from './upgrades/cluster-version.ts';
 import { noVoterRecord } from './regions/voter-record.ts';
 
 const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 1, replica: replicaId(9) });

@@ -24,7 +24,7 @@ import {
   stamp,
   text,
   uint48,
-} from './record.ts';
+} from './encoding/record.ts';
 import {
   legacyTombstoneFactsLayout,
   reseedingLayout,
@@ -35,20 +35,20 @@ import { originsLayout, type OriginState } from './regions/region-log.ts';
 import type { Removals, RemovedLivesByName, RetiredLogs } from './regions/departure-records.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
-import { revisionsFeature } from './features.ts';
+import { revisionsFeature } from './upgrades/features.ts';
 import { historyMetaLayout, extendedMetaLayout, emptyHistoryMeta, type HistoryMeta } from './history/meta.ts';
-import { hasKey } from './slice.ts';
+import { hasKey } from './splits/slice.ts';
 import {
   clusterVersionLayout,
   currentRelease,
   initialVersion,
   releaseText,
   type ClusterVersion,
-} from './cluster-version.ts';
+} from './upgrades/cluster-version.ts';
 import { hasRule } from './legacy/replay-rules.ts';
 import type { RegionRoles } from './regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from './regions/voter-record.ts';
-import { tagged } from './tagged.ts';
+import { tagged } from './encoding/tagged.ts';
 
 /** The metadata of a partition's applied state. It is stored atomically with the data (`stored-header.ts`). */
 export interface StateHeader {
@@ -101,7 +101,7 @@ export interface StateHeader {
   exchangedTombstones: number;
   /** See `legacy/tombstones.ts`. */
   legacyTombstones: LegacyTombstoneFacts;
-  /** The features that this state uses (see `features.ts`). */
+  /** The features that this state uses (see `state/upgrades/features.ts`). */
   features: ReadonlySet<string>;
   split: SplitState;
   readonly history: HistoryMeta;
@@ -166,7 +166,7 @@ interface SplitPoint {
 
 /** The partition's past splits, and the progress of the current one. */
 export interface SplitState {
-  /** The modulus of the partition's hash range (see `slice.ts`); 0 if it has never begun to split. */
+  /** The modulus of the partition's hash range (see `state/splits/slice.ts`); 0 if it has never begun to split. */
   readonly modulus: number;
   readonly stage: (typeof splitStages)[number];
   /** Only in partition 0: the requested number of partitions for the region; 0 if no split was requested. */

@@ -2,20 +2,20 @@ import type { ByteReader, PartitionId } from '@skerry/base';
 import { isTombstone, registerValue, valueAsOf, valueVersion, type Dot, type Value } from '@skerry/crdt';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import type { CommandId } from './command-id.ts';
-import type { DuplicateWrites } from './promotion/duplicate-writes.ts';
+import type { CommandId } from './retries/command-id.ts';
+import type { DuplicateWrites } from './offline/duplicate-writes.ts';
 import type { StateHeader } from './header.ts';
-import type { IdempotencyRecords } from './idempotency.ts';
+import type { IdempotencyRecords } from './retries/idempotency.ts';
 import type { KeyRecord } from './values/key-record.ts';
 import type { Leases } from './leases/leases.ts';
-import type { Members } from './cluster/members.ts';
-import type { Placement } from './cluster/placement.ts';
-import type { Receipts } from './promotion/receipts.ts';
-import type { BackupRecording } from './recording.ts';
+import type { Members } from './members/members.ts';
+import type { Placement } from './placement/placement.ts';
+import type { Receipts } from './offline/receipts.ts';
+import type { BackupRecording } from './backups/recording.ts';
 import type { Regions } from './regions/regions.ts';
-import type { Field, Fields } from './record.ts';
+import type { Field, Fields } from './encoding/record.ts';
 import type { CommandResult, TxnResult } from './result.ts';
-import type { Session, Sessions } from './sessions.ts';
+import type { Session, Sessions } from './retries/sessions.ts';
 import type { CrossPartitionTxn, TxnAttemptName } from './transactions/cross-partition-txn.ts';
 import type { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { Values } from './values/values.ts';
@@ -71,7 +71,7 @@ export interface Machine {
   resultOf(session: Session, id: CommandId): CommandResult | null;
 }
 
-/** The definition of one kind of command. Related kinds share a file in `commands/`. */
+/** The definition of one kind of command. Related kinds share their feature's `commands.ts`. */
 interface CommandDefinition<C> {
   /** The first byte of the encoded command, in the log and on disk. Never reuse a code. */
   readonly code: number;

@@ -23,10 +23,10 @@ import {
   union,
   keyValue,
   type Field,
-} from './record.ts';
-import { failureLayout } from './command-id.ts';
+} from './encoding/record.ts';
+import { failureLayout } from './retries/command-id.ts';
 import type { LeaseOrder } from './leases/lease-order.ts';
-import { programResultFields, type ProgramResult } from './program/layout.ts';
+import { programResultFields, type ProgramResult } from './transactions/program/layout.ts';
 import { viewLayout } from './transactions/contents-layout.ts';
 
 /**

@@ -11,7 +11,7 @@ import type { ConfigState } from '@skerry/raft';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
-import { Checkpoints } from './checkpoints.ts';
+import { Checkpoints } from './integrity/checkpoints.ts';
 import { hasRule } from './legacy/replay-rules.ts';
 import {
   commandBytes,
@@ -22,32 +22,32 @@ import {
   type Command,
   type CommandId,
 } from './command.ts';
-import { sparedHidden } from './commands/hidden-values.ts';
-import { DuplicateWrites } from './promotion/duplicate-writes.ts';
+import { sparedHidden } from './expiry/hidden-values.ts';
+import { DuplicateWrites } from './offline/duplicate-writes.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
-import { encodeChanges, type AppliedChange } from './values/feed.ts';
+import { encodeChanges, type AppliedChange } from './watch/feed.ts';
 import type { GlobalMessage } from './global/messages.ts';
 import { emptyHeader, keyFilterOf, type StateHeader } from './header.ts';
 import { HeaderWriter, readHeader } from './stored-header.ts';
-import { IdempotencyRecords } from './idempotency.ts';
+import { IdempotencyRecords } from './retries/idempotency.ts';
 import { decodeKeyRecord, publishedValue, type KeyRecord } from './values/key-record.ts';
 import { Leases } from './leases/leases.ts';
 import { decodeConflict } from './values/ledger.ts';
 import type { Machine, EntryOutcome, WriteDefinition } from './machine.ts';
-import { Members } from './cluster/members.ts';
-import { Placement } from './cluster/placement.ts';
-import { Receipts, type ClientWriteId } from './promotion/receipts.ts';
-import type { BackupRecording } from './recording.ts';
-import { RecordScrub } from './record-scrub.ts';
+import { Members } from './members/members.ts';
+import { Placement } from './placement/placement.ts';
+import { Receipts, type ClientWriteId } from './offline/receipts.ts';
+import type { BackupRecording } from './backups/recording.ts';
+import { RecordScrub } from './integrity/record-scrub.ts';
 import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
-import { sessionCreatedMs, Sessions, type Session } from './sessions.ts';
+import { sessionCreatedMs, Sessions, type Session } from './retries/sessions.ts';
 import { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { ConflictCount } from './values/conflict-recorder.ts';
 import { Values } from './values/values.ts';
-import { hasMovedKey, intervalsOf, lockRequestOf } from './lock-request.ts';
+import { hasMovedKey, intervalsOf, lockRequestOf } from './transactions/lock-request.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
-import { publishExpiriesIn } from './expired-values.ts';
+import { publishExpiriesIn } from './expiry/expired-values.ts';
 
 /** The result of applying one log entry. */
 export interface AppliedBatch extends Readonly<EntryOutcome> {
@@ -375,7 +375,7 @@ export class StateMachine implements Machine {
 
   /**
    * A session must not expire before the horizon has passed its ID, which can be ahead of the cluster time. Before cluster
-   * version 0.5, it therefore counts as active until the ID's time. From then on, `expiry.ts` checks the horizon itself.
+   * version 0.5, it therefore counts as active until the ID's time. From then on, `state/retention/collection.ts` checks the horizon itself.
    */
   #createSession(client: ClientId, revived: boolean): Session {
     const { clusterMs, clusterVersion } = this.header;

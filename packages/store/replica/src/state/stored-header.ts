@@ -4,7 +4,7 @@ import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { hasRule } from './legacy/replay-rules.ts';
 import { decodeHeader, encodeHeader, type StateHeader } from './header.ts';
-import { context, encoded, list, map, record, region, replica } from './record.ts';
+import { context, encoded, list, map, record, region, replica } from './encoding/record.ts';
 import { originsLayout } from './regions/region-log.ts';
 import { regionLayout, reportLayout, type RegionRecord, type RegionReport } from './regions/region-record.ts';
 import { removalsLayout } from './regions/removals.ts';
@@ -12,7 +12,7 @@ import { removedLivesByNameLayout } from './regions/removed-lives.ts';
 import { isRetired } from './regions/retired-logs.ts';
 import { regionRolesLayout } from './regions/region-roles.ts';
 import { voterRecordLayout } from './regions/voter-record.ts';
-import { tagged } from './tagged.ts';
+import { tagged } from './encoding/tagged.ts';
 
 /*
  * The header changes with every entry. From cluster version 0.5, its parts that grow with the number of regions and

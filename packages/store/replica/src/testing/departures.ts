@@ -1,7 +1,7 @@
 import { regionId } from '@skerry/base';
 import type { Answer } from '@skerry/api';
 import type { RegionCaller } from '../ports/link.ts';
-import { countsAsVoter } from '../voters/agreement.ts';
+import { countsAsVoter } from '../regions/voters/agreement.ts';
 import { evict, header, started } from './evictions.ts';
 import type { RegionsOptions, RegionsWorld } from './regions-world.ts';
 import { set } from './world.ts';

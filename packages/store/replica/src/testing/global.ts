@@ -1,6 +1,6 @@
 import { clientId, partitionId, regionId, type ClientId } from '@skerry/base';
 import { globalTicketText, type Answer, type ConflictEntry, type Idempotency, type Operation } from '@skerry/api';
-import { encodeLinkFrame, type LinkMessage } from '../regions/link-message.ts';
+import { encodeLinkFrame, type LinkMessage } from '../regions/frames/link-message.ts';
 import type { GlobalState, Mark } from '../state/global/global-state.ts';
 import type { GlobalMessage } from '../state/global/messages.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';

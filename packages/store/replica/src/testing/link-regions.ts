@@ -1,7 +1,7 @@
 import { nodeId, randomChance, randomShuffle, regionId, SeededRandom, type NodeId, type RegionId } from '@skerry/base';
 import type { LinkEvents } from '../ports/link.ts';
 import type { NodeCore } from '../node-core.ts';
-import type { Now } from '../core-api.ts';
+import type { Now } from '../node/core-api.ts';
 import type { Answer, Operation } from '@skerry/api';
 import type { LinkEndpoint, LinkHarness } from './link-harness.ts';
 import { nextTurn } from './link-endpoints.ts';

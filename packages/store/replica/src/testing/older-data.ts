@@ -2,9 +2,9 @@ import { Raft } from '@skerry/raft';
 import { onTestFinished, vi } from 'vitest';
 import { Replica } from '../replica.ts';
 import { decodeBatch, encodeBatch } from '../state/batch.ts';
-import type { Release } from '../state/cluster-version.ts';
+import type { Release } from '../state/upgrades/cluster-version.ts';
 import { commandBytes, type Command } from '../state/command.ts';
-import { causalMergeFeature } from '../state/features.ts';
+import { causalMergeFeature } from '../state/upgrades/features.ts';
 import type { World } from './world.ts';
 
 /**

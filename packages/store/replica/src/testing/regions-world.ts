@@ -1,9 +1,9 @@
 import { regionId, SeededRandom, type NodeId, type RegionId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
-import type { LinkEffects, NodeLimits, NodeTiming } from '../core-api.ts';
+import type { LinkEffects, NodeLimits, NodeTiming } from '../node/core-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
-import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
-import { previousRelease } from '../state/cluster-version.ts';
+import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/frames/link-message.ts';
+import { previousRelease } from '../state/upgrades/cluster-version.ts';
 import { handshakeFeatures } from '../messages/announcement.ts';
 import { encodeParcels } from '../messages/parcel.ts';
 import { World, type Call } from './world.ts';

@@ -1,5 +1,5 @@
 import type { UpgradeStatus } from '@skerry/api';
-import { currentRelease } from '../state/cluster-version.ts';
+import { currentRelease } from '../state/upgrades/cluster-version.ts';
 import { RegionsWorld, type RegionsOptions } from './regions-world.ts';
 
 export const finalize = { kind: 'finalizeUpgrade' } as const;

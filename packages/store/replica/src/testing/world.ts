@@ -10,7 +10,7 @@ import {
 } from '@skerry/base';
 import { decodePeerFrame, encodePeerFrame } from '../messages/peer-frame.ts';
 import type { PeerMessage } from '../messages/peer-message.ts';
-import type { Release } from '../state/cluster-version.ts';
+import type { Release } from '../state/upgrades/cluster-version.ts';
 import { handshakeFeatures } from '../messages/announcement.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
@@ -24,8 +24,8 @@ import {
   type NodeLimits,
   type CoreOptions,
   type NodeTiming,
-} from '../core-api.ts';
-import { awaitsReady } from '../reads/watcher.ts';
+} from '../node/core-api.ts';
+import { awaitsReady } from '../watch/watcher.ts';
 import { NodeCore } from '../node-core.ts';
 import { isStreamed } from '@skerry/api';
 import type { After, Idempotency, Answer, Causality, ControlOperation, Operation, RegionCount } from '@skerry/api';

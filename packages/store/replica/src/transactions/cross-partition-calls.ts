@@ -2,7 +2,7 @@ import { isReadStep } from '@skerry/api';
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import { isPartitionFull, sentBytesMax } from '../group/space.ts';
 import { commandBytes, type Command, type CommandId } from '../state/command.ts';
-import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
+import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/upgrades/features.ts';
 import type { OfflineContext } from '../offline/offline-context.ts';
 import {
   idAt,

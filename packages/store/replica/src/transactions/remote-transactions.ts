@@ -1,14 +1,14 @@
 import type { PartitionId, RegionId } from '@skerry/base';
 import { stampWallMsMax } from '@skerry/crdt';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { remoteTxnFeature } from '../state/features.ts';
+import { remoteTxnFeature } from '../state/upgrades/features.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
 import { idAt, planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
 import type { TxnWriteSet } from '../state/regions/write-set.ts';
 import { InternalCommandIds } from '../writes/internal-client.ts';
 import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts';
 import type { Participant } from './cross-partition-calls.ts';
-import type { HashRanges } from '../node-records/hash-ranges.ts';
+import type { HashRanges } from '../node/records/hash-ranges.ts';
 
 /**
  * The interval of a full check, which catches changes without a notification, such as a new leader or values from

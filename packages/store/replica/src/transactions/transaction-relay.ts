@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import type { Responder } from '../turn/responder.ts';
+import type { Responder } from '../node/responder.ts';
 import { commandBytes, type Command } from '../state/command.ts';
 import { idAt, participantsOf } from '../state/transactions/cross-partition-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';

@@ -1,11 +1,11 @@
 import type { PartitionId } from '@skerry/base';
 import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { commandIdOf } from '../state/command-id.ts';
+import { commandIdOf } from '../state/retries/command-id.ts';
 import type { CommandId } from '../state/command.ts';
 import { planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
-import { needsSpace } from '../validation/needs-space.ts';
+import { needsSpace } from '../writes/needs-space.ts';
 import type { WriteWaiter } from '../writes/waiting-writes.ts';
 import { RemoteTransactions } from './remote-transactions.ts';
 import { TransactionRelay, type PartitionLocator } from './transaction-relay.ts';

@@ -1,6 +1,6 @@
 import { registerValue, valueVersion, valueType, deadlineOf, type Stamp, type Value } from '@skerry/crdt';
 import { fullRegionDetail } from '../group/space.ts';
-import { versionOf } from '../state/public-ids.ts';
+import { versionOf } from '../state/offline/public-ids.ts';
 import type {
   Answer,
   KeyAnswer,
@@ -14,7 +14,7 @@ import type {
 import { hasSmallView } from '@skerry/api';
 import { isTake } from '../state/transactions/takes.ts';
 import { resultKeyOf } from '../state/result.ts';
-import type { KeyedAnswer } from '../core-api.ts';
+import type { KeyedAnswer } from '../node/core-api.ts';
 import { viewOf, deadlineField } from '../state/values/view.ts';
 import type { WriteOutcome } from './waiting-writes.ts';
 

@@ -1,6 +1,6 @@
 import { clientId, randomHex, type ClientId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
-import { sessionCreatedMs } from '../state/sessions.ts';
+import { sessionCreatedMs } from '../state/retries/sessions.ts';
 import { hex } from '../store/keys.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 

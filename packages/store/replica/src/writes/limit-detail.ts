@@ -1,6 +1,6 @@
 import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } from '@skerry/crdt';
-import type { Refusal } from '../validation/refusals.ts';
-import type { NodeLimits, CoreOptions } from '../core-api.ts';
+import type { Refusal } from '../node/refusals.ts';
+import type { NodeLimits, CoreOptions } from '../node/core-api.ts';
 import type { Answer, ValueChange, WriteOperation } from '@skerry/api';
 import { remedyOf } from '../state/values/limit-remedies.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';

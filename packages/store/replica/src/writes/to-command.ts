@@ -1,5 +1,5 @@
 import { noKey, type ClientRequest, type WriteId, type WriteOperation } from '@skerry/api';
-import { commandIdOf } from '../state/command-id.ts';
+import { commandIdOf } from '../state/retries/command-id.ts';
 import type { Command, CommandId } from '../state/command.ts';
 import { updateRequestOf, deadlineMsOf } from '../state/values/write-request.ts';
 

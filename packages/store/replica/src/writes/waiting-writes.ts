@@ -1,4 +1,4 @@
-import { ClientSequenceMap } from '../turn/client-sequence-map.ts';
+import { ClientSequenceMap } from '../node/client-sequence-map.ts';
 import type { Command, CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 

@@ -1,9 +1,9 @@
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { isPartitionFull, sentBytesMax, uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
-import { sparedHidden } from '../state/commands/hidden-values.ts';
+import { sparedHidden } from '../state/expiry/hidden-values.ts';
 import type { CommandResult } from '../state/result.ts';
-import { sessionCreatedMs } from '../state/sessions.ts';
+import { sessionCreatedMs } from '../state/retries/sessions.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import {
   tell,
@@ -13,7 +13,7 @@ import {
   type WriteOutcome,
   type WriteRequest,
 } from './waiting-writes.ts';
-import { Batcher, batchPolicies } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../node/batcher.ts';
 
 /**
  * Orders consistent writes after this node's pending quorum-less writes. A consistent write waits until those for its
@@ -27,7 +27,7 @@ export interface WriteBarriers {
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
 
-/** The lease renewals that a node collects to send them as one write (`writes/renewals.ts`). */
+/** The lease renewals that a node collects to send them as one write (`leases/renewals.ts`). */
 interface QueuedRenewals {
   readonly queuedCount: number;
   readonly oldestArrivalMs: number | null;

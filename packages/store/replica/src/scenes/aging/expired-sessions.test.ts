@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { newClientAt, stateOf, writeAsNewClient } from '../../testing/aging.ts';
 import { k0, k1, put, region, txn } from '../../testing/spanning.ts';
 import { get, set, swap, valueOf, World, type Call } from '../../testing/world.ts';
-import { leaseKeysOf, withGrantRecord } from '../../writes/lease-keys.ts';
+import { leaseKeysOf, withGrantRecord } from '../../leases/lease-keys.ts';
 
 const timing = { sessionIdleMs: 1_000, sessionIdleQuorumlessMs: 4_000 };
 

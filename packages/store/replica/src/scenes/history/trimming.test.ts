@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, SeededRandom, utf8Encode } from '@skerry/base';
 import { rollback, type Answer, type Operation, type TxnOperation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { answerQuery } from '../../reads/history-queries.ts';
+import { answerQuery } from '../../history/history-queries.ts';
 import { floorsMax } from '../../state/history/floors.ts';
 import { statesIn } from '../../state/history/interval-reader.ts';
 import { TrimmedMeanwhile } from '../../state/history/reader.ts';

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import { noKey, sessionGrant } from '@skerry/api';
 import { describe, expect, it, vi } from 'vitest';
-import { RevisionWatcher } from '../../reads/revision-watcher.ts';
+import { RevisionWatcher } from '../../watch/revision-watcher.ts';
 import { restoreGap } from '../../state/history/meta.ts';
 import {
   allKeys,

@@ -1,6 +1,6 @@
 import type { Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { noQuorumAfterMs } from '../../reads/interval-reads.ts';
+import { noQuorumAfterMs } from '../../history/interval-reads.ts';
 import { answerOf, changesOf, rangeOf, textOf, type Ask } from '../../testing/history.ts';
 import { allKeys, changes, compact, select, withRevisions, writeAll } from '../../testing/intervals.ts';
 import { setOn } from '../../testing/splits.ts';

@@ -2,7 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { rollback, type Operation, type RollbackRequest } from '@skerry/api';
 import { registerFlags } from '@skerry/crdt';
-import { revisionsFeature } from '../../state/features.ts';
+import { revisionsFeature } from '../../state/upgrades/features.ts';
 import { answerOf, changesOf, withHistory, type Ask } from '../../testing/history.ts';
 import { keyNames, stateAt } from '../../testing/leases.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';

@@ -1,7 +1,7 @@
 import { regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { registerFlags } from '@skerry/crdt';
-import { storedEntries, storedPartitions } from '../../stored-values.ts';
+import { storedEntries, storedPartitions } from '../../backups/stored-values.ts';
 import { MemoryStorage } from '../../store/memory-storage.ts';
 import { del, evict } from '../../testing/evictions.ts';
 import { answerOf, changesOf, withHistory, type Ask } from '../../testing/history.ts';

@@ -1,8 +1,8 @@
 import { hashText, utf8Encode } from '@skerry/base';
 import { ticketText, type Answer, type Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { storedEntries, storedPartitions } from '../../stored-values.ts';
-import { storedFacts } from '../../stored-facts.ts';
+import { storedEntries, storedPartitions } from '../../backups/stored-values.ts';
+import { storedFacts } from '../../status/stored-facts.ts';
 import { put, read, txn, valuesOf } from '../../testing/spanning.ts';
 import { filled, goes, isSplit, keysIn, listAll, manyKeys, setOn, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, type World } from '../../testing/world.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { PeerMessage } from '../../messages/peer-message.ts';
-import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
-import { defaultLimits } from '../../core-api.ts';
+import { encodeLinkFrame, type LinkMessage } from '../../regions/frames/link-message.ts';
+import { defaultLimits } from '../../node/core-api.ts';
 import type { Operation } from '@skerry/api';
 import { del, hasRecord, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import { defaultLimits } from '../../core-api.ts';
+import { defaultLimits } from '../../node/core-api.ts';
 import { hasRecord, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';

@@ -1,6 +1,6 @@
 import { partitionId, regionId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
+import { encodeLinkFrame, type LinkMessage } from '../../regions/frames/link-message.ts';
 import { header, started } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';

@@ -1,8 +1,8 @@
 import { partitionId, type RegionId } from '@skerry/base';
 import type { Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { isProbe } from '../../regions/anti-entropy-requests.ts';
-import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
+import { isProbe } from '../../regions/anti-entropy/requests.ts';
+import { encodeLinkFrame, type LinkMessage } from '../../regions/frames/link-message.ts';
 import { connectOnly, del, evict, hasRecord, header, started } from '../../testing/evictions.ts';
 import type { RegionsOptions, RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';

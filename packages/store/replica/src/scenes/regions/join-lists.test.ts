@@ -1,8 +1,8 @@
 import { partitionId, regionId, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import { completeBeat } from '../../regions/beat-copies.ts';
-import { encodeLinkFrame, type Heartbeat, type LinkMessage } from '../../regions/link-message.ts';
+import { completeBeat } from '../../regions/beats/beat-copies.ts';
+import { encodeLinkFrame, type Heartbeat, type LinkMessage } from '../../regions/frames/link-message.ts';
 import { del, evict, hasRecord, header, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';

@@ -2,7 +2,7 @@ import { ByteWriter, regionId, replicaId, utf8Encode } from '@skerry/base';
 import { applyOperation, CausalContext, defaultLimits, encodeValue, prepareOperation } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Operation, TxnOperation } from '@skerry/api';
-import { storedEntries, storedPartitions } from '../../stored-values.ts';
+import { storedEntries, storedPartitions } from '../../backups/stored-values.ts';
 import { evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';

@@ -8,7 +8,7 @@ import {
   type ProgramStep,
 } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
+import { leaseScanMax } from '../../state/regions/lock-regions/leased-keys.ts';
 import { evict, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { program } from '../../testing/programs.ts';
 import { firstPageOnly, RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';

@@ -3,7 +3,7 @@ import type { Answer, RegionCount, VotersAnswer } from '@skerry/api';
 import { describe, expect, it, vi } from 'vitest';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
-import { VoterView } from '../../voters/voter-view.ts';
+import { VoterView } from '../../regions/voters/voter-view.ts';
 
 const done = { kind: 'done' };
 const links = [

@@ -2,7 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange } from '@skerry/api';
 import type { Replica } from '../../replica.ts';
-import { defaultLimits } from '../../core-api.ts';
+import { defaultLimits } from '../../node/core-api.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 

@@ -1,6 +1,6 @@
 import { partitionId, type RegionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
+import { encodeLinkFrame, type LinkMessage } from '../../regions/frames/link-message.ts';
 import type { StateHeader } from '../../state/header.ts';
 import { addElement, del, elements, evict, hasRecord, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';

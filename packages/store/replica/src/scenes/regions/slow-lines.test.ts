@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RegionsWorld, type RegionsOptions, type SlowLine } from '../../testing/regions-world.ts';
 import { idleTraffic } from '../../testing/scenarios/many-regions.ts';
 import { set } from '../../testing/world.ts';
-import { defaultLimits } from '../../core-api.ts';
+import { defaultLimits } from '../../node/core-api.ts';
 
 const narrow: SlowLine = { kbitPerSecond: 512, roundTripMs: 40 };
 const satellite: SlowLine = { kbitPerSecond: 1_000, roundTripMs: 700 };

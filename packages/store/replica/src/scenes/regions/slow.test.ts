@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { LinkMessage } from '../../regions/link-message.ts';
-import { defaultLimits } from '../../core-api.ts';
+import type { LinkMessage } from '../../regions/frames/link-message.ts';
+import { defaultLimits } from '../../node/core-api.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 

@@ -1,9 +1,9 @@
 import type { NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { storedClusterVersion } from '../../downgrade.ts';
-import { clusterVersionLayout, type ClusterVersion } from '../../state/cluster-version.ts';
-import { decoded, encoded, oneOf } from '../../state/record.ts';
-import { tagged } from '../../state/tagged.ts';
+import { storedClusterVersion } from '../../upgrades/downgrade.ts';
+import { clusterVersionLayout, type ClusterVersion } from '../../state/upgrades/cluster-version.ts';
+import { decoded, encoded, oneOf } from '../../state/encoding/record.ts';
+import { tagged } from '../../state/encoding/tagged.ts';
 import { versionKey } from '../../store/keys.ts';
 import { MemoryStorage } from '../../store/memory-storage.ts';
 import { evict } from '../../testing/evictions.ts';

@@ -1,7 +1,7 @@
 import { partitionId, regionId, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { decodeLogRecord } from '../../group/stored-log.ts';
-import { encodeLinkFrame } from '../../regions/link-message.ts';
+import { encodeLinkFrame } from '../../regions/frames/link-message.ts';
 import { decodeBatch } from '../../state/batch.ts';
 import { awaitsFloor } from '../../state/legacy/migration.ts';
 import { writeOlderData } from '../../testing/older-data.ts';

@@ -1,7 +1,7 @@
 import { partitionId, toHex, utf8Encode } from '@skerry/base';
 import type { Operation, TxnOperation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { encodeLinkFrame } from '../../regions/link-message.ts';
+import { encodeLinkFrame } from '../../regions/frames/link-message.ts';
 import { evict } from '../../testing/evictions.ts';
 import { changesOf, type Ask } from '../../testing/history.ts';
 import { stateAt } from '../../testing/leases.ts';

@@ -2,7 +2,7 @@ import type { ReplicaId } from '@skerry/base';
 import { isExpired, partOf, valueType, type Dot, type Value } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, list, map, optional, record, replica, type Field } from '../record.ts';
+import { count, decoded, encoded, list, map, optional, record, replica, type Field } from '../encoding/record.ts';
 import {
   ballotLayout,
   callsLayout,

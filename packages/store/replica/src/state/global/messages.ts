@@ -16,7 +16,7 @@ import {
   uint48,
   union,
   type Field,
-} from '../record.ts';
+} from '../encoding/record.ts';
 import { resultLayout, type CommandResult } from '../result.ts';
 
 /* What regions write to their logs to decide global calls (docs/internals/global-calls.md). */

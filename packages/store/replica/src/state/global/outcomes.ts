@@ -2,8 +2,8 @@ import { assertPresent } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, dot, encoded, optional, record, text, uint48 } from '../record.ts';
-import { SharedValues } from '../shared-values.ts';
+import { count, decoded, dot, encoded, optional, record, text, uint48 } from '../encoding/record.ts';
+import { SharedValues } from '../retries/shared-values.ts';
 import { decidedOutcomeLayout, horizonLayout, type DecidedOutcome, type Horizon, type RequestId } from './messages.ts';
 
 /** An outcome's record in the index by time. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, type RegionId, type ReplicaId } from '@skerry/base';
 import { decodeStamp, encodeStamp, stampZero, type Stamp } from '@skerry/crdt';
-import { readList } from '../fields.ts';
-import { count, list, optional, record, region, replica, text, uint48 } from '../record.ts';
+import { readList } from '../encoding/fields.ts';
+import { count, list, optional, record, region, replica, text, uint48 } from '../encoding/record.ts';
 import type { KeyRevisions } from '../values/key-record.ts';
 import { noteLayout, type Note } from './note.ts';
 

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, record, text } from '../record.ts';
+import { count, decoded, encoded, record, text } from '../encoding/record.ts';
 import type { HistoryMeta } from './meta.ts';
 import { commonPrefixLength } from './removals.ts';
 

@@ -14,14 +14,14 @@ import {
 import { hasRule } from '../legacy/replay-rules.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import type { Change } from '../values/feed.ts';
+import type { Change } from '../watch/feed.ts';
 import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
 import { ChangeLog } from './change-log.ts';
 import { isIndexed, type LoggedChange, type RegisterVersion } from './chunk.ts';
 import { Floors } from './floors.ts';
 import { KeyBlocks } from './key-blocks.ts';
 import type { HistoryMeta } from './meta.ts';
-import { FeedPurges } from '../values/feed-purges.ts';
+import { FeedPurges } from '../watch/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
 import { RemovalMarkers } from './removals.ts';

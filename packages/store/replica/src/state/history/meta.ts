@@ -1,4 +1,4 @@
-import { bool, count, record, text, type Field } from '../record.ts';
+import { bool, count, record, text, type Field } from '../encoding/record.ts';
 
 /** The part of the state header that describes a partition's history. */
 export interface HistoryMeta {

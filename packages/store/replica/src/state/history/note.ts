@@ -1,4 +1,4 @@
-import { optional, record, text, type Field, type Fields } from '../record.ts';
+import { optional, record, text, type Field, type Fields } from '../encoding/record.ts';
 
 /** The author and message of a write. */
 export interface Note {

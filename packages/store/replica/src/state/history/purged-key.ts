@@ -1,5 +1,5 @@
 import type { Stamp } from '@skerry/crdt';
-import { list, record, stamp, text, type Field } from '../record.ts';
+import { list, record, stamp, text, type Field } from '../encoding/record.ts';
 
 /** A purge as regions exchange it: the key's values with a timestamp below `below` are to be erased. */
 export interface PurgedKey {

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import { compareStamps, stampMax, type Stamp } from '@skerry/crdt';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, record, stamp } from '../record.ts';
+import { count, decoded, encoded, record, stamp } from '../encoding/record.ts';
 import type { RegisterVersion } from './chunk.ts';
 import { requestScrub } from './meta.ts';
 import type { PurgedKey } from './purged-key.ts';

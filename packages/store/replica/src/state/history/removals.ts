@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 import { prefixInterval, type KeyInterval } from '@skerry/api';
 import type { StorageRange } from '../../ports/storage.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded } from '../record.ts';
+import { count, decoded, encoded } from '../encoding/record.ts';
 import type { KeyBlocks, KeyChange } from './key-blocks.ts';
 
 /** A read visits this many markers between two pauses. */

@@ -1,7 +1,7 @@
 import { assertPresent } from '@skerry/base';
 import { intervalBytesMax } from '@skerry/api';
 import type { Machine } from '../machine.ts';
-import { QuietSpans } from '../quiet-spans.ts';
+import { QuietSpans } from '../watch/quiet-spans.ts';
 import { chunkNamePrefix } from './change-log.ts';
 import { decodeChunk, type LoggedChange, type RegisterVersion } from './chunk.ts';
 import { HistoryReader, TrimmedMeanwhile, type Steps } from './reader.ts';

@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, record, text } from '../record.ts';
+import { count, decoded, encoded, record, text } from '../encoding/record.ts';
 import { busiestPrefixes, type SampledChange } from './busy-prefixes.ts';
 import type { HistoryMeta } from './meta.ts';
 

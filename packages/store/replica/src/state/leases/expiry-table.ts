@@ -1,7 +1,7 @@
 import { hashText, mixHash } from '@skerry/base';
 import { hex, type StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { decoded, encoded, list, text } from '../record.ts';
+import { decoded, encoded, list, text } from '../encoding/record.ts';
 
 /** This bounds the names that a save rewrites because another lease has left their page. */
 const pageLeasesMax = 256;

@@ -1,7 +1,7 @@
 import type { ReplicaId } from '@skerry/base';
 import { valueType } from '@skerry/crdt';
 import { markedBy } from '../legacy/lease-mark.ts';
-import { registerDot, type AttributedValue } from '../values/attributes.ts';
+import { registerDot, type AttributedValue } from '../history/attributes.ts';
 
 /**
  * Identifies the region whose lease will delete the key, or returns null if the key holds no leased register.

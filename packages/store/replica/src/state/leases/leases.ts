@@ -3,13 +3,13 @@ import { prefixEnd, type SessionInfo, type SessionSettings } from '@skerry/api';
 import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../record.ts';
+import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../encoding/record.ts';
 import { ExpiryTable, type LeaseDue } from './expiry-table.ts';
 import { LeaseKeyCache } from './key-cache.ts';
 import { LockDelays } from './lock-delays.ts';
 
 /**
- * The prefix of the internal leases that a leader uses as notes (`writes/lease-expiry.ts`). Clients may not use it in
+ * The prefix of the internal leases that a leader uses as notes (`leases/lease-expiry.ts`). Clients may not use it in
  * lease names.
  */
 export const internalLeasePrefix = '~';

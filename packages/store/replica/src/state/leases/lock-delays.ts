@@ -1,6 +1,6 @@
 import { hex, type StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { decoded, encoded, uint48 } from '../record.ts';
+import { decoded, encoded, uint48 } from '../encoding/record.ts';
 
 const timeDigits = 12;
 

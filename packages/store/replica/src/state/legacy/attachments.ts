@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, DecodeError, replicaId } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import { noteFields, type Note } from '../history/note.ts';
 import type { PurgedKey } from '../history/purged-key.ts';
-import { stamp, text, union } from '../record.ts';
+import { stamp, text, union } from '../encoding/record.ts';
 import type { EntryFields } from '../regions/region-entry.ts';
 
 /*

@@ -25,7 +25,7 @@ import {
   text,
   valuesLayout,
   type Field,
-} from '../record.ts';
+} from '../encoding/record.ts';
 import type { LogSegment, NewLog } from '../regions/region-changes.ts';
 import { positionsLayout } from '../regions/region-record.ts';
 import { mergePage, type MergedValues } from './merge-values.ts';

@@ -1,4 +1,4 @@
-import type { Release } from '../cluster-version.ts';
+import type { Release } from '../upgrades/cluster-version.ts';
 
 /** The stored form dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
 export interface EncodedLineage {

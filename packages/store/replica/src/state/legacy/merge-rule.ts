@@ -1,6 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, isTombstone, type Operation, type Stamp } from '@skerry/crdt';
-import { causalMergeFeature } from '../features.ts';
+import { causalMergeFeature } from '../upgrades/features.ts';
 import type { StateHeader } from '../header.ts';
 import type { EntryPosition } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';

@@ -2,7 +2,7 @@ import type { RegionId } from '@skerry/base';
 import { mergeValues, withoutSeen } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import type { Positions } from '../regions/region-record.ts';
-import { decodeAttributedValue } from '../values/attributes.ts';
+import { decodeAttributedValue } from '../history/attributes.ts';
 import { storeMerged } from '../values/exchanged.ts';
 
 /** A page of another region's values. That region had applied `positions` when it read them. */

@@ -1,4 +1,4 @@
-import { floorVersion, isBelowFloor } from '../cluster-version.ts';
+import { floorVersion, isBelowFloor } from '../upgrades/cluster-version.ts';
 import type { Command } from '../command.ts';
 import type { StateHeader } from '../header.ts';
 import { usesLegacyMerge } from './merge-rule.ts';

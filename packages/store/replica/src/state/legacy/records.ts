@@ -1,6 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
-import { count, oneOf, record, region, replica, stamp, type Field } from '../record.ts';
+import { count, oneOf, record, region, replica, stamp, type Field } from '../encoding/record.ts';
 
 /* The legacy fields of the stored state header. `commands.ts` explains why this directory exists. */
 

@@ -1,4 +1,4 @@
-import type { ClusterVersion } from '../cluster-version.ts';
+import type { ClusterVersion } from '../upgrades/cluster-version.ts';
 
 /**
  * The cluster version at which each rule of the state machine took effect. A running partition has all of them, but a stored

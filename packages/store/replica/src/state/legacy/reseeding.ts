@@ -1,6 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, stampAfter, stampMax, type Dot, type Stamp } from '@skerry/crdt';
-import { causalMergeFeature, recordFeature } from '../features.ts';
+import { causalMergeFeature, recordFeature } from '../upgrades/features.ts';
 import type { Machine } from '../machine.ts';
 import type { AdoptedState, LogSegment } from '../regions/region-changes.ts';
 import { decodeRegionEntry, type Effect } from '../regions/region-entry.ts';

@@ -1,5 +1,5 @@
 import { nodeId } from '@skerry/base';
-import type { MemberPlacement, Placement } from '../cluster/placement.ts';
+import type { MemberPlacement, Placement } from '../placement/placement.ts';
 import type { VoterRecord } from '../regions/voter-record.ts';
 
 /* Below cluster version 0.4, partition 0 stores the voter record as 0.3 does: as JSON in the zone of a reserved member name. */

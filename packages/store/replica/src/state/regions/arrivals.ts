@@ -1,7 +1,7 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { isTombstone, valueStamp, type Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
-import { safeEvictionFeature } from '../features.ts';
+import { safeEvictionFeature } from '../upgrades/features.ts';
 import { applyByLegacyRule, usesLegacyMerge } from '../legacy/merge-rule.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { EntryPosition } from './own-log.ts';

@@ -1,12 +1,12 @@
 import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
-import { readList } from '../fields.ts';
+import { readList } from '../encoding/fields.ts';
 import { globalMessageLayout, type GlobalMessage } from '../global/messages.ts';
 import { trailingWriteSet, type TxnWriteSet } from './write-set.ts';
 import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
-import { count, list, type Field } from '../record.ts';
-import { tagged } from '../tagged.ts';
+import { count, list, type Field } from '../encoding/record.ts';
+import { tagged } from '../encoding/tagged.ts';
 import { positionsLayout, type Positions } from './region-record.ts';
 
 /** One operation on one key, with its final timestamp, as every region applies it. */

@@ -1,7 +1,7 @@
 import { hashText, replicaId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { bool, count, list, map, optional, record, region, replica, type Field } from '../record.ts';
+import { bool, count, list, map, optional, record, region, replica, type Field } from '../encoding/record.ts';
 import { decodeEntryList } from './region-entry.ts';
 import { positionsLayout, type Positions } from './region-record.ts';
 

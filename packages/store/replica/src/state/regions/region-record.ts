@@ -1,7 +1,20 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../../ports/link.ts';
-import { bool, count, list, map, node, optional, record, region, replica, stamp, text, type Field } from '../record.ts';
+import {
+  bool,
+  count,
+  list,
+  map,
+  node,
+  optional,
+  record,
+  region,
+  replica,
+  stamp,
+  text,
+  type Field,
+} from '../encoding/record.ts';
 
 /** A position in each origin's log. */
 export type Positions = ReadonlyMap<ReplicaId, number>;

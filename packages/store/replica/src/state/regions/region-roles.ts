@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import { bool, count, map, record, region, uint48, type Field } from '../record.ts';
+import { bool, count, map, record, region, uint48, type Field } from '../encoding/record.ts';
 
 /** Whether a region should vote. The voter set follows the roles one change at a time. */
 export interface RegionRole {

@@ -4,7 +4,7 @@ import { Arrivals } from './arrivals.ts';
 import { isGone } from './ended-logs.ts';
 import { requestComparisons } from './uncompared.ts';
 import { hasRule } from '../legacy/replay-rules.ts';
-import { remoteTxnFeature, recordFeature } from '../features.ts';
+import { remoteTxnFeature, recordFeature } from '../upgrades/features.ts';
 import type { StateHeader } from '../header.ts';
 import { fullyReplicatedLogs, retainsForEvicted, usesLegacyMerge } from '../legacy/merge-rule.ts';
 import type { MachineParts } from '../machine-parts.ts';

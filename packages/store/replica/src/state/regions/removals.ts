@@ -1,8 +1,8 @@
 import type { RegionId } from '@skerry/base';
 import { stampAfter, stampMax } from '@skerry/crdt';
-import { recordFeature, safeEvictionFeature } from '../features.ts';
+import { recordFeature, safeEvictionFeature } from '../upgrades/features.ts';
 import type { StateHeader } from '../header.ts';
-import { count, map, record, region as regionName, stamp, type Field } from '../record.ts';
+import { count, map, record, region as regionName, stamp, type Field } from '../encoding/record.ts';
 import type { Removal, Removals } from './departure-records.ts';
 import { originState } from './region-log.ts';
 import { resetRole } from './region-roles.ts';

@@ -1,6 +1,6 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { StateHeader } from '../header.ts';
-import { count, list, map, record, region as regionName, replica, type Field } from '../record.ts';
+import { count, list, map, record, region as regionName, replica, type Field } from '../encoding/record.ts';
 import type { RemovedLives, RemovedLivesByName } from './departure-records.ts';
 
 export const noLife: ReplicaId = replicaId(0);

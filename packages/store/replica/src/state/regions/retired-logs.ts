@@ -1,6 +1,6 @@
 import { crc32, type ReplicaId } from '@skerry/base';
 import type { StateHeader } from '../header.ts';
-import { encoded } from '../record.ts';
+import { encoded } from '../encoding/record.ts';
 import type { Values } from '../values/values.ts';
 import type { RetiredLogs } from './departure-records.ts';
 import { originState, type OriginPosition } from './region-log.ts';

@@ -1,5 +1,5 @@
 import { partitionOf, type Causality } from '@skerry/api';
-import { covers, hasKey, fromClientForm, overlaps, type Slice } from '../slice.ts';
+import { covers, hasKey, fromClientForm, overlaps, type Slice } from '../splits/slice.ts';
 
 /**
  * The positions and dots of a session that apply to the hash range `slice`. Clients know only the `roots` initial

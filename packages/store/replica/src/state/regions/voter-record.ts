@@ -1,5 +1,5 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
-import { bool, count, list, marked, optional, record, region, replica, type Field } from '../record.ts';
+import { bool, count, list, marked, optional, record, region, replica, type Field } from '../encoding/record.ts';
 
 /** A voting region. */
 export interface Voter {

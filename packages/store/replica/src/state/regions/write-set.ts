@@ -1,5 +1,5 @@
 import { compareStamps, type Dot, type Stamp } from '@skerry/crdt';
-import { bool, dot, list, marked, record, stamp, text, type Field, type Fields } from '../record.ts';
+import { bool, dot, list, marked, record, stamp, text, type Field, type Fields } from '../encoding/record.ts';
 
 /** One write of a cross-partition transaction. */
 export interface TxnWrite {

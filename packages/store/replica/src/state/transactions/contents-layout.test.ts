@@ -3,7 +3,7 @@ import { DecodeError, utf8Encode } from '@skerry/base';
 import { CausalContext } from '@skerry/crdt';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decoded, encoded, type Field } from '../record.ts';
+import { decoded, encoded, type Field } from '../encoding/record.ts';
 import { changeLayout, viewLayout } from './contents-layout.ts';
 
 const bytes = fc.uint8Array({ maxLength: 8 });

@@ -8,7 +8,7 @@ import {
   type ValueView,
 } from '@skerry/api';
 import { DecodeError } from '@skerry/base';
-import { bool, bytes, count, list, oneOf, optional, record, text, type Field } from '../record.ts';
+import { bool, bytes, count, list, oneOf, optional, record, text, type Field } from '../encoding/record.ts';
 import { updateRequestOf } from '../values/write-request.ts';
 
 /* The stored forms of the changes and views in transactions, derived from the table of value types. */

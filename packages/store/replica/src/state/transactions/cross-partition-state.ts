@@ -3,7 +3,7 @@ import type { StateKeys } from '../../store/keys.ts';
 import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { Locks, type LockSet } from './locks.ts';
-import { bytes, list, record, replica, text, type Field } from '../record.ts';
+import { bytes, list, record, replica, text, type Field } from '../encoding/record.ts';
 import {
   ending,
   nameLayout,

@@ -2,7 +2,7 @@ import { clientId, hashText, partitionId, type PartitionId } from '@skerry/base'
 import { isReadStep, type Compare } from '@skerry/api';
 import type { Dot, Stamp } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
-import { commandId, type CommandId } from '../command-id.ts';
+import { commandId, type CommandId } from '../retries/command-id.ts';
 import { lockOfLease, type LockSet } from './locks.ts';
 import {
   bool,
@@ -18,7 +18,7 @@ import {
   uint48,
   type Field,
   type Fields,
-} from '../record.ts';
+} from '../encoding/record.ts';
 import { errorCodes, txnResultLayout, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { compareLayout, crossPartitionOperationLayout, type CrossPartitionOperation } from './txn-layout.ts';
 import { stampOfStep, stepEffects, type StepEffect } from './step-effects.ts';

@@ -13,7 +13,7 @@ import {
   uint48,
   type Alternatives,
   type Field,
-} from '../record.ts';
+} from '../encoding/record.ts';
 import { txnWriteFields, type TxnWrite } from '../regions/write-set.ts';
 import { changeLayout, valueTypeLayout } from './contents-layout.ts';
 

@@ -25,7 +25,7 @@ import type { Positions } from '../regions/region-record.ts';
 import { predates, requestComparisons } from '../regions/uncompared.ts';
 import { sameParts, sameRegister } from './value-comparison.ts';
 import { laterPositions } from './tombstones.ts';
-import { decodeAttributedValue, keptAttributes, type AttributedValue } from './attributes.ts';
+import { decodeAttributedValue, keptAttributes, type AttributedValue } from '../history/attributes.ts';
 
 /* The parts of the state machine that are needed to merge the values that anti-entropy fetches from another region. */
 

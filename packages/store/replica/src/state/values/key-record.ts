@@ -12,8 +12,8 @@ import {
   type Stamp,
   type Value,
 } from '@skerry/crdt';
-import { skipTagged } from '../tagged.ts';
-import { attributesLayout, type Attributes } from './attributes.ts';
+import { skipTagged } from '../encoding/tagged.ts';
+import { attributesLayout, type Attributes } from '../history/attributes.ts';
 
 /** The state machine's record for one key: a value of any type, or a tombstone. */
 export interface KeyRecord {

@@ -4,7 +4,7 @@ import type { StagedStore } from '../../store/staged-store.ts';
 import { DecodedRecords } from './decoded-records.ts';
 import { DeletedRanges } from './deleted-ranges.ts';
 import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type KeyRecord } from './key-record.ts';
-import { ValueSums } from './value-sums.ts';
+import { ValueSums } from '../integrity/value-sums.ts';
 import type { MachineParts } from '../machine-parts.ts';
 
 interface Scope extends Pick<MachineParts, 'owns'> {

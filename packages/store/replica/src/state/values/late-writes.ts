@@ -22,7 +22,7 @@ import {
 import { hasRule } from '../legacy/replay-rules.ts';
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
-import type { Promotion } from '../promotion/promotion.ts';
+import type { Promotion } from '../offline/promotion.ts';
 import { isRegister, replacesRegister } from './value-comparison.ts';
 import { removesUnseenWrite } from './unseen-removals.ts';
 import type { Effect } from '../regions/region-entry.ts';

@@ -1,7 +1,18 @@
 import { ByteReader, type RegionId } from '@skerry/base';
 import { partView, stampToText, deadlineOf, type Stamp, type Value } from '@skerry/crdt';
 import type { ConflictEntry } from '@skerry/api';
-import { record, uint48, text, stamp, optional, marked, region, keyValue, encoded, decoded } from '../record.ts';
+import {
+  record,
+  uint48,
+  text,
+  stamp,
+  optional,
+  marked,
+  region,
+  keyValue,
+  encoded,
+  decoded,
+} from '../encoding/record.ts';
 
 /**
  * A record of the conflict ledger (docs/offline.md): the value that a merge discarded, the winning value, and the

@@ -9,7 +9,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import { expect, it } from 'vitest';
-import { decoded, encoded } from '../record.ts';
+import { decoded, encoded } from '../encoding/record.ts';
 import { decodeConflict, encodeConflict } from './ledger.ts';
 
 function write(state: Value | null, sequence: number, names: readonly string[]): Operation {

@@ -1,6 +1,6 @@
 import { crc32, replicaId, type ReplicaId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, valueStamp, type Stamp, type Value } from '@skerry/crdt';
-import { decoded, encoded, keyValue, record as recordOf, stamp as stampField, uint48 } from '../record.ts';
+import { decoded, encoded, keyValue, record as recordOf, stamp as stampField, uint48 } from '../encoding/record.ts';
 import type { StorageRecord } from '../../ports/storage.ts';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';

@@ -7,7 +7,7 @@ import {
   type Operation,
   type OperationBody,
 } from '@skerry/crdt';
-import type { Field } from '../record.ts';
+import type { Field } from '../encoding/record.ts';
 
 /**
  * Tracks writes that were removed (overwritten or deleted) before they arrived in this partition. Such a write may

@@ -39,16 +39,16 @@ import {
   type WriteIdentity,
   type WriteRequest,
 } from '@skerry/crdt';
-import type { Promotion } from '../promotion/promotion.ts';
+import type { Promotion } from '../offline/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
-import { recordFeaturesOf, safeEvictionFeature } from '../features.ts';
+import { recordFeaturesOf, safeEvictionFeature } from '../upgrades/features.ts';
 import { GlobalState } from '../global/global-state.ts';
 import { History } from '../history/history.ts';
 import { hasRule } from '../legacy/replay-rules.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
-import { attributesOfWrite, keptAttributes } from './attributes.ts';
-import { changeTo, dropIntermediate, isVisible, type AppliedChange } from './feed.ts';
+import { attributesOfWrite, keptAttributes } from '../history/attributes.ts';
+import { changeTo, dropIntermediate, isVisible, type AppliedChange } from '../watch/feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import {
   retainedGivenStamp,
@@ -70,14 +70,14 @@ import type { Leases } from '../leases/leases.ts';
 import type { MachineParts, BatchHeader } from '../machine-parts.ts';
 import { wasDiscarded, ConflictRecorder, type ConflictCount } from './conflict-recorder.ts';
 import { isRegister, sameParts, sameRegister } from './value-comparison.ts';
-import type { ReceiptRecord } from '../promotion/receipts.ts';
+import type { ReceiptRecord } from '../offline/receipts.ts';
 import { OwnLog, type EntryPosition } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
 import { runsOf, type Run } from './set-runs.ts';
 import { Tombstones } from './tombstones.ts';
-import { ExpiryIndex } from './expiry-index.ts';
+import { ExpiryIndex } from '../expiry/expiry-index.ts';
 
 export type WriteResult =
   | { readonly kind: 'applied'; readonly stamp: Stamp; readonly expiresAtMs?: number }

@@ -1,0 +1,73 @@
+import type { RegionId } from '@skerry/base';
+import type { ReplicaContext } from '../../group/replica-context.ts';
+import type { RegionRecord } from '../../state/regions/region-record.ts';
+import type { RegionProgress } from '../../messages/progress-message.ts';
+import type { Beat } from '../frames/beat-message.ts';
+import type { Beats } from '../beats/beats.ts';
+import { ClockOffsets } from '../beats/clock-offsets.ts';
+import { CommitTimes } from './commit-times.ts';
+import type { RegionHeartbeats } from '../beats/region-heartbeats.ts';
+
+interface OutboundParts {
+  readonly heartbeats: RegionHeartbeats;
+  readonly beats: Beats;
+}
+
+/**
+ * Tracks outbound replication for one partition: the writes that other regions have not confirmed, and those regions'
+ * clocks.
+ */
+export class Outbound {
+  readonly commitTimes: CommitTimes = new CommitTimes();
+  readonly #replica: ReplicaContext;
+  readonly #parts: OutboundParts;
+  readonly #clocks: ClockOffsets = new ClockOffsets();
+
+  constructor(replica: ReplicaContext, parts: OutboundParts) {
+    this.#replica = replica;
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    const { state } = this.#replica;
+    if (this.commitTimes.isFull)
+      this.commitTimes.downsample(
+        Array.from(state.header.regions.values(), (record) => this.confirmedPosition(record) + 1),
+      );
+  }
+
+  /** A beat that acknowledges one of this leader's completes a round trip. */
+  onBeat(from: RegionId, beat: Beat): void {
+    this.#replica.nodeContext.clocks.onRegionTime(beat.wallMs);
+    if (beat.ack === null || this.#replica.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
+    const { now, routes, liveness } = this.#replica.nodeContext;
+    this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, now.monoMs);
+    // Relays hold idle beats, so only a direct round trip measures the network.
+    if (!beat.isRelayed && routes.relaysTo(from).length === 0) liveness.recordRoundTrip(from, beat.ack.sentMs);
+  }
+
+  /** The last entry of this region's log that the other region has confirmed. */
+  confirmedPosition({ region, report }: RegionRecord): number {
+    const { origin } = this.#replica.state.header;
+    const reported = report?.positions.get(origin) ?? 0;
+    const latest = this.#parts.heartbeats.of(region);
+    if (latest === null) return reported;
+    // A region that writes a new log was rebuilt or restored, and has lost what it had reported.
+    return Math.max(latest.positions.get(origin) ?? 0, latest.heartbeat.origin === report?.origin ? reported : 0);
+  }
+
+  progress(record: RegionRecord): RegionProgress {
+    const { state, nodeContext, canPropose } = this.#replica;
+    const { region } = record;
+    const nowMs = nodeContext.clocks.wallMs();
+    const remoteWallMs = this.#clocks.estimateWallMs(region, nodeContext.now.monoMs);
+    const clockOffsetMs = remoteWallMs === null ? null : Math.round(remoteWallMs - nowMs) || 0;
+    // A node without a leader misses new writes, and eviction discards a region's positions.
+    if (!canPropose || record.outSince !== null) return { region, writes: null, oldestMs: null, clockOffsetMs };
+    const confirmed = this.confirmedPosition(record);
+    const writes = Math.max(0, state.regions.received(state.header.origin) - confirmed);
+    const sinceMs = writes === 0 ? nowMs : this.commitTimes.commitTimeOf(state, confirmed + 1);
+    const oldestMs = sinceMs === null ? null : Math.max(0, Math.round(nowMs - sinceMs));
+    return { region, writes, oldestMs, clockOffsetMs };
+  }
+}
