@@ -43,7 +43,7 @@ import { Members } from '../../packages/store/replica/src/state/members/members.
 import { decodeReceipts } from '../../packages/store/replica/src/state/offline/receipts.ts';
 import { decodeEntryList, decodeRegionEntry } from '../../packages/store/replica/src/state/regions/region-entry.ts';
 import { decodeResult } from '../../packages/store/replica/src/state/result.ts';
-import { Sessions } from '../../packages/store/replica/src/state/retries/sessions.ts';
+import { Sessions } from '../../packages/store/replica/src/state/retries/retry-table.ts';
 import type { Corpus } from './lib/corpus.ts';
 import { ofBytes, type Target } from './lib/target.ts';
 

@@ -49,7 +49,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'When the log is compacted, the sessions that its entries had made go with them.',
     edits: [
       {
-        file: 'packages/store/replica/src/state/retries/sessions.ts',
+        file: 'packages/store/replica/src/state/retries/retry-table.ts',
         find: '  create(client: ClientId,',
         replace:
           '  forgetAll(): void {\n' +
@@ -62,7 +62,7 @@ export const replicaBugs: readonly PlantedBug[] = [
       {
         file: 'packages/store/replica/src/replica.ts',
         find: '    this.state.trimFeed(to);\n',
-        replace: '    this.state.trimFeed(to);\n    this.state.sessions.forgetAll();\n',
+        replace: '    this.state.trimFeed(to);\n    this.state.retries.forgetAll();\n',
       },
     ],
     caughtBy: plan('keys-3344'),
@@ -122,9 +122,9 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/state-machine.ts',
-        find: 'this.sessions.finish(id.client, session, { sequence: id.sequence, result });',
+        find: 'this.retries.finish(id.client, retryRecord, { sequence: id.sequence, result });',
         replace:
-          "if (command.kind !== 'fence') this.sessions.finish(id.client, session, { sequence: id.sequence, result });",
+          "if (command.kind !== 'fence') this.retries.finish(id.client, retryRecord, { sequence: id.sequence, result });",
       },
     ],
     caughtBy: test(
@@ -280,8 +280,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/state-machine.ts',
-        find: 'if (session.done.has(id.sequence)) {\n      const first',
-        replace: "if (session.done.has(id.sequence) && command.kind !== 'update') {\n      const first",
+        find: 'if (retryRecord.done.has(id.sequence)) {\n      const first',
+        replace: "if (retryRecord.done.has(id.sequence) && command.kind !== 'update') {\n      const first",
       },
     ],
     caughtBy: test(

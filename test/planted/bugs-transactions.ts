@@ -32,8 +32,9 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/transactions/cross-partition-commands.ts',
-        find: 'if (session === null || hasEnded(session, id) || (localPartition',
-        replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
+        find: 'if (retryRecord === null || hasEnded(retryRecord, id) || (localPartition',
+        replace:
+          'if (retryRecord === null || (hasEnded(retryRecord, id) && localPartition !== txn.home) || (localPartition',
       },
     ],
     caughtBy: plan('bank-1'),
@@ -122,8 +123,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/state-machine.ts',
-        find: 'if (session.done.has(id.sequence)) {',
-        replace: "if (session.done.has(id.sequence) && !('added' in command)) {",
+        find: 'if (retryRecord.done.has(id.sequence)) {',
+        replace: "if (retryRecord.done.has(id.sequence) && !('added' in command)) {",
       },
     ],
     caughtBy: plan('sales-3858369'),

@@ -112,7 +112,7 @@ async function diverge(
 ): Promise<Session[]> {
   await regions.link('cut');
   const west = await regions.client('west');
-  const sessionOf = async (name: string, at: number): Promise<Session> => {
+  const retryRecordOf = async (name: string, at: number): Promise<Session> => {
     const key = Array.from({ length: 200 }, (_, n) => `${round}-${at}-${n}.`).find(isMeant) ?? '';
     await west.set(key, 'old');
     const east = await regions.client('east');
@@ -135,7 +135,7 @@ async function diverge(
         fetch(urlOf('west', path), { ...init, headers: { ...(init?.headers as object), ...session } }),
     };
   };
-  return Promise.all(names.map(sessionOf));
+  return Promise.all(names.map(retryRecordOf));
 }
 
 async function callAll(sessions: readonly Session[]): Promise<Map<string, Result>> {

@@ -45,7 +45,7 @@ export { RulesCache } from './policies/rules-cache.ts';
 export { NodeAccess, type AccessParts } from './policies/node-access.ts';
 export type { RequestOwner } from './requests/open-request.ts';
 export { OpenRequests } from './requests/requests.ts';
-export { newClientId, SessionPool, type PooledWrite, type SessionPoolOptions } from './requests/session-pool.ts';
+export { newClientId, ClientIdPool, type PooledWrite, type ClientIdPoolOptions } from './requests/client-id-pool.ts';
 export { countdown } from './runtime/countdown.ts';
 export { exitCodes, fatalOf, type Fatal } from './runtime/fatal.ts';
 export type { Log } from './runtime/log.ts';

@@ -16,18 +16,18 @@ import {
   callerKey,
   starting,
   countdown,
-  SessionPool,
+  ClientIdPool,
   systemRuntime,
   type Caller,
   type NotReadyReason,
   type RequestOwner,
   type OpenRequests,
   type PooledWrite,
-  type SessionPoolOptions,
+  type ClientIdPoolOptions,
 } from '@skerry/node';
 import { untilDrained } from '../runtime/drain.ts';
 
-export interface FrontEndCallsOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
+export interface FrontEndCallsOptions extends Pick<ClientIdPoolOptions, 'clusterNowMs' | 'timing'> {
   readonly region: RegionId;
   readonly requests: Pick<OpenRequests, 'open' | 'ask' | 'cancel' | 'watchReady' | 'watchProgress'>;
   readonly countRequest: (operation: string) => void;
@@ -43,7 +43,7 @@ const stopping: NotReadyReason = { code: 'STOPPING', detail: 'the node is shutti
 /** Passes the calls of the etcd and Consul front ends to the request path, and ends them when the node stops serving. */
 export class FrontEndCalls {
   readonly #options: FrontEndCallsOptions;
-  readonly #sessions: SessionPool;
+  readonly #clientIds: ClientIdPool;
   readonly #calls = new LinkedList<Call>();
   readonly #watches = new LinkedList<Call>();
   #notReadyReason: NotReadyReason | null = starting;
@@ -51,7 +51,7 @@ export class FrontEndCalls {
 
   constructor(options: FrontEndCallsOptions) {
     this.#options = options;
-    this.#sessions = new SessionPool({
+    this.#clientIds = new ClientIdPool({
       runtime: systemRuntime,
       timing: options.timing,
       clusterNowMs: options.clusterNowMs,
@@ -130,7 +130,7 @@ export class FrontEndCalls {
       };
       call.resend = (write) => send(write, remainingMs());
       // A front end requires a region with one partition.
-      send(this.#sessions.begin({ partition: 0, caller: callerKey(caller), consistent: true }), timeoutMs);
+      send(this.#clientIds.begin({ partition: 0, caller: callerKey(caller), consistent: true }), timeoutMs);
     } else {
       call.overallTimeoutMs = overallTimeoutMs ?? undefined;
       call.handle = requests.open(call, { operation, timeoutMs }, caller);
@@ -149,7 +149,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   /** Null until the call reaches the request path. */
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
-  /** Sends a write again, in another session. */
+  /** Sends a write again, under another client ID. */
   resend: ((write: PooledWrite) => void) | null = null;
   waitsForChange = false;
   /** The client's overall timeout, as a duration. The request's own timeout only detects a missing quorum. */

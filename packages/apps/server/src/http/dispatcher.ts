@@ -31,12 +31,12 @@ import {
   callerKey,
   keysNamedBy,
   newClientId,
-  SessionPool,
+  ClientIdPool,
   systemRuntime,
   type ClientLimits,
   type OpenRequests,
   type PooledWrite,
-  type SessionPoolOptions,
+  type ClientIdPoolOptions,
 } from '@skerry/node';
 import { callerOf } from './callers.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
@@ -46,7 +46,7 @@ import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts'
 import { requireFresh } from './replies.ts';
 import { HttpError } from './problem.ts';
 
-export interface HttpDispatcherOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
+export interface HttpDispatcherOptions extends Pick<ClientIdPoolOptions, 'clusterNowMs' | 'timing'> {
   /** This node's region, which is reported in every response. */
   readonly region: string;
   readonly requests: OpenRequests;
@@ -88,7 +88,7 @@ const stopping = { kind: 'error', code: 'STOPPING', detail: 'the node is shuttin
  */
 export class HttpDispatcher {
   readonly #options: HttpDispatcherOptions;
-  readonly #sessions: SessionPool;
+  readonly #clientIds: ClientIdPool;
   /** One callback for each pending operation, which fails it with `STOPPING`. */
   readonly #pendingAborts = new Set<() => void>();
   #isStopped = false;
@@ -100,7 +100,7 @@ export class HttpDispatcher {
 
   constructor(options: HttpDispatcherOptions) {
     this.#options = options;
-    this.#sessions = new SessionPool({
+    this.#clientIds = new ClientIdPool({
       runtime: systemRuntime,
       timing: options.timing,
       clusterNowMs: options.clusterNowMs,
@@ -224,7 +224,7 @@ export class HttpDispatcher {
     };
     let answer = await (this.#regions.get(reply) === 'global'
       ? this.#writeGlobally(reply, request, { key, idempotency })
-      : this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency }));
+      : this.#writeWithPooledId(reply, request, { partition: this.partitionOf(key), idempotency }));
     if (answer.kind === 'error' && isAdmitRefusal(answer.code) && idempotency !== undefined)
       answer = await this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#updateSessionToken(reply, { keys, answer });
@@ -258,7 +258,7 @@ export class HttpDispatcher {
     return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
   }
 
-  /** A global write belongs to no session. Its ID takes the time of this node's clock. */
+  /** A global write needs no pooled client ID. Its ID takes the time of this node's clock. */
   #writeGlobally(
     reply: FastifyReply,
     request: ClientRequest,
@@ -268,7 +268,7 @@ export class HttpDispatcher {
     return this.#ask(reply, { ...request, id }, { ticket: globalTicketText(globalTicketOf(key, id)) });
   }
 
-  async #writeInSession(
+  async #writeWithPooledId(
     reply: FastifyReply,
     request: ClientRequest,
     { partition, idempotency }: { readonly partition: number } & Pick<WriteOptions, 'idempotency'>,
@@ -287,7 +287,7 @@ export class HttpDispatcher {
     };
     const caller = callerKey(callerOf(reply.request.raw));
     const consistent = !('consistent' in operation) || operation.consistent;
-    return attempt(this.#sessions.begin({ partition, caller, consistent }), request.timeoutMs);
+    return attempt(this.#clientIds.begin({ partition, caller, consistent }), request.timeoutMs);
   }
 
   #token(reply: FastifyReply): CausalToken {

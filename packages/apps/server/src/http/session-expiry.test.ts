@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { anyone } from '../../../node/src/callers/table.ts';
 import { FrontEndCalls } from '../front-ends/calls.ts';
 import { OpenRequests } from '../../../node/src/requests/requests.ts';
-import { SessionPool } from '../../../node/src/requests/session-pool.ts';
+import { ClientIdPool } from '../../../node/src/requests/client-id-pool.ts';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { systemRuntime } from '../../../node/src/runtime/system-runtime.ts';
 
@@ -84,7 +84,7 @@ test.each(['sessionIdleMs', 'sessionIdleQuorumlessMs'])(
   (setting) => {
     let nowMs = 0;
     const timing = { ...defaultTiming, [setting]: 2_000 };
-    const pool = new SessionPool({ runtime: systemRuntime, timing, clusterNowMs: () => nowMs, acknowledge: () => {} });
+    const pool = new ClientIdPool({ runtime: systemRuntime, timing, clusterNowMs: () => nowMs, acknowledge: () => {} });
     for (; nowMs < 10_000; nowMs += 100) {
       const write = pool.begin({ partition: 0, caller: '', consistent: setting === 'sessionIdleMs' });
       expect(nowMs - createdMs(write)).toBeLessThan(1_000);

@@ -2,7 +2,7 @@ import { defaultTiming, type Answer, type KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
-import { SessionPool } from '../../../node/src/requests/session-pool.ts';
+import { ClientIdPool } from '../../../node/src/requests/client-id-pool.ts';
 import { systemRuntime } from '../../../node/src/runtime/system-runtime.ts';
 
 const applied: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', outcome: 'applied' };
@@ -30,7 +30,7 @@ test('after a write with an undecided outcome, other HTTP writes use another ded
 });
 
 test('a deduplication session is used for only one caller, and never for both consistent and quorum-less writes', () => {
-  const sessions = new SessionPool({
+  const sessions = new ClientIdPool({
     runtime: systemRuntime,
     timing: defaultTiming,
     clusterNowMs: () => 1,

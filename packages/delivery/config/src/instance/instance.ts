@@ -220,7 +220,7 @@ export class Instance<T> {
         ...(restartMs > 0 && { restartMs }),
         ...(this.#isSwitchForCandidate && { forCandidate: true }),
       }),
-      onSession: restarts === null ? undefined : (session) => restarts.records.attach(session),
+      onCalls: restarts === null ? undefined : (calls) => restarts.records.attach(calls),
       isSlotInUse: () => restarts?.isSlotInUse === true,
       onRecords: () => this.#update(),
       onUnregistered: () => {

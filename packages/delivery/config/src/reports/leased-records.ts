@@ -1,16 +1,16 @@
 import type { Lease, Runtime } from '@skerry/client';
 import { farewellMs, revokeWithin } from './farewell.ts';
-import type { Session } from './session.ts';
+import type { RegionCalls } from './region-calls.ts';
 import { aborted, backoffMs, passed, waitAtMost, Wakeup } from '../timing.ts';
 
 /** A record with a lease of its own. A lease covers one partition, and the key decides the partition. */
 export interface Leased {
   readonly lease: Lease;
-  readonly session: Session;
+  readonly calls: RegionCalls;
 }
 
 /** One try of a task. Its signal also aborts when the registration ends. */
-export type Attempt<T> = (session: Session, signal: AbortSignal) => Promise<T>;
+export type Attempt<T> = (calls: RegionCalls, signal: AbortSignal) => Promise<T>;
 
 interface NewRecord {
   readonly key: string;
@@ -26,7 +26,7 @@ export class LeasedRecords {
   readonly #runtime: Runtime;
   readonly #onError: (error: unknown) => void;
   readonly #attached = new Wakeup();
-  #session: Session | null = null;
+  #calls: RegionCalls | null = null;
   /** The keys of records whose revoke was not confirmed. A region without a quorum lets no lease expire, so the next registration deletes them. */
   #orphans: string[] = [];
   readonly #farewells = new Set<Promise<void>>();
@@ -37,12 +37,12 @@ export class LeasedRecords {
   }
 
   /** Null while the instance is not registered. */
-  get session(): Session | null {
-    return this.#session?.signal.aborted === false ? this.#session : null;
+  get calls(): RegionCalls | null {
+    return this.#calls?.signal.aborted === false ? this.#calls : null;
   }
 
-  attach(session: Session): void {
-    this.#session = session;
+  attach(calls: RegionCalls): void {
+    this.#calls = calls;
     this.#deleteOrphans();
     this.#attached.wake();
   }
@@ -52,13 +52,13 @@ export class LeasedRecords {
     await Promise.all(this.#farewells);
   }
 
-  async create(session: Session, record: NewRecord, signal: AbortSignal): Promise<Leased> {
-    const lease = await session.lease(record.key, signal);
+  async create(calls: RegionCalls, record: NewRecord, signal: AbortSignal): Promise<Leased> {
+    const lease = await calls.lease(record.key, signal);
     try {
-      await session.set(lease, record.value, { signal });
-      return { lease, session };
+      await calls.set(lease, record.value, { signal });
+      return { lease, calls };
     } catch (error) {
-      this.drop({ lease, session });
+      this.drop({ lease, calls });
       throw error;
     }
   }
@@ -67,19 +67,19 @@ export class LeasedRecords {
    * Stores a record that outlasts the process, on a lease that is not renewed, in the region of the latest registration. No later
    * process can write it instead, so this keeps trying for {@link leaveMsMax}, also without a connection.
    */
-  leaveBehind(ttlMs: number, recordOf: (session: Session) => NewRecord): void {
-    const session = this.#session;
-    if (session === null) return;
+  leaveBehind(ttlMs: number, recordOf: (calls: RegionCalls) => NewRecord): void {
+    const calls = this.#calls;
+    if (calls === null) return;
     // All tries use one key, so that a try with an unknown outcome cannot leave a second record.
-    const { key, value } = recordOf(session);
+    const { key, value } = recordOf(calls);
     const over = new AbortController();
     const { signal } = over;
     const store = async (): Promise<void> => {
       for (let retries = 0; !signal.aborted; retries++) {
         try {
-          const lease = await session.lease(key, signal, ttlMs);
+          const lease = await calls.lease(key, signal, ttlMs);
           lease.stop();
-          return void (await session.set(lease, value, { signal }));
+          return void (await calls.set(lease, value, { signal }));
         } catch (error) {
           if (!signal.aborted) this.#onError(error);
           await passed(this.#runtime, backoffMs(retries), signal);
@@ -113,15 +113,15 @@ export class LeasedRecords {
    */
   async insist<T>(attempt: Attempt<T>, signal: AbortSignal, onStall: () => void = () => {}): Promise<T | null> {
     for (let retries = 0; !signal.aborted;) {
-      const { session } = this;
-      if (session === null) {
+      const { calls } = this;
+      if (calls === null) {
         onStall();
         await this.#attached.wait(this.#runtime, Infinity, signal);
         continue;
       }
-      const either = AbortSignal.any([signal, session.signal]);
+      const either = AbortSignal.any([signal, calls.signal]);
       try {
-        return await attempt(session, either);
+        return await attempt(calls, either);
       } catch (error) {
         if (either.aborted) continue;
         this.#onError(error);
@@ -136,7 +136,7 @@ export class LeasedRecords {
   async maintain(first: Leased | null, write: Attempt<Leased>, signal: AbortSignal): Promise<void> {
     let record = first;
     while (!signal.aborted) {
-      if (record !== null) await aborted(AbortSignal.any([signal, record.lease.lost, record.session.signal]));
+      if (record !== null) await aborted(AbortSignal.any([signal, record.lease.lost, record.calls.signal]));
       // The earlier record may still be valid, so it stays until its replacement is stored.
       const next = await this.insist(write, signal);
       if (record !== null) this.drop(record);
@@ -146,9 +146,9 @@ export class LeasedRecords {
   }
 
   #deleteOrphans(): void {
-    const { session } = this;
-    if (session === null) return;
+    const { calls } = this;
+    if (calls === null) return;
     for (const key of this.#orphans.splice(0))
-      session.delete(key).catch(() => (this.#orphans = [...this.#orphans, key].slice(-orphansMax)));
+      calls.delete(key).catch(() => (this.#orphans = [...this.#orphans, key].slice(-orphansMax)));
   }
 }

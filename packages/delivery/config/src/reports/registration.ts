@@ -13,7 +13,7 @@ import { farewellMs, revokeWithin, storeNotice } from './farewell.ts';
 import type { InstanceClient } from '../instance-types.ts';
 import { watchRecord, watchRollout } from './record-watches.ts';
 import { markSeen } from './seen-marker.ts';
-import { Session, type SessionClient } from './session.ts';
+import { RegionCalls, type RegionClient } from './region-calls.ts';
 import { backoffMs, passed } from '../timing.ts';
 
 /** The instance, as its registration sees it. */
@@ -31,7 +31,7 @@ export interface Registrant {
   /** Called each time that a report is stored. */
   readonly onReported: () => void;
   /** Called once the first report is stored. Only an instance with a budget needs it. */
-  readonly onSession?: ((session: Session) => void) | undefined;
+  readonly onCalls?: ((calls: RegionCalls) => void) | undefined;
   /** True while the instance restarts with a slot, whose claim must stay in its region. */
   readonly isSlotInUse?: (() => boolean) | undefined;
 }
@@ -66,7 +66,7 @@ export class Registration {
   readonly #via: string | null;
   readonly #client: InstanceClient;
   /** The client of the region that holds the lease. */
-  readonly #served: Pick<Client, 'get' | 'connection'> & SessionClient;
+  readonly #served: Pick<Client, 'get' | 'connection'> & RegionClient;
   readonly #owner: Registrant;
   readonly #lineage: Lineage;
   readonly #ended = new AbortController();
@@ -227,7 +227,7 @@ export class Registration {
   }
 
   #onStored(storedMs: number): void {
-    const { runtime, onSession } = this.#owner;
+    const { runtime, onCalls } = this.#owner;
     const isFirst = this.#clockOffsetMs === null;
     this.#lineage.sinceMs ??= storedMs;
     this.#clockOffsetMs = storedMs - runtime.nowMs();
@@ -236,7 +236,7 @@ export class Registration {
     this.#watchOwnReport();
     const storeTimeMs = (): number => runtime.nowMs() + (this.#clockOffsetMs ?? 0);
     const region = this.#via ?? this.region;
-    onSession?.(new Session({ client: this.#served, runtime, process: this.process, region, signal, storeTimeMs }));
+    onCalls?.(new RegionCalls({ client: this.#served, runtime, process: this.process, region, signal, storeTimeMs }));
   }
 
   /**

@@ -2,7 +2,7 @@ import type { Runtime } from '@skerry/client';
 import { readFailureMark, type FailureMark, type HarmMark, type RolloutKeys } from '@skerry/delivery-records';
 import { HarmWatch } from './harm-watch.ts';
 import type { Attempt, Leased, LeasedRecords } from '../reports/leased-records.ts';
-import type { Listing, Session } from '../reports/session.ts';
+import type { Listing, RegionCalls } from '../reports/region-calls.ts';
 import type { Refusal } from '../state/start.ts';
 import { backoffMs, passed } from '../timing.ts';
 
@@ -36,11 +36,11 @@ export const reasonLengthMax = 300;
  * `isEmpty` is true if the version has no harm marks either.
  */
 export async function latestMark(
-  session: Session,
+  calls: RegionCalls,
   { keys, digest }: { readonly keys: RolloutKeys; readonly digest: string },
   listing: Listing,
 ): Promise<{ readonly mark: StoredMark | null; readonly isEmpty: boolean }> {
-  const [entry] = await session.list(keys.mark(digest, ''), { ...listing, limit: 1 });
+  const [entry] = await calls.list(keys.mark(digest, ''), { ...listing, limit: 1 });
   if (entry === undefined || entry.key.startsWith(keys.harm(digest, '')))
     return { mark: null, isEmpty: entry === undefined };
   const unknown = { name: 'another instance', reason: 'unknown', failures: 1 };
@@ -88,17 +88,17 @@ export class FailureMarks {
       if (marks.size > 0) watchHarm();
       return [...marks.keys()].some((key) => !key.startsWith(harmPrefix));
     };
-    const follow: Attempt<void> = async (session, signal) => {
+    const follow: Attempt<void> = async (calls, signal) => {
       for (let repeats = 0; ;) {
-        const { mark, isEmpty } = await latestMark(session, { keys, digest }, { signal });
+        const { mark, isEmpty } = await latestMark(calls, { keys, digest }, { signal });
         if (!isEmpty) watchHarm();
         // A lagging watch can contradict the listing.
         repeats = mark?.key === watch.mark?.key ? repeats + 1 : 0;
         watch.mark = mark;
         if (repeats === 0) onChange();
         if (repeats > 1) await passed(runtime, backoffMs(repeats), signal);
-        if (mark === null) await session.watchUntil(prefix, { prefix: true, signal }, hasFailure);
-        else await session.watchUntil(mark.key, { prefix: false, signal }, ({ size }) => size === 0);
+        if (mark === null) await calls.watchUntil(prefix, { prefix: true, signal }, hasFailure);
+        else await calls.watchUntil(mark.key, { prefix: false, signal }, ({ size }) => size === 0);
       }
     };
     void records.insist(follow, watch.stop.signal);
@@ -115,13 +115,13 @@ export class FailureMarks {
     const { name, keys, records, onChange } = this.#owner;
     const own = { refusal, stop: new AbortController(), isStored: false };
     this.#own = own;
-    const write: Attempt<Leased> = async (session, signal) => {
-      const { mark: latest } = await latestMark(session, { keys, digest: refusal.digest }, { signal });
+    const write: Attempt<Leased> = async (calls, signal) => {
+      const { mark: latest } = await latestMark(calls, { keys, digest: refusal.digest }, { signal });
       const counted = (latest?.failures ?? 0) + (own.isStored ? 0 : 1);
       const failures = Math.min(failuresMax, Math.max(Math.floor(counted), refusal.tries));
-      const key = keys.mark(refusal.digest, `${String(failuresMax - failures).padStart(6, '0')}:${session.nextId()}`);
+      const key = keys.mark(refusal.digest, `${String(failuresMax - failures).padStart(6, '0')}:${calls.nextId()}`);
       const value: FailureMark = { name, reason: refusal.reason.slice(0, reasonLengthMax), failures };
-      const record = await records.create(session, { key, value }, signal);
+      const record = await records.create(calls, { key, value }, signal);
       own.isStored = true;
       // The earlier mark may be the only one, so it stays until this one is stored.
       earlier?.stop.abort();
@@ -136,12 +136,12 @@ export class FailureMarks {
     const { keys, records } = this.#owner;
     this.#clearing.abort();
     this.#clearing = new AbortController();
-    const clear: Attempt<void> = async (session, signal) => {
-      const marks = await session.list(keys.mark(digest, ''), { signal });
+    const clear: Attempt<void> = async (calls, signal) => {
+      const marks = await calls.list(keys.mark(digest, ''), { signal });
       const [latest, ...others] = marks.filter(({ key }) => !key.startsWith(keys.harm(digest, '')));
       // An instance whose watched mark disappears watches the latest one next, so that one goes last.
-      await Promise.all(others.map(({ key }) => session.delete(key)));
-      if (latest !== undefined) await session.delete(latest.key);
+      await Promise.all(others.map(({ key }) => calls.delete(key)));
+      if (latest !== undefined) await calls.delete(latest.key);
     };
     void records.insist(clear, this.#clearing.signal);
   }

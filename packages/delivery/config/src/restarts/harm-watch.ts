@@ -1,7 +1,7 @@
 import type { Runtime } from '@skerry/client';
 import { readHarmMark, type HarmMark } from '@skerry/delivery-records';
 import type { Attempt, LeasedRecords } from '../reports/leased-records.ts';
-import { regionsPollMs } from '../reports/session.ts';
+import { regionsPollMs } from '../reports/region-calls.ts';
 import { Wakeup } from '../timing.ts';
 
 /**
@@ -29,7 +29,7 @@ export class HarmWatch {
   marks: readonly HarmMark[] = [];
 
   constructor(prefix: string, { runtime, records, onChange }: HarmWatcher, stop: AbortSignal) {
-    const follow: Attempt<void> = async (session, attempt) => {
+    const follow: Attempt<void> = async (calls, attempt) => {
       const over = new AbortController();
       const signal = AbortSignal.any([attempt, over.signal]);
       const changed = new Wakeup();
@@ -39,16 +39,16 @@ export class HarmWatch {
         changed.wake();
         return false;
       };
-      session.watchUntil(prefix, { prefix: true, signal }, onValues).catch((error: unknown) => over.abort(error));
+      calls.watchUntil(prefix, { prefix: true, signal }, onValues).catch((error: unknown) => over.abort(error));
       try {
         for (;;) {
           signal.throwIfAborted();
           const seen = stored;
-          const marks = seen === null ? this.marks : await session.ofRegionsUp(seen, signal);
+          const marks = seen === null ? this.marks : await calls.ofRegionsUp(seen, signal);
           const isChanged = marks.length !== this.marks.length || marks.some((mark, at) => mark !== this.marks[at]);
           this.marks = marks;
           if (isChanged) onChange();
-          const hasRemote = seen?.some(({ region }) => region !== session.region) === true;
+          const hasRemote = seen?.some(({ region }) => region !== calls.region) === true;
           if (seen === stored) await changed.wait(runtime, hasRemote ? regionsPollMs : Infinity, signal);
         }
       } finally {

@@ -2,7 +2,7 @@ import { readHarmMark, reportLeaseMs, reportLeaseMsMax, type HarmMark } from '@s
 import { reasonLengthMax } from './failure-marks.ts';
 import type { Claimant } from './slot-claim.ts';
 import type { Attempt, Leased } from '../reports/leased-records.ts';
-import type { Session } from '../reports/session.ts';
+import type { RegionCalls } from '../reports/region-calls.ts';
 import type { Health } from '../state/health.ts';
 import type { Version } from '../values/version.ts';
 
@@ -74,8 +74,8 @@ export class OwnHarm {
   /** Takes over the marks that earlier processes of this instance have left for the stored version, which it runs again. */
   inherit(digest: string): void {
     const { name, keys, records } = this.#owner;
-    const inherit: Attempt<void> = async (session, signal) => {
-      const entries = await session.list(keys.harm(digest, ''), { signal });
+    const inherit: Attempt<void> = async (calls, signal) => {
+      const entries = await calls.list(keys.harm(digest, ''), { signal });
       const own = entries.filter(({ value }) => readHarmMark(value)?.name === name);
       const mark = readHarmMark(own[0]?.value ?? null);
       if (mark === null || signal.aborted || digest !== this.#stored || this.#harm !== null) return;
@@ -93,9 +93,9 @@ export class OwnHarm {
 
   #leave(failure: Failure, patiences: number): void {
     const { keys, records } = this.#owner;
-    records.leaveBehind(this.#limitMs(patiences), (session) => ({
-      key: keys.harm(failure.digest, session.nextId()),
-      value: this.#valueOf(session, failure),
+    records.leaveBehind(this.#limitMs(patiences), (calls) => ({
+      key: keys.harm(failure.digest, calls.nextId()),
+      value: this.#valueOf(calls, failure),
     }));
     this.#unmark();
   }
@@ -122,9 +122,9 @@ export class OwnHarm {
     const { keys, records } = this.#owner;
     const stop = new AbortController();
     const harm: Harm = { digest, reason, afterMs, stop, hasSwitched: false, passingSinceMs: null };
-    const write: Attempt<Leased> = async (session, signal) => {
-      const value = this.#valueOf(session, harm);
-      const record = await records.create(session, { key: keys.harm(digest, session.nextId()), value }, signal);
+    const write: Attempt<Leased> = async (calls, signal) => {
+      const value = this.#valueOf(calls, harm);
+      const record = await records.create(calls, { key: keys.harm(digest, calls.nextId()), value }, signal);
       records.remove(replaced.splice(0).map(({ key }) => key));
       return record;
     };
@@ -132,7 +132,7 @@ export class OwnHarm {
     return (this.#harm = harm);
   }
 
-  #valueOf({ region }: Session, harm: Failure): HarmMark {
+  #valueOf({ region }: RegionCalls, harm: Failure): HarmMark {
     return {
       name: this.#owner.name,
       reason: harm.reason.slice(0, reasonLengthMax),

@@ -77,8 +77,8 @@ export class PriorFailure {
 
   async #list(search: Search, digest: string): Promise<void> {
     const { name, keys, records } = this.#owner;
-    const find: Attempt<boolean> = async (session, signal) => {
-      const entries = await session.list(keys.report(''), { limit: reportsMax, signal });
+    const find: Attempt<boolean> = async (calls, signal) => {
+      const entries = await calls.list(keys.report(''), { limit: reportsMax, signal });
       return entries.some(({ value }) => {
         const report = readInstanceReport(value);
         return report?.version === digest && report.state === 'healthy' && report.hasCheck && report.name !== name;

@@ -5,7 +5,7 @@ import { latestMark } from './failure-marks.ts';
 import { blockingHarm, harmMarksOf } from './harm-watch.ts';
 import type { Leased, LeasedRecords } from '../reports/leased-records.ts';
 import { tryBackoffMs, type Budget } from '../state/restart-limits.ts';
-import { regionsPollMs, type Listing, type Session } from '../reports/session.ts';
+import { regionsPollMs, type Listing, type RegionCalls } from '../reports/region-calls.ts';
 import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
 
 /*
@@ -81,7 +81,7 @@ export function claimOf(
 /** One attempt to take a slot, within one registration. */
 export class SlotAttempt {
   readonly #claimant: Claimant;
-  readonly #session: Session;
+  readonly #calls: RegionCalls;
   readonly #wait: Wait;
   readonly #over = new AbortController();
   readonly #signal: AbortSignal;
@@ -94,9 +94,9 @@ export class SlotAttempt {
   /** The latest failure mark, and when its backoff ends. */
   #pause: { readonly key: string; readonly untilMs: number } | null = null;
 
-  constructor(claimant: Claimant, wait: Wait, { session, signal }: { session: Session; signal: AbortSignal }) {
+  constructor(claimant: Claimant, wait: Wait, { calls, signal }: { calls: RegionCalls; signal: AbortSignal }) {
     this.#claimant = claimant;
-    this.#session = session;
+    this.#calls = calls;
     this.#wait = wait;
     this.#signal = AbortSignal.any([signal, this.#over.signal]);
   }
@@ -104,17 +104,17 @@ export class SlotAttempt {
   /** Rejects if a call fails, a lease is lost, or the signal aborts. */
   async run(): Promise<Grant> {
     const { keys, records } = this.#claimant;
-    const session = this.#session;
+    const calls = this.#calls;
     const { version, marked, tries, sinceMs } = this.#claim(false);
-    const queue = keys.queue(session.region, marked ? version : this.#wait.pool.lane, '');
+    const queue = keys.queue(calls.region, marked ? version : this.#wait.pool.lane, '');
     // Listings run upward, so an earlier place has a greater key.
     const rank = `${triesMax - tries}${(timeMsMax - sinceMs).toString(16).padStart(12, '0')}`;
     let [place, claim]: (Leased | null)[] = [null, null];
     try {
-      place = await this.#create(`${queue}${rank}:${session.nextId()}`, {});
+      place = await this.#create(`${queue}${rank}:${calls.nextId()}`, {});
       this.#failOn(this.#probeQuorum(queue));
       await this.#reachFront(queue, place.lease.key);
-      claim = await this.#create(this.#wait.pool.claimKey(session.nextId()), this.#claim(false));
+      claim = await this.#create(this.#wait.pool.claimKey(calls.nextId()), this.#claim(false));
       return { ...claim, digest: await this.#compete(claim) };
     } catch (error) {
       if (claim) records.drop(claim);
@@ -126,7 +126,7 @@ export class SlotAttempt {
   }
 
   async #create(key: string, value: object): Promise<Leased> {
-    const record = await this.#claimant.records.create(this.#session, { key, value }, this.#signal);
+    const record = await this.#claimant.records.create(this.#calls, { key, value }, this.#signal);
     const { lost } = record.lease;
     void aborted(lost).then(() => this.#over.abort(lost.reason));
     return record;
@@ -145,20 +145,20 @@ export class SlotAttempt {
     for (let delayMs = 2 * budget.patienceMs; ; delayMs = Math.min(4 * delayMs, probeMsMax)) {
       await passed(runtime, delayMs, this.#signal);
       if (this.#signal.aborted) return;
-      await this.#session.list(queue, { limit: 1, signal: this.#signal });
+      await this.#calls.list(queue, { limit: 1, signal: this.#signal });
     }
   }
 
   async #reachFront(queue: string, own: string): Promise<void> {
     const signal = this.#signal;
     for (let last = '', repeats = 0; ;) {
-      const [before] = await this.#session.list(queue, { after: own, limit: 1, signal });
+      const [before] = await this.#calls.list(queue, { after: own, limit: 1, signal });
       if (before === undefined) return;
       this.#wait.onBlocked();
       // A lagging watch can contradict the listing.
       if (before.key === last) await passed(this.#claimant.runtime, backoffMs(repeats++), signal);
       last = before.key;
-      await this.#session.watchUntil(before.key, { prefix: false, signal }, ({ size }) => size === 0);
+      await this.#calls.watchUntil(before.key, { prefix: false, signal }, ({ size }) => size === 0);
     }
   }
 
@@ -172,7 +172,7 @@ export class SlotAttempt {
       this.#changed.wake();
       return false;
     };
-    this.#failOn(this.#session.watchUntil(this.#wait.pool.claimKey(''), { prefix: true, signal }, onClaims));
+    this.#failOn(this.#calls.watchUntil(this.#wait.pool.claimKey(''), { prefix: true, signal }, onClaims));
     for (let collisions = 0; ;) {
       signal.throwIfAborted();
       const changes = this.#changes;
@@ -184,7 +184,7 @@ export class SlotAttempt {
       }
       const claim = this.#claim(true);
       if (await this.#tryToHold(lease, claim)) return claim.version;
-      await this.#session.set(lease, this.#claim(false), { signal });
+      await this.#calls.set(lease, this.#claim(false), { signal });
       this.#wait.onBlocked();
       await passed(runtime, backoffMs(collisions++) * randomFloat(runtime.random), signal);
     }
@@ -199,7 +199,7 @@ export class SlotAttempt {
     const held = others.filter((other) => other.held);
     if (!this.#fits(own, held)) return Infinity;
     const mark = own.marked
-      ? (await latestMark(this.#session, { keys, digest: own.version }, { signal: this.#signal })).mark
+      ? (await latestMark(this.#calls, { keys, digest: own.version }, { signal: this.#signal })).mark
       : null;
     const nowMs = runtime.nowMs();
     if (mark !== null && mark.key !== this.#pause?.key)
@@ -214,10 +214,10 @@ export class SlotAttempt {
 
   /** Marks the claim as held, and returns false if the mark must be withdrawn. */
   async #tryToHold(lease: Leased['lease'], claim: SlotClaim): Promise<boolean> {
-    const [session, signal] = [this.#session, this.#signal];
+    const [calls, signal] = [this.#calls, this.#signal];
     const { obeysMarks } = this.#wait.request();
     const regions = await this.#markAsHeld(lease, claim);
-    const entries = await session.list(this.#wait.pool.claimKey(''), { regions, signal });
+    const entries = await calls.list(this.#wait.pool.claimKey(''), { regions, signal });
     const others = await this.#liveClaims(
       entries.map(({ key, value }) => [key, value]),
       lease.key,
@@ -230,26 +230,26 @@ export class SlotAttempt {
 
   /** True if the version has a failure mark whose backoff this attempt has not waited for, or has harmed a whole budget. */
   async #isHeldBack(digest: string, listing: Listing): Promise<boolean> {
-    const [{ keys, budget }, session] = [this.#claimant, this.#session];
-    const { mark, isEmpty } = await latestMark(session, { keys, digest }, listing);
+    const [{ keys, budget }, calls] = [this.#claimant, this.#calls];
+    const { mark, isEmpty } = await latestMark(calls, { keys, digest }, listing);
     if (isEmpty) return false;
     if (mark !== null && mark.key !== this.#pause?.key) return true;
-    const entries = await session.list(keys.harm(digest, ''), listing);
-    const harm = await session.ofRegionsUp(harmMarksOf(entries.map(({ value }) => value)), this.#signal);
+    const entries = await calls.list(keys.harm(digest, ''), listing);
+    const harm = await calls.ofRegionsUp(harmMarksOf(entries.map(({ value }) => value)), this.#signal);
     return blockingHarm(harm, budget.maxUnavailable, this.#wait.request().goodKeyVersion).length > 0;
   }
 
   /** Resolves with the regions to read from. The regions that have confirmed the write see it, even if another one does not respond. */
   async #markAsHeld(lease: Leased['lease'], claim: SlotClaim): Promise<RegionCount> {
-    const [session, signal] = [this.#session, this.#signal];
-    const regions = (await session.regionsUp(signal)).size === 1 ? 1 : 'reachable';
-    return (await session.set(lease, claim, { regions, signal })) ? regions : 1;
+    const [calls, signal] = [this.#calls, this.#signal];
+    const regions = (await calls.regionsUp(signal)).size === 1 ? 1 : 'reachable';
+    return (await calls.set(lease, claim, { regions, signal })) ? regions : 1;
   }
 
   /** The claims of other instances, without those of regions that are down. */
   #liveClaims(records: readonly (readonly [string, Uint8Array | null])[], ownKey: string): Promise<SlotClaim[]> {
     const claims = records.flatMap(([key, value]) => (key === ownKey ? [] : (readSlotClaim(value) ?? [])));
-    return this.#session.ofRegionsUp(claims, this.#signal);
+    return this.#calls.ofRegionsUp(claims, this.#signal);
   }
 
   #fits(own: SlotClaim, others: readonly SlotClaim[]): boolean {
@@ -259,7 +259,7 @@ export class SlotAttempt {
 
   #claim(held: boolean): SlotClaim {
     const { request, sinceMs } = this.#wait;
-    return claimOf({ name: this.#claimant.name, region: this.#session.region }, request(), { held, sinceMs });
+    return claimOf({ name: this.#claimant.name, region: this.#calls.region }, request(), { held, sinceMs });
   }
 }
 

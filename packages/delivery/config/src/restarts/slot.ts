@@ -103,10 +103,10 @@ export class Slot {
       if (waiting.bypassMs === Infinity)
         setBypass(runtime.nowMs() + budget.patienceMs * (1 + 10 * randomFloat(runtime.random)));
     };
-    const attempt: Attempt<Grant> = (session, signal) => {
-      const sinceMs = (this.#sinceMs ??= Math.round(session.storeTimeMs()));
+    const attempt: Attempt<Grant> = (calls, signal) => {
+      const sinceMs = (this.#sinceMs ??= Math.round(calls.storeTimeMs()));
       const wait = { pool: this.#pool, request: () => waiting.request, sinceMs, onBlocked: () => setBypass(Infinity) };
-      return new SlotAttempt(this.#claimant, wait, { session, signal }).run();
+      return new SlotAttempt(this.#claimant, wait, { calls, signal }).run();
     };
     const grant = await records.insist(attempt, waiting.stop.signal, onStall);
     if (grant === null) return;
@@ -121,10 +121,10 @@ export class Slot {
     waited.abort();
     this.#state = { kind: 'granted', stop, digest: grant?.digest ?? request.digest, grant };
     // The application is down whether or not the budget allows it, so a claim that is written again is not verified.
-    const write: Attempt<Leased> = (session, signal) => {
-      const state = { held: true, sinceMs: Math.round(session.storeTimeMs()) };
-      const value = claimOf({ name, region: session.region }, request, state);
-      return records.create(session, { key: this.#pool.claimKey(session.nextId()), value }, signal);
+    const write: Attempt<Leased> = (calls, signal) => {
+      const state = { held: true, sinceMs: Math.round(calls.storeTimeMs()) };
+      const value = claimOf({ name, region: calls.region }, request, state);
+      return records.create(calls, { key: this.#pool.claimKey(calls.nextId()), value }, signal);
     };
     void records.maintain(grant, write, stop.signal);
   }

@@ -22,8 +22,8 @@ export class Survivals {
     const { keys, records } = this.#owner;
     const watch = { digest, stop: new AbortController(), isSurvived: false };
     this.#watch = watch;
-    const wait: Attempt<void> = async (session, signal) => {
-      await session.watchUntil(keys.survival(digest, ''), { prefix: true, signal }, ({ size }) => size > 0);
+    const wait: Attempt<void> = async (calls, signal) => {
+      await calls.watchUntil(keys.survival(digest, ''), { prefix: true, signal }, ({ size }) => size > 0);
       watch.isSurvived = true;
       this.#onChange();
     };
@@ -41,8 +41,8 @@ export class Survivals {
     const { keys, runtime, budget, records } = this.#owner;
     this.withdraw();
     const own = (this.#own = new AbortController());
-    const write: Attempt<Leased> = (session, signal) =>
-      records.create(session, { key: keys.survival(digest, session.nextId()), value: {} }, signal);
+    const write: Attempt<Leased> = (calls, signal) =>
+      records.create(calls, { key: keys.survival(digest, calls.nextId()), value: {} }, signal);
     void records.maintain(null, write, own.signal);
     void passed(runtime, budget.patienceMs, own.signal).then(() => own.abort());
   }

@@ -8,7 +8,7 @@ import { messageCommand } from '../state/global/commands.ts';
 import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
 import type { DecidedOutcome, Era, GlobalRequest, RequestId } from '../state/global/messages.ts';
 import { outcomeName } from '../state/global/outcomes.ts';
-import { sessionCreatedMs } from '../state/retries/sessions.ts';
+import { clientCreatedMs } from '../state/retries/retry-table.ts';
 import { deadlineMsOf } from '../state/values/write-request.ts';
 import type { Responder } from '../node/responder.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
@@ -259,7 +259,7 @@ export class GlobalCall {
   }
 
   #idOf(ticket: GlobalTicket): RequestId {
-    const timeMs = sessionCreatedMs(ticket.client);
+    const timeMs = clientCreatedMs(ticket.client);
     const name = outcomeNameOf(ticket);
     if (ticket.idempotencyName === undefined) return { name, timeMs, idempotency: null };
     const replica = this.#replica;

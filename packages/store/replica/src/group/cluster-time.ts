@@ -7,7 +7,7 @@ export interface TimeReading {
 /**
  * This node's estimate of one partition's cluster time (Raft thesis, section 6.3). Cluster time starts at 0 ms with the
  * cluster, and advances only by monotonic clocks and only while there is a leader. A wrong wall clock or a powered-off
- * region therefore expires no session or lease.
+ * region therefore expires no retry record or lease.
  *
  * Since any log entry, the estimate has advanced by no more than real time has. A lease therefore never expires early
  * under a new leader. The log records the time only with a write, so nodes also store and exchange their readings

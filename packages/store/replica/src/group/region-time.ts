@@ -76,7 +76,7 @@ export class RegionTime {
     let highestMs = Math.max(this.#reportedMs, this.#firstPartitionMs() + this.#leadMs);
     // A crash can set the estimates back behind a horizon that was derived from them.
     for (const { clusterTime, state } of this.#replicas)
-      highestMs = Math.max(highestMs, clusterTime.at(monoMs), state.header.sessionHorizonMs);
+      highestMs = Math.max(highestMs, clusterTime.at(monoMs), state.header.retryHorizonMs);
     return highestMs;
   }
 

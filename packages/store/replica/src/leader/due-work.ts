@@ -22,7 +22,7 @@ type DueCheck = (replica: Pick<ReplicaContext, 'state' | 'nodeContext'>, cluster
 export const firstDue: Readonly<Record<RetentionTask, DueCheck>> = {
   sessions({ state, nodeContext }, clusterMs) {
     const { sessionIdleMs, sessionIdleQuorumlessMs } = nodeContext.options.timing;
-    return state.sessions.firstIdle(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs);
+    return state.retries.firstIdle(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs);
   },
   idempotencyKeys: ({ state }, clusterMs) => state.idempotency.firstExpired(clusterMs),
   lockDelays: ({ state }, clusterMs) => state.leases.lockDelays.firstExpired(clusterMs),

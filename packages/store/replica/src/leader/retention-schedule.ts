@@ -81,7 +81,7 @@ export class ExpirySchedule {
   /**
    * Expiry in a cluster with other regions. The `expire` command would remove due leases with ordinary deletes, so it
    * runs only while none is due, in an entry that has the time of that check. If leases expire continuously, it must
-   * still run occasionally for sessions and tombstones.
+   * still run occasionally for retry records and tombstones.
    */
   #expireReplicated(clusterMs: number): void {
     const { state, nodeContext, proposals } = this.#replica;

@@ -5,7 +5,7 @@ import { InternalCommandIds } from '../writes/internal-client.ts';
 import { StallBackoff } from '../node/timing/stall-backoff.ts';
 import type { EntryOutcome } from '../state/machine.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
-import { sessionCreatedMs } from '../state/retries/sessions.ts';
+import { clientCreatedMs } from '../state/retries/retry-table.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
 import type { RenewalsCommand } from '../state/leases/renewal-commands.ts';
 import { lockOfLease, locksToEndLease } from '../state/transactions/locks.ts';
@@ -15,7 +15,7 @@ import { internalLeasePrefix } from '../state/leases/leases.ts';
 
 /**
  * The TTL of a marker (see {@link LeaseExpiry}). After this time a leftover marker is useless, because the client's
- * session has expired.
+ * retry record has expired.
  */
 const markerTtlMs = 48 * 3_600_000;
 
@@ -305,11 +305,11 @@ export class LeaseExpiry {
    */
   #mayApply({ client, sequence, idempotency }: CommandId): boolean {
     const { state } = this.#replica;
-    const { header, sessions } = state;
+    const { header, retries } = state;
     if (idempotency !== undefined && state.idempotency.has(idempotency)) return false;
-    const session = sessions.find(client);
-    if (session === null) return sessionCreatedMs(client) >= header.sessionHorizonMs;
-    return !session.revived && !session.done.has(sequence) && sequence >= session.answeredBelow;
+    const retryRecord = retries.find(client);
+    if (retryRecord === null) return clientCreatedMs(client) >= header.retryHorizonMs;
+    return !retryRecord.revived && !retryRecord.done.has(sequence) && sequence >= retryRecord.answeredBelow;
   }
 
   /** Deletes the key, unless it has been written again by the time the command is applied. */

@@ -149,7 +149,7 @@ export function afterGrantRecord(replica: LeasingReplica, request: LeaseRequest,
 
 /**
  * True if a later command of the same internal client reached the log first (see `InternalCommandIds`), or the command
- * waited until that client's session expired.
+ * waited until that client's retry record expired.
  */
 function needsNewId(outcome: WriteOutcome): boolean {
   return outcome.kind === 'error' && (outcome.code === 'SEQUENCE_ANSWERED' || outcome.code === 'SESSION_EXPIRED');

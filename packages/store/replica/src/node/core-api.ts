@@ -170,9 +170,9 @@ export interface NodeTiming {
    * itself.
    */
   readonly promotionGraceMs: number;
-  /** A session expires after it has been idle for this long. */
+  /** A client's retry record expires after it has been idle for this long. */
   readonly sessionIdleMs: number;
-  /** The same for a session with quorum-less writes, of which a partitioned node may still store duplicates. */
+  /** The same for a retry record with quorum-less writes, of which a partitioned node may still store duplicates. */
   readonly sessionIdleQuorumlessMs: number;
   /** Tombstones are kept at least this long, for nodes that return with old pending writes. */
   readonly tombstoneKeepMs: number;

@@ -34,7 +34,7 @@ import { updateRequestOf, deadlineMsOf } from '../state/values/write-request.ts'
 import type { NodeContext } from '../node/node-context.ts';
 import { viewOf } from '../state/values/view.ts';
 import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/splits/slice.ts';
-import { sessionCreatedMs } from '../state/retries/sessions.ts';
+import { clientCreatedMs } from '../state/retries/retry-table.ts';
 import { refusalOfEdit, withCompactionRules } from '../state/values/document-writes.ts';
 import { refusalOfDeadline } from '../state/values/commands.ts';
 import type { CommandResult } from '../state/result.ts';
@@ -46,8 +46,8 @@ export interface QuorumlessReplica extends OfflineContext {
   afterDisk(effect: Acknowledgement): void;
 }
 
-/** A session that is this young is never refused early, so a distant client can write with any idle time. */
-const sessionIdleMsMin = 500;
+/** A client ID that is this young is never refused early, so a distant client can write with any idle time. */
+const clientAgeMsMin = 500;
 
 type RetryResult = Pick<WriteSettled, 'answer' | 'dot'>;
 
@@ -113,7 +113,7 @@ export class QuorumlessWrites {
     // Without a quorum, only a real write can record an idempotency key.
     if (idempotency !== undefined && idempotency.mode !== 'write')
       return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
-    if (hasExpiredSession(replica, id)) return answer(errorAnswer('SESSION_EXPIRED', 'the session has expired'));
+    if (isClientExpired(replica, id)) return answer(errorAnswer('SESSION_EXPIRED', 'the session has expired'));
     const { limits } = this.#nodeContext.options;
     const noSpace = spaceRefusalOf(replica, { needsSpace: needsSpace(operation) });
     if (noSpace !== null) return answer(errorAnswer('STORAGE_FULL', noSpace));
@@ -250,9 +250,9 @@ export class QuorumlessWrites {
 
   /** Returns the response to a retry of a write that is already promoted, or null for any other write. */
   #resultOfSettled(replica: QuorumlessReplica, id: WriteId): RetryResult | null {
-    const session = replica.state.sessions.find(id.client);
-    if (session === null || !session.done.has(id.sequence)) return null;
-    const result = replica.state.resultOf(session, id);
+    const retryRecord = replica.state.retries.find(id.client);
+    if (retryRecord === null || !retryRecord.done.has(id.sequence)) return null;
+    const result = replica.state.resultOf(retryRecord, id);
     if (result?.kind !== 'promoted')
       return {
         answer: errorAnswer('SEQUENCE_ANSWERED', 'the response to this write was already delivered'),
@@ -292,19 +292,19 @@ function refusalOf({ views, state }: QuorumlessReplica, operation: QuorumlessOpe
   return refusalOfEdit(state.header, operation.change.bytes, { value: views.latestView(key), timeMs: views.timeMs });
 }
 
-/** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
-function hasExpiredSession(replica: QuorumlessReplica, { client, retry }: WriteId): boolean {
+/** True if promotion would reject the write. The client must learn that now, and retry under a new client ID. */
+function isClientExpired(replica: QuorumlessReplica, { client, retry }: WriteId): boolean {
   const { state, nodeContext, clusterTime, regionState } = replica;
-  const session = state.sessions.find(client);
-  const createdMs = sessionCreatedMs(client);
-  if (session === null && createdMs < state.header.sessionQuorumlessHorizonMs) return true;
-  // A session that is about to expire could do so between the acknowledgement and the promotion. The client repeats a
-  // refused write in a new session, but it could not do that with a retry.
+  const retryRecord = state.retries.find(client);
+  const createdMs = clientCreatedMs(client);
+  if (retryRecord === null && createdMs < state.header.quorumlessRetryHorizonMs) return true;
+  // A retry record that is about to expire could do so between the acknowledgement and the promotion. The client repeats a
+  // refused write under a new client ID, but it could not do that with a retry.
   const idleMs =
-    session?.quorumless === true
-      ? clusterTime.at(nodeContext.now.monoMs) - session.lastActiveMs
+    retryRecord?.quorumless === true
+      ? clusterTime.at(nodeContext.now.monoMs) - retryRecord.lastActiveMs
       : regionState.time.nowMs() - createdMs;
-  return !retry && idleMs > Math.max(sessionIdleMsMin, nodeContext.options.timing.sessionIdleQuorumlessMs / 4);
+  return !retry && idleMs > Math.max(clientAgeMsMin, nodeContext.options.timing.sessionIdleQuorumlessMs / 4);
 }
 
 /**

@@ -56,13 +56,13 @@ export class LockRegions {
       return null;
     }
     if (!this.#isSinglePartition) return needsOnePartition;
-    // The shared IDs keep no results, so a request gets a session of its own.
+    // The shared IDs keep no results, so a request gets a client ID of its own.
     const id = { client: newInternalClientId(this.#partitionZero), sequence: 1, answeredBelow: 0 };
     const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
     const startMs = this.#nodeContext.now.monoMs;
     const waiter = new ProxyWaiter(responder.isOpen, (outcome) => {
       if (outcome.kind !== 'error' || outcome.code !== 'SESSION_EXPIRED') return responder.answer(answerOf(outcome));
-      // The command waited for longer than a new session is accepted, and had no effect.
+      // The command waited for longer than a new client ID is accepted, and had no effect.
       const leftMs = timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - this.#nodeContext.now.monoMs);
       const refusal = this.request(operation, leftMs, responder);
       if (refusal !== null) responder.answer(errorAnswer(refusal.code, refusal.detail));

@@ -66,7 +66,7 @@ test('an idle leader does not scan its storage for expired records every second'
   const world = idleWorld(1);
   world.run(2_000);
   const [replica] = world.core(world.awaitLeader()).replicasForTests;
-  const scans = vi.spyOn((replica as Replica).state.sessions, 'firstIdle');
+  const scans = vi.spyOn((replica as Replica).state.retries, 'firstIdle');
   world.run(3_000);
   expect(scans).not.toHaveBeenCalled();
 });

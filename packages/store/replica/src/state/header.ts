@@ -66,12 +66,12 @@ export interface StateHeader {
   /** The last clamped timestamp of each writer, which keeps that writer's writes in order (see `clampStamp`). */
   clampFloors: Map<ReplicaId, Stamp>;
   /**
-   * An unknown session that was created before this cluster time may have expired, so its writes cannot be
+   * The retry record of a client ID from before this cluster time may have expired, so its writes cannot be
    * deduplicated.
    */
-  sessionHorizonMs: number;
-  /** The same for quorum-less writes, whose sessions are kept longer. */
-  sessionQuorumlessHorizonMs: number;
+  retryHorizonMs: number;
+  /** The same for quorum-less writes, whose retry records are kept longer. */
+  quorumlessRetryHorizonMs: number;
   /** Receipts and conflicts are numbered from `first` to `next - 1`. */
   receipts: { first: number; next: number };
   conflicts: { first: number; next: number };
@@ -195,8 +195,8 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
     clock: stampZero,
     context: CausalContext.empty(),
     clampFloors: new Map(),
-    sessionHorizonMs: 0,
-    sessionQuorumlessHorizonMs: 0,
+    retryHorizonMs: 0,
+    quorumlessRetryHorizonMs: 0,
     receipts: { first: 0, next: 0 },
     conflicts: { first: 0, next: 0 },
     feedFirst: applied + 1,
@@ -259,8 +259,8 @@ const layout = record<
   clock: stamp,
   context,
   clampFloors: map(replica, stamp),
-  sessionHorizonMs: uint48,
-  sessionQuorumlessHorizonMs: uint48,
+  retryHorizonMs: uint48,
+  quorumlessRetryHorizonMs: uint48,
   receipts: range,
   conflicts: range,
   feedFirst: count,

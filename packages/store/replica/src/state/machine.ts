@@ -15,7 +15,7 @@ import type { BackupRecording } from './backups/recording.ts';
 import type { Regions } from './regions/regions.ts';
 import type { Field, Fields } from './encoding/record.ts';
 import type { CommandResult, TxnResult } from './result.ts';
-import type { Session, Sessions } from './retries/sessions.ts';
+import type { RetryRecord, RetryTable } from './retries/retry-table.ts';
 import type { CrossPartitionTxn, TxnAttemptName } from './transactions/cross-partition-txn.ts';
 import type { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { Values } from './values/values.ts';
@@ -42,7 +42,7 @@ export interface Machine {
   readonly keys: StateKeys;
   readonly store: StagedStore;
   readonly header: StateHeader;
-  readonly sessions: Sessions;
+  readonly retries: RetryTable;
   readonly idempotency: IdempotencyRecords;
   readonly leases: Leases;
   readonly members: Members;
@@ -58,17 +58,17 @@ export interface Machine {
   /** False for a key that a split has moved to another partition. */
   readonly owns: (key: string) => boolean;
   /**
-   * Finds or creates the client's session. Returns null if it is unknown and older than `horizonMs`, because it may
+   * Finds or creates the client's retry record. Returns null if it is unknown and older than `horizonMs`, because it may
    * have expired.
    */
-  sessionOf(id: CommandId, horizonMs: number): Session | null;
+  retryRecordOf(id: CommandId, horizonMs: number): RetryRecord | null;
   /**
-   * Like {@link sessionOf}, for IDs that partitions use among themselves. No client could renew such an ID, so it is
+   * Like {@link retryRecordOf}, for IDs that partitions use among themselves. No client could renew such an ID, so it is
    * never too old.
    */
-  internalSessionOf(id: CommandId): Session;
+  internalRetryRecordOf(id: CommandId): RetryRecord;
   /** The result of a completed write; null if the client has acknowledged it and it was dropped. */
-  resultOf(session: Session, id: CommandId): CommandResult | null;
+  resultOf(retryRecord: RetryRecord, id: CommandId): CommandResult | null;
 }
 
 /** The definition of one kind of command. Related kinds share their feature's `commands.ts`. */

@@ -41,7 +41,7 @@ import type { BackupRecording } from './backups/recording.ts';
 import { RecordScrub } from './integrity/record-scrub.ts';
 import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
-import { sessionCreatedMs, Sessions, type Session } from './retries/sessions.ts';
+import { clientCreatedMs, RetryTable, type RetryRecord } from './retries/retry-table.ts';
 import { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { ConflictCount } from './values/conflict-recorder.ts';
 import { Values } from './values/values.ts';
@@ -76,7 +76,7 @@ export class StateMachine implements Machine {
   readonly partition: PartitionId;
   readonly keys: StateKeys;
   readonly header: StateHeader;
-  readonly sessions: Sessions;
+  readonly retries: RetryTable;
   readonly idempotency: IdempotencyRecords;
   readonly leases: Leases;
   readonly members: Members;
@@ -115,7 +115,7 @@ export class StateMachine implements Machine {
     const owns = keyFilterOf(partition, this.header);
     this.owns = owns;
     const isSplit = this.header.split.modulus > 0;
-    this.sessions = new Sessions(
+    this.retries = new RetryTable(
       this.keys,
       store,
       () => isSplit || hasRule(this.header.clusterVersion, 'archivesSequences'),
@@ -241,7 +241,7 @@ export class StateMachine implements Machine {
    * storage batch.
    */
   save(): void {
-    this.sessions.save();
+    this.retries.save();
     this.receipts.save();
     this.values.digests.save();
     if (!this.#headerDirty) return;
@@ -314,24 +314,24 @@ export class StateMachine implements Machine {
   #executeClientWrite(command: ClientCommand, type: WriteDefinition<ClientCommand>): void {
     const { id } = command;
     const { results } = this.outcome;
-    const session = this.sessionOf(id, this.header.sessionHorizonMs);
-    if (session === null || session.revived) {
+    const retryRecord = this.retryRecordOf(id, this.header.retryHorizonMs);
+    if (retryRecord === null || retryRecord.revived) {
       results.push({ id, result: { kind: 'error', code: 'SESSION_EXPIRED' } });
       return;
     }
-    if (session.done.has(id.sequence)) {
-      const first = this.resultOf(session, id);
+    if (retryRecord.done.has(id.sequence)) {
+      const first = this.resultOf(retryRecord, id);
       results.push({ id, result: first ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' } });
       return;
     }
-    if (id.sequence < session.answeredBelow) {
+    if (id.sequence < retryRecord.answeredBelow) {
       results.push({ id, result: { kind: 'error', code: 'SEQUENCE_ANSWERED' } });
       return;
     }
     // A re-seeding replaces the state and would lose this write, so report it as not applied.
     const result =
       this.header.reseeding === null ? withResultKey(this.#runIdempotently(command, type), command) : notApplied;
-    if (result !== sparedHidden) this.sessions.finish(id.client, session, { sequence: id.sequence, result });
+    if (result !== sparedHidden) this.retries.finish(id.client, retryRecord, { sequence: id.sequence, result });
     results.push({ id, result });
   }
 
@@ -343,46 +343,46 @@ export class StateMachine implements Machine {
   }
 
   /** The result of a completed write; null if the client has acknowledged it and it was dropped. */
-  resultOf(session: Session, id: ClientWriteId): CommandResult | null {
-    const keptResult = session.results.get(id.sequence);
-    if (keptResult !== undefined || !session.promoted.has(id.sequence)) return keptResult ?? null;
+  resultOf(retryRecord: RetryRecord, id: ClientWriteId): CommandResult | null {
+    const keptResult = retryRecord.results.get(id.sequence);
+    if (keptResult !== undefined || !retryRecord.promoted.has(id.sequence)) return keptResult ?? null;
     const first = this.receipts.findByWriteId(id);
     return first === null ? null : { kind: 'promoted', stamp: first.receipt.stamp, dot: first.dot };
   }
 
   /**
-   * Finds or creates the client's session. Returns null if it is unknown and older than `horizonMs`, because it may
+   * Finds or creates the client's retry record. Returns null if it is unknown and older than `horizonMs`, because it may
    * have expired.
    */
-  sessionOf(id: CommandId, horizonMs: number): Session | null {
+  retryRecordOf(id: CommandId, horizonMs: number): RetryRecord | null {
     const { clusterMs } = this.header;
-    let session = this.sessions.find(id.client);
-    if (session === null) {
-      if (sessionCreatedMs(id.client) < horizonMs) return null;
-      const revived = sessionCreatedMs(id.client) < this.header.sessionHorizonMs;
-      session = this.#createSession(id.client, revived);
+    let retryRecord = this.retries.find(id.client);
+    if (retryRecord === null) {
+      if (clientCreatedMs(id.client) < horizonMs) return null;
+      const revived = clientCreatedMs(id.client) < this.header.retryHorizonMs;
+      retryRecord = this.#createSession(id.client, revived);
     }
-    this.sessions.touch(id.client, session, { clusterMs, answeredBelow: id.answeredBelow });
-    return session;
+    this.retries.touch(id.client, retryRecord, { clusterMs, answeredBelow: id.answeredBelow });
+    return retryRecord;
   }
 
-  internalSessionOf({ client, answeredBelow }: CommandId): Session {
+  internalRetryRecordOf({ client, answeredBelow }: CommandId): RetryRecord {
     const { clusterMs } = this.header;
-    const session = this.sessions.find(client) ?? this.#createSession(client, false);
-    this.sessions.touch(client, session, { clusterMs, answeredBelow });
-    return session;
+    const retryRecord = this.retries.find(client) ?? this.#createSession(client, false);
+    this.retries.touch(client, retryRecord, { clusterMs, answeredBelow });
+    return retryRecord;
   }
 
   /**
-   * A session must not expire before the horizon has passed its ID, which can be ahead of the cluster time. Before cluster
+   * A retry record must not expire before the horizon has passed its ID, which can be ahead of the cluster time. Before cluster
    * version 0.5, it therefore counts as active until the ID's time. From then on, `state/retention/collection.ts` checks the horizon itself.
    */
-  #createSession(client: ClientId, revived: boolean): Session {
+  #createSession(client: ClientId, revived: boolean): RetryRecord {
     const { clusterMs, clusterVersion } = this.header;
     const lastActiveMs = hasRule(clusterVersion, 'expiryChecksHorizon')
       ? clusterMs
-      : Math.max(clusterMs, sessionCreatedMs(client));
-    return this.sessions.create(client, { lastActiveMs, revived });
+      : Math.max(clusterMs, clientCreatedMs(client));
+    return this.retries.create(client, { lastActiveMs, revived });
   }
 
   /** The cluster time of the oldest record in the conflict ledger; infinity if the ledger is empty. */

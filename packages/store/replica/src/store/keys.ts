@@ -32,9 +32,9 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `h`: the header, with its parts `h/d` and `h/r`
  * - `k/KEY`: a value
  * - `E/DEADLINE/KEY`, `X/TIME/KEY`: a value by its deadline, and an expired value by the cluster time at which it was hidden
- * - `c/CLIENT`, `c/CLIENT/SEQ`: a session, and the result of one of its commands
- * - `x/TIME/CLIENT`, `z/TIME/CLIENT`: sessions by last activity
- * - `r/CLIENT/PAGE`: the old sequence numbers of a session
+ * - `c/CLIENT`, `c/CLIENT/SEQ`: a retry record, and the result of one of its commands
+ * - `x/TIME/CLIENT`, `z/TIME/CLIENT`: retry records by last activity
+ * - `r/CLIENT/PAGE`: the old sequence numbers of a retry record
  * - `U/CLIENT/UPLOAD/PART`: a staged part of a restore
  * - `I/NAME`, `J/TIME/NAME`: a result by idempotency key, and its expiry
  * - `Iv/NAME`, `Ir/NAME`, `Ib/`: a value that such results share, its references, and the total size of these values
@@ -44,7 +44,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `e/LEASE`, `y/TIME/LEASE`, `q/LEASE/KEY`: a lease, its expiry, and a key attached to it
  * - `Y/TIME/PAGE`: renewed leases that expire at that time, in place of their `y` records
  * - `L/KEY`, `M/TIME/KEY`: a lock delay, and its expiry
- * - `N/`: the session index
+ * - `N/`: the index of Consul sessions
  * - `t/PAGE`, `t/PAGE/k`: receipts, and their keys
  * - `a/REPLICA/SEQ`: a duplicate of a retried write
  * - `l/ATTEMPT`, `i/ATTEMPT`, `u/NUMBER`: a prepared cross-partition transaction, its decision, and a waiting command
@@ -156,14 +156,14 @@ export interface StateKeys {
   readonly userFrom: string;
   readonly userTo: string;
   readonly user: (key: string) => string;
-  readonly session: (client: ClientId) => string;
+  readonly retryRecord: (client: ClientId) => string;
   readonly result: (client: ClientId, sequence: number) => string;
   /**
-   * Sessions by last activity. Sessions with quorum-less writes are kept longer, so they have their own index under
+   * Retry records by last activity. Retry records with quorum-less writes are kept longer, so they have their own index under
    * `z`.
    */
-  readonly sessionActive: (atMs: number, client: ClientId | '') => string;
-  readonly sessionActiveQuorumless: (atMs: number, client: ClientId | '') => string;
+  readonly retryActivity: (atMs: number, client: ClientId | '') => string;
+  readonly quorumlessRetryActivity: (atMs: number, client: ClientId | '') => string;
   readonly lease: (lease: string) => string;
   readonly leaseExpiry: (atMs: number, lease: string) => string;
   readonly leaseKeysFrom: (lease: string) => string;
@@ -199,10 +199,10 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     userFrom: `${base}k/`,
     userTo: `${base}k0`,
     user: (key) => `${base}k/${key}`,
-    session: (client) => `${base}c/${client}`,
+    retryRecord: (client) => `${base}c/${client}`,
     result: (client, sequence) => `${base}c/${client}/${hex(sequence, 12)}`,
-    sessionActive: (atMs, client) => `${base}x/${hex(atMs, 12)}/${client}`,
-    sessionActiveQuorumless: (atMs, client) => `${base}z/${hex(atMs, 12)}/${client}`,
+    retryActivity: (atMs, client) => `${base}x/${hex(atMs, 12)}/${client}`,
+    quorumlessRetryActivity: (atMs, client) => `${base}z/${hex(atMs, 12)}/${client}`,
     lease: (lease) => `${base}e/${lease}`,
     leaseExpiry: (atMs, lease) => `${base}y/${hex(atMs, 12)}/${lease}`,
     leaseKeysFrom: (lease) => `${base}q/${lease}/`,

@@ -9,7 +9,7 @@ const nativeBytesMin = 128;
  * The kinds of records whose writes are not a function of the log (see `keys.ts`). All other kinds are hashed, so a new
  * kind must either be written in the same way by every replica, or be listed here.
  *
- * - `c`, `t`: sessions and receipts are cached, and written or deleted depending on when the node last saved.
+ * - `c`, `t`: retry records and receipts are cached, and written or deleted depending on when the node last saved.
  * - `f`: the feed begins where the node's own log does.
  */
 const unhashedKinds = 'ctf';

@@ -257,11 +257,11 @@ export class CrossPartitionCalls {
       others.filter((id) => this.#places.isRemote(id) && !this.#isConfirmedByRead(withheld, id)).length === 0;
     return others.every((id) => {
       if (this.#places.isRemote(id)) return areAllConfirmed;
-      const { sessions, crossPartition } = (this.#replicas[id] as Participant).state;
+      const { retries, crossPartition } = (this.#replicas[id] as Participant).state;
       const { client, sequence } = idAt(txn, id);
-      if (sessions.find(client)?.done.has(sequence) === true) return true;
+      if (retries.find(client)?.done.has(sequence) === true) return true;
       if (crossPartition.prepared.has(attemptKey(txn))) return partOf(txn, id)[branch].every(isReadStep);
-      // Either this replica lags, or it has applied its part and the session has expired since. A read covers both.
+      // Either this replica lags, or it has applied its part and the retry record has expired since. A read covers both.
       return now.monoMs - withheld.sinceMs > options.timing.forwardRetryMs && this.#isConfirmedByRead(withheld, id);
     });
   }

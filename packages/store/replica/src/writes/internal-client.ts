@@ -1,6 +1,6 @@
 import { clientId, randomHex, type ClientId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
-import { sessionCreatedMs } from '../state/retries/sessions.ts';
+import { clientCreatedMs } from '../state/retries/retry-table.ts';
 import { hex } from '../store/keys.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 
@@ -11,12 +11,12 @@ export function newInternalClientId({ nodeContext, regionState }: IdSource): Cli
   return clientId(hex(regionState.time.nowMs(), 12) + randomHex(nodeContext.options.random, 10));
 }
 
-/** A client ID is replaced at this age, or after a quarter of the session retention if that is shorter. */
+/** A client ID is replaced at this age, or after a quarter of the retention of retry records if that is shorter. */
 const clientAgeMsMax = 3_600_000;
 
 /**
  * Generates IDs for the commands that this node adds to one partition. It replaces its client ID before the partition
- * could expire the session, so it can be kept for any time.
+ * could expire the retry record, so it can be kept for any time.
  */
 export class InternalCommandIds {
   #client: { readonly id: ClientId; readonly createdMs: number; last: number } | null = null;
@@ -30,7 +30,7 @@ export class InternalCommandIds {
   next(): CommandId {
     if (this.#client === null || this.#client.createdMs < this.#oldestUsableMs()) {
       const id = newInternalClientId(this.#replica);
-      this.#client = { id, createdMs: sessionCreatedMs(id), last: 0 };
+      this.#client = { id, createdMs: clientCreatedMs(id), last: 0 };
     }
     const sequence = ++this.#client.last;
     return { client: this.#client.id, sequence, answeredBelow: sequence };
@@ -41,7 +41,7 @@ export class InternalCommandIds {
     const { nodeContext, regionState, state } = this.#replica;
     const { sessionIdleMs, sessionIdleQuorumlessMs } = nodeContext.options.timing;
     const ageMsMax = Math.min(clientAgeMsMax, sessionIdleMs / 4, sessionIdleQuorumlessMs / 4);
-    const { sessionHorizonMs, sessionQuorumlessHorizonMs } = state.header;
-    return Math.max(regionState.time.nowMs() - ageMsMax, sessionHorizonMs, sessionQuorumlessHorizonMs);
+    const { retryHorizonMs, quorumlessRetryHorizonMs } = state.header;
+    return Math.max(regionState.time.nowMs() - ageMsMax, retryHorizonMs, quorumlessRetryHorizonMs);
   }
 }

@@ -3,7 +3,7 @@ import { isPartitionFull, sentBytesMax, uncheckedBytesMax } from '../group/space
 import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
 import { sparedHidden } from '../state/expiry/hidden-values.ts';
 import type { CommandResult } from '../state/result.ts';
-import { sessionCreatedMs } from '../state/retries/sessions.ts';
+import { clientCreatedMs } from '../state/retries/retry-table.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import {
   tell,
@@ -407,19 +407,19 @@ export class Writes {
 
   #knownResult(id: CommandId): CommandResult | null {
     const { state } = this.#replica;
-    const session = state.sessions.find(id.client);
-    if (session === null || !session.done.has(id.sequence)) return null;
-    return state.resultOf(session, id) ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' };
+    const retryRecord = state.retries.find(id.client);
+    if (retryRecord === null || !retryRecord.done.has(id.sequence)) return null;
+    return state.resultOf(retryRecord, id) ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' };
   }
 
   /**
-   * True if the write may have been applied before its session expired. A resend would be refused, and the caller would
+   * True if the write may have been applied before its retry record expired. A resend would be refused, and the caller would
    * take that for the outcome. A fence only asks for the outcome, so its refusal is accurate.
    */
   #mayBeForgotten({ id, command, sends, retry }: WaitingWrite): boolean {
     if ((sends === 0 && !retry) || commandHead(command)?.kind === 'fence') return false;
-    const { sessions, header } = this.#replica.state;
-    return sessions.find(id.client)?.revived ?? sessionCreatedMs(id.client) < header.sessionHorizonMs;
+    const { retries, header } = this.#replica.state;
+    return retries.find(id.client)?.revived ?? clientCreatedMs(id.client) < header.retryHorizonMs;
   }
 
   #answer(waiters: readonly WriteWaiter[], outcome: WriteOutcome): void {

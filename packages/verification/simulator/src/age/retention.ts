@@ -19,9 +19,9 @@ const tombstone: Kind = { name: 'tombstone', keepMs: defaultTiming.tombstoneKeep
 
 /** The records that expire, by their letter in the replica's `store/keys.ts`. */
 const kinds: Readonly<Record<string, Kind>> = {
-  c: { name: 'session record', keepMs: defaultTiming.sessionIdleQuorumlessMs },
-  x: { name: 'session', keepMs: defaultTiming.sessionIdleMs },
-  z: { name: 'session with quorum-less writes', keepMs: defaultTiming.sessionIdleQuorumlessMs },
+  c: { name: 'retry record', keepMs: defaultTiming.sessionIdleQuorumlessMs },
+  x: { name: 'activity of a client', keepMs: defaultTiming.sessionIdleMs },
+  z: { name: 'activity of a client with quorum-less writes', keepMs: defaultTiming.sessionIdleQuorumlessMs },
   v: { ...tombstone, name: 'tombstone index record' },
   o: { name: 'conflict', keepMs: defaultLimits.ledgerAgeMs },
   H: { name: 'history chunk', keepMs: defaultLimits.historyAgeMs },

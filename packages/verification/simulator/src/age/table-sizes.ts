@@ -17,7 +17,7 @@ export function addSize(sizes: Sizes, name: string, size: number): void {
 
 /**
  * Walks the objects that `roots` refer to, and sums the sizes of all maps, sets and arrays. A table is named after the
- * nearest class and its fields, as in `Sessions.#cached`, so that its name does not depend on the route of the walk.
+ * nearest class and its fields, as in `RetryTable.#cached`, so that its name does not depend on the route of the walk.
  * The walk cannot see the variables of closures, and does not enter objects for which `isExcluded` is true.
  */
 export function tableSizes(roots: readonly object[], isExcluded: (object: object) => boolean): Sizes {

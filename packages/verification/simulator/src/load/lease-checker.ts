@@ -161,6 +161,10 @@ export class LeaseChecker implements CoreWatcher {
 
 /** True if the renewal is a late copy of a command that was already decided. */
 function isRepeated({ id }: Renewal, state: Replica['state']): boolean {
-  const session = id === null ? null : state.sessions.find(id.client);
-  return id !== null && session !== null && (session.done.has(id.sequence) || id.sequence < session.answeredBelow);
+  const retryRecord = id === null ? null : state.retries.find(id.client);
+  return (
+    id !== null &&
+    retryRecord !== null &&
+    (retryRecord.done.has(id.sequence) || id.sequence < retryRecord.answeredBelow)
+  );
 }

@@ -10,9 +10,9 @@ import {
 import type { Answer, ClientRequest } from '@skerry/replica';
 import { keysNamedBy } from '../../callers/named-keys.ts';
 import type { OpenRequests } from '../../requests/requests.ts';
-import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../../requests/session-pool.ts';
+import { ClientIdPool, type PooledWrite, type ClientIdPoolOptions } from '../../requests/client-id-pool.ts';
 
-export interface RecordStoreOptions extends Omit<SessionPoolOptions, 'acknowledge'> {
+export interface RecordStoreOptions extends Omit<ClientIdPoolOptions, 'acknowledge'> {
   readonly requests: OpenRequests;
   readonly region: RegionId;
   readonly partitionCount: number;
@@ -30,12 +30,12 @@ const pageLimit = 256;
 /** Consistent reads and writes with the node's own privileges. A call rejects if it fails or times out. */
 export class RecordStore {
   readonly #options: RecordStoreOptions;
-  readonly #sessions: SessionPool;
+  readonly #clientIds: ClientIdPool;
 
   constructor(options: RecordStoreOptions) {
     const { requests, region } = options;
     this.#options = options;
-    this.#sessions = new SessionPool({
+    this.#clientIds = new ClientIdPool({
       ...options,
       acknowledge: (next) => void requests.ask(acknowledgement({ ...next, region }), null),
     });
@@ -67,7 +67,7 @@ export class RecordStore {
       const retry = write.retryAfter(answer);
       return retry === null ? answer : attempt(retry);
     };
-    const answer = await attempt(this.#sessions.begin({ partition, caller: '', consistent: true }));
+    const answer = await attempt(this.#clientIds.begin({ partition, caller: '', consistent: true }));
     if (answer.kind !== 'txn' || answer.timeout) throw failure(answer);
     return answer.succeeded;
   }

@@ -2,7 +2,7 @@ import type { NodeId } from '@skerry/base';
 import type { Now } from '../core-api.ts';
 import { SteadyClock, type ClockJump } from './steady-clock.ts';
 
-/** The parts of `NodeContext`, the context of the current event-loop iteration, that `Clocks` uses. */
+/** The parts of `NodeContext` that `Clocks` uses. */
 export interface ClockContext {
   readonly options: { readonly timing: { readonly maxClockSkewMs: number; readonly clockJumpMsMax: number } };
   readonly now: Now;

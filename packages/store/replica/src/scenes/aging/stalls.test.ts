@@ -10,7 +10,7 @@ const grant = (lease: string, ttlMs: number): Operation => ({ kind: 'leaseGrant'
 const stallsOf = (world: World) => world.core('n1').status.housekeepingStalls();
 
 /** Makes the partition refuse every command with a session, as if the sessions had expired. */
-const refuseSessions = (world: World) => vi.spyOn(stateOf(world), 'sessionOf').mockReturnValue(null);
+const refuseClients = (world: World) => vi.spyOn(stateOf(world), 'retryRecordOf').mockReturnValue(null);
 
 /** Lets time pass in steps of five seconds, most of which are skipped. */
 function pass(world: World | RegionsWorld, ms: number): void {
@@ -34,7 +34,7 @@ describe('a leader whose internal commands are refused', () => {
     const world = regions.world('r1');
     regions.ask('r1', grant('l', 500));
     regions.ask('r1', setOn('l', 'lock'));
-    const refusing = refuseSessions(world);
+    const refusing = refuseClients(world);
     const { applied } = stateOf(world);
     regions.run(5_000);
     expect(stateOf(world).applied - applied).toBeLessThan(25);
@@ -56,7 +56,7 @@ describe('a leader whose internal commands are refused', () => {
     world.settle(world.call('n1', grant('large', dayMs)));
     for (const call of keyNames(200).map((key) => world.call('n1', setOn('large', key)))) world.settle(call);
     world.settle(world.call('n1', grant('small', 500)));
-    const refusing = refuseSessions(world);
+    const refusing = refuseClients(world);
     const { applied } = stateOf(world);
     const revocation = world.call('n1', { kind: 'leaseRevoke', lease: 'large', key: 'k' });
     world.run(3_000);
@@ -71,7 +71,7 @@ describe('a leader whose internal commands are refused', () => {
 
 describe('retention that has no effect backs off and is reported', () => {
   it.each([
-    ['sessions', (world: World) => vi.spyOn(stateOf(world).sessions, 'remove').mockReturnValue()],
+    ['sessions', (world: World) => vi.spyOn(stateOf(world).retries, 'remove').mockReturnValue()],
     ['tombstones', (world: World) => vi.spyOn(stateOf(world).values.tombstones, 'collect').mockReturnValue(null)],
     [
       'history',

@@ -171,6 +171,6 @@ describe('a shared renewal', () => {
     for (let sequence = 1; sequence < 15_000; sequence += 10)
       world.call(leader, set('k', 'v'), { sequence, answeredBelow: sequence });
     world.run(200);
-    expect(stateAt(world, leader).sessions.find(world.clientIdOf('a'))?.done.rangeCount).toBeLessThan(1_000);
+    expect(stateAt(world, leader).retries.find(world.clientIdOf('a'))?.done.rangeCount).toBeLessThan(1_000);
   });
 });

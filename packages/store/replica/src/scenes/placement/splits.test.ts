@@ -183,8 +183,8 @@ describe('a partition that splits', () => {
     world.heal();
     world.until(() => world.names.every((name) => world.core(name).status.metrics()['pending_writes'] === 0));
     expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
-    const { sessions } = world.core('n1').replicasForTests[partition]!.state;
-    expect(sessions.find(world.clientIdOf('a'))!.done.rangeCount).toBeLessThan(1_100);
+    const { retries } = world.core('n1').replicasForTests[partition]!.state;
+    expect(retries.find(world.clientIdOf('a'))!.done.rangeCount).toBeLessThan(1_100);
   });
 });
 

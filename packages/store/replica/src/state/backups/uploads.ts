@@ -6,7 +6,7 @@ import { bytes, encoded, record, text } from '../encoding/record.ts';
 
 /*
  * The staged parts of restores that exceed a frame. They are neither visible nor sent to other regions. An upload that
- * is never completed is deleted with its client's session (I26).
+ * is never completed is deleted with its client's retry record (I26).
  */
 
 /** An upload, and the number of one of its parts. */
@@ -36,15 +36,15 @@ export function takeParts(machine: Machine, last: PartName): Uint8Array[] | null
   return isComplete ? records.map(({ data }) => data) : null;
 }
 
-/** Deletes the uploads of the sessions that no longer exist. */
-export function dropAbandonedUploads({ store, keys, sessions }: Machine): void {
+/** Deletes the uploads of the clients whose retry records have expired. */
+export function dropAbandonedUploads({ store, keys, retries }: Machine): void {
   const all = keys.range('U');
   for (let { from } = all; ;) {
     const [first] = Array.from(store.scan({ from, to: all.to, limit: 1 }), ({ key }) => key);
     if (first === undefined) return;
     const client = clientId(first.slice(all.from.length, first.indexOf('/', all.from.length)));
     const range = rangeOf(`${all.from}${client}/`);
-    if (sessions.find(client) === null)
+    if (retries.find(client) === null)
       for (const name of Array.from(store.scan(range), ({ key }) => key)) store.deferDelete(name);
     from = range.to;
   }

@@ -25,7 +25,7 @@ type Write = { readonly key: string; readonly added?: ClearingFields } & (
   | { readonly kind: 'restore' }
 );
 
-/** The result of a command that has spared a hidden value. The session does not record it, so the write keeps its ID. */
+/** The result of a command that has spared a hidden value. The retry record does not keep it, so the write keeps its ID. */
 export const sparedHidden: CommandResult = { kind: 'notApplied' };
 
 /** True if the command must end with {@link sparedHidden}. */

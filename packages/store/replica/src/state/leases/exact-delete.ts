@@ -3,7 +3,7 @@ import { promotionLayout, type Promotion } from '../offline/promotion.ts';
 
 /**
  * Deletes the write of a lease that has ended, and no later write (`leases/exact-deletes.ts`). It merges like a promoted
- * delete, but needs no session and no writer of its own.
+ * delete, but needs no retry record and no writer of its own.
  */
 export interface ExactDeleteCommand {
   readonly kind: 'exactDelete';

@@ -20,7 +20,7 @@ const syntheticClientSuffix = 'f'.repeat(20);
 const minuteMs = 60_000;
 
 /**
- * The command ID under which an order is forwarded. Its client ID is synthetic, so its session is recent however old the real
+ * The command ID under which an order is forwarded. Its client ID is synthetic, so its retry record is recent however old the real
  * client is. The ID carries the order's time, so that all nodes forward a retry under the same ID. If that time could look
  * expired, because the initial partition's cluster time is behind the other descendants', it carries the region time.
  */
@@ -30,7 +30,7 @@ export function leaseOrderId(
 ): { client: ClientId; sequence: number; answeredBelow: number } {
   const isRecent = regionMs - atMs <= sessionIdleMs / 4;
   const timeMs = isRecent ? atMs : regionMs;
-  // Many orders share one session.
+  // Many orders share one retry record.
   const stepMs = Math.min(isRecent ? minuteMs : 60 * minuteMs, Math.ceil(sessionIdleMs / 16));
   return {
     client: clientId(`${hex(timeMs - (timeMs % stepMs), 12)}${syntheticClientSuffix}`),

@@ -27,7 +27,7 @@ const introducedIn = {
   duplicatesDeleteOriginal: 4,
   /** The region directory and the reports are stored apart from the header. */
   splitHeader: 5,
-  /** The expiry of a session checks the horizon, so a new session need not count as active until its ID's time. */
+  /** The expiry of a retry record checks the horizon, so a new retry record need not count as active until its ID's time. */
   expiryChecksHorizon: 5,
   /** A count at the current revision is not charged for every key. */
   countsSkipKeys: 5,
@@ -43,7 +43,7 @@ const introducedIn = {
   expiredLeasesStayEnded: 7,
   /** An expiry also drops abandoned uploads. */
   dropsAbandonedUploads: 7,
-  /** The session of a partition that was never split archives its sequence numbers too. */
+  /** The retry record of a partition that was never split archives its sequence numbers too. */
   archivesSequences: 7,
   /** A transaction can write values that merge, and marks them for other regions. */
   mergingTransactions: 7,

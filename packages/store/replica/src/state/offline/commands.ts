@@ -23,7 +23,7 @@ export const promoteCommands: ChangeDefinitions<PromoteCommand> = {
 
 /** Applies a pending write at most once per dot (write ID). The merge rule of the key's type decides the outcome. */
 function promote(machine: Machine, { id, write }: PromoteCommand): void {
-  const { header, outcome, sessions, receipts, values } = machine;
+  const { header, outcome, retries, receipts, values } = machine;
   const { key, op } = write;
   const { dot } = op;
   // During a legacy re-seeding, writes stay pending.
@@ -31,10 +31,10 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
   outcome.settled.push({ dot, key });
   // The write was accepted before a split. Both halves record its dot, so that neither has a gap in its causal context.
   if (!machine.owns(key)) return values.settle(dot);
-  const session = machine.sessionOf(id, header.sessionQuorumlessHorizonMs);
-  if (session === null) return reject(machine, write, 'SESSION_EXPIRED');
-  sessions.setQuorumless(id.client, session);
-  const priorOutcome = sessions.outcomeOf(id);
+  const retryRecord = machine.retryRecordOf(id, header.quorumlessRetryHorizonMs);
+  if (retryRecord === null) return reject(machine, write, 'SESSION_EXPIRED');
+  retries.setQuorumless(id.client, retryRecord);
+  const priorOutcome = retries.outcomeOf(id);
   if (priorOutcome !== null) {
     // A fence has already reported the write as not applied, so it must not take effect. It was also acknowledged, so
     // it goes to the conflict ledger.
@@ -60,7 +60,10 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
   if (header.expiry !== undefined && isUnawareOfExpiry(op, storedValueAt(machine, key))) deleteIfHidden(machine, key);
   const receipt = values.promote(renamed === op ? write : { ...write, op: renamed });
   receipts.add({ dot, receipt, write: id }, key);
-  sessions.recordPromotion(id.client, session, { sequence: id.sequence, superseded: receipt.state === 'superseded' });
+  retries.recordPromotion(id.client, retryRecord, {
+    sequence: id.sequence,
+    superseded: receipt.state === 'superseded',
+  });
   const result = { kind: 'promoted', stamp: receipt.stamp, dot } as const;
   if (idempotency !== undefined && earlier === null) machine.idempotency.add(idempotency, result, dot);
   outcome.results.push({ id, result });

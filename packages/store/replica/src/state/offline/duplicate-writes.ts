@@ -17,7 +17,7 @@ import type { WriteRequest } from '@skerry/crdt';
 import { record, count, optional, encoded, decoded, dot as dotField } from '../encoding/record.ts';
 import type { Receipts, ClientWriteId } from './receipts.ts';
 import { mayDropRepeated, type FirstAttempt, type IdempotencyRecords } from '../retries/idempotency.ts';
-import type { Sessions } from '../retries/sessions.ts';
+import type { RetryTable } from '../retries/retry-table.ts';
 
 interface Pending extends ClientWriteId {
   readonly write: Promotion;
@@ -49,7 +49,7 @@ const aliasLayout = record<DotAlias>({
 export class DuplicateWrites {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  readonly #sessions: Sessions;
+  readonly #retries: RetryTable;
   readonly #receipts: Receipts;
   readonly #idempotency: IdempotencyRecords;
   readonly #aliases: DotAliases = new DotAliases();
@@ -58,14 +58,14 @@ export class DuplicateWrites {
     keys: StateKeys,
     store: StagedStore,
     {
-      sessions,
+      retries,
       receipts,
       idempotency,
-    }: { readonly sessions: Sessions; readonly receipts: Receipts; readonly idempotency: IdempotencyRecords },
+    }: { readonly retries: RetryTable; readonly receipts: Receipts; readonly idempotency: IdempotencyRecords },
   ) {
     this.#keys = keys;
     this.#store = store;
-    this.#sessions = sessions;
+    this.#retries = retries;
     this.#receipts = receipts;
     this.#idempotency = idempotency;
     for (const { value } of store.scan(keys.range('a'))) this.#aliases.add(decoded(aliasLayout, value));
@@ -100,7 +100,7 @@ export class DuplicateWrites {
 
   /** True if a pending write can be used unchanged: no duplicate of it has been settled, and no dot has an alias. */
   needsNoRewrite(pending: Pending): boolean {
-    return this.#aliases.isEmpty && this.#sessions.outcomeOf(pending) === null && this.#firstAttempt(pending) === null;
+    return this.#aliases.isEmpty && this.#retries.outcomeOf(pending) === null && this.#firstAttempt(pending) === null;
   }
 
   #firstAttempt(pending: Pending): FirstAttempt | null {
@@ -120,7 +120,7 @@ export class DuplicateWrites {
       const { write } = pending;
       const name = deduplicationKey(pending);
       const attempt = this.#firstAttempt(pending);
-      const isDone = attempt !== null || this.#sessions.outcomeOf(pending) !== null;
+      const isDone = attempt !== null || this.#retries.outcomeOf(pending) !== null;
       const original = firstByKey.get(name);
       const first =
         original?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.findByWriteId(pending)?.dot ?? null) : null);

@@ -7,7 +7,7 @@ import { locksToEndLease } from '../transactions/locks.ts';
 import type { Retention } from './retention.ts';
 import { decodeConflict } from '../values/ledger.ts';
 import type { CommandResult } from '../result.ts';
-import { sessionCreatedMs } from '../retries/sessions.ts';
+import { clientCreatedMs } from '../retries/retry-table.ts';
 import { dropAbandonedUploads } from '../backups/uploads.ts';
 
 /**
@@ -25,7 +25,7 @@ function expireCountMax({ clusterVersion }: Machine['header']): number {
   return hasRule(clusterVersion, 'smallExpiryBatches') ? 512 : 2_048;
 }
 
-/** Removes expired leases, lock delays, client sessions, idempotency keys, receipts, conflicts and tombstones. */
+/** Removes expired leases, lock delays, retry records, idempotency keys, receipts, conflicts and tombstones. */
 export function expire(state: Machine, retention: Retention, regionMs: number): void {
   const { header, store } = state;
   const countMax = expireCountMax(header);
@@ -43,7 +43,7 @@ export function expire(state: Machine, retention: Retention, regionMs: number): 
     for (const { lease, keys } of ended) endLease(state, lease, keys);
   }
   state.leases.lockDelays.collect(header.clusterMs, countMax);
-  expireSessions(state, retention, regionMs);
+  expireRetryRecords(state, retention, regionMs);
   if (hasRule(header.clusterVersion, 'dropsAbandonedUploads')) dropAbandonedUploads(state);
   state.idempotency.expire(countMax);
   expireReceipts(state, retention);
@@ -67,64 +67,64 @@ function tombstoneCountMax({ header, regions }: Machine, { tombstoneKeepMs }: Re
 }
 
 /**
- * An unknown session that was created less than this long after the idle horizon may still have expired. Activity is
- * recorded only in coarse steps, and a session's creation time is the region time, which can be ahead of
+ * The retry record of an unknown client ID that was created less than this long after the idle horizon may still have expired. Activity is
+ * recorded only in coarse steps, and a client ID's creation time is the region time, which can be ahead of
  * the partition's.
  */
-function sessionCreationMarginMs(idleMs: number): number {
+function creationMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
 }
 
-/** At `nowMs`, the session of an ID from before this time may have expired. */
-function sessionHorizonMs(nowMs: number, idleMs: number): number {
-  return nowMs - idleMs + sessionCreationMarginMs(idleMs);
+/** At `nowMs`, the retry record of an ID from before this time may have expired. */
+function retryHorizonMs(nowMs: number, idleMs: number): number {
+  return nowMs - idleMs + creationMarginMs(idleMs);
 }
 
 /**
- * Removes the idle sessions. The horizons must pass the ID of a removed session, which would otherwise be mistaken for a new
+ * Removes the idle retry records. The horizons must pass the ID of a removed retry record, which would otherwise be mistaken for a new
  * one. IDs carry the region time, so from cluster version 0.5, the horizons can get ahead of the partition's own time. They
  * only pass IDs that are old in the region time, so that a client cannot lock out the others with an ID from the future.
  */
-function expireSessions({ header, store, sessions }: Machine, retention: Retention, regionMs: number): void {
+function expireRetryRecords({ header, store, retries }: Machine, retention: Retention, regionMs: number): void {
   const { clusterMs } = header;
   const { sessionIdleMs, sessionIdleQuorumlessMs } = retention;
   const raiseHorizons = (consistentMs: number, quorumlessMs: number): void => {
-    header.sessionHorizonMs = Math.max(header.sessionHorizonMs, consistentMs);
-    header.sessionQuorumlessHorizonMs = Math.max(header.sessionQuorumlessHorizonMs, quorumlessMs);
+    header.retryHorizonMs = Math.max(header.retryHorizonMs, consistentMs);
+    header.quorumlessRetryHorizonMs = Math.max(header.quorumlessRetryHorizonMs, quorumlessMs);
   };
-  raiseHorizons(sessionHorizonMs(clusterMs, sessionIdleMs), sessionHorizonMs(clusterMs, sessionIdleQuorumlessMs));
-  for (const range of sessions.idleRanges(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs)) {
+  raiseHorizons(retryHorizonMs(clusterMs, sessionIdleMs), retryHorizonMs(clusterMs, sessionIdleQuorumlessMs));
+  for (const range of retries.idleRanges(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs)) {
     for (const { key } of store.scanQueue({ ...range, limit: expireCountMax(header) })) {
       const client = clientId(key.slice(-32));
-      const session = sessions.find(client);
-      if (session === null) {
+      const retryRecord = retries.find(client);
+      if (retryRecord === null) {
         store.deferDelete(key);
         continue;
       }
       if (hasRule(header.clusterVersion, 'expiryChecksHorizon')) {
-        const idleMs = session.quorumless ? sessionIdleQuorumlessMs : sessionIdleMs;
-        const createdMs = sessionCreatedMs(client);
-        if (createdMs >= sessionHorizonMs(regionMs, idleMs)) {
-          // The session becomes idle again when its ID is as old as the retention.
-          sessions.setLastActive(client, session, createdMs - (regionMs - clusterMs));
+        const idleMs = retryRecord.quorumless ? sessionIdleQuorumlessMs : sessionIdleMs;
+        const createdMs = clientCreatedMs(client);
+        if (createdMs >= retryHorizonMs(regionMs, idleMs)) {
+          // The retry record becomes idle again when its ID is as old as the retention.
+          retries.setLastActive(client, retryRecord, createdMs - (regionMs - clusterMs));
           continue;
         }
-        raiseHorizons(createdMs + 1, session.quorumless ? createdMs + 1 : 0);
+        raiseHorizons(createdMs + 1, retryRecord.quorumless ? createdMs + 1 : 0);
       }
-      sessions.remove(client, session);
+      retries.remove(client, retryRecord);
     }
   }
 }
 
 /**
- * Drops the oldest receipts. If a client has not acknowledged a write yet, its result moves to the client's session.
+ * Drops the oldest receipts. If a client has not acknowledged a write yet, its result moves to the client's retry record.
  */
 function expireReceipts(state: Machine, { receiptCountMax }: Retention): void {
   for (const { dot, receipt, write } of state.receipts.trim(receiptCountMax, expireReceiptsMax)) {
     state.duplicates.forget(dot);
-    const session = write === null ? null : state.sessions.find(write.client);
-    if (write === null || session === null) continue;
+    const retryRecord = write === null ? null : state.retries.find(write.client);
+    if (write === null || retryRecord === null) continue;
     const result: CommandResult = { kind: 'promoted', stamp: receipt.stamp, dot };
-    state.sessions.keepResult(write.client, session, { sequence: write.sequence, result });
+    state.retries.keepResult(write.client, retryRecord, { sequence: write.sequence, result });
   }
 }

@@ -16,8 +16,8 @@ export interface PromotedSequences {
 }
 
 /**
- * Stores the older sequence numbers of client sessions in pages. A client uses one sequence for all descendants of an
- * initial partition, so after a split, each partition sees numbers with many gaps. In the session record, this growing
+ * Stores the older sequence numbers of retry records in pages. A client uses one sequence for all descendants of an
+ * initial partition, so after a split, each partition sees numbers with many gaps. In the retry record, this growing
  * set would be rewritten with every save. A page is read only if a duplicate of an old write arrives.
  */
 export class SequenceArchive {

@@ -12,7 +12,7 @@ const stepRecordsMax = 256;
 const stepBytesMax = 256 * 1_024;
 
 /**
- * The kinds of records that both halves keep (see `store/keys.ts`): sessions, idempotency keys, global calls, leases, lock delays,
+ * The kinds of records that both halves keep (see `store/keys.ts`): retry records, idempotency keys, global calls, leases, lock delays,
  * receipts, region logs, the history and the records of deletes. The conflict ledger, feed, members and placement stay
  * with the half that keeps the partition ID.
  */

@@ -6,7 +6,7 @@ import { remoteTxnFeature, recordFeature, crossPartitionTxnFeature } from '../up
 import { deleteKey, storedValueAt, type ChangeDefinitions, type Machine } from '../machine.ts';
 import { list } from '../encoding/record.ts';
 import type { CommandResult } from '../result.ts';
-import type { Session } from '../retries/sessions.ts';
+import type { RetryRecord } from '../retries/retry-table.ts';
 import {
   attemptId,
   branchOf,
@@ -137,26 +137,27 @@ export const crossPartitionCommands: ChangeDefinitions<CrossPartitionCommand> = 
 
 function queryOutcome(machine: Machine, name: TxnAttemptName, holders: readonly PartitionId[]): void {
   const { id } = name;
-  const session = machine.sessionOf(id, machine.header.sessionHorizonMs);
-  if (session === null || hasEnded(session, id)) {
-    const result = session === null ? null : machine.resultOf(session, id);
-    const code = session === null || session.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
+  const retryRecord = machine.retryRecordOf(id, machine.header.retryHorizonMs);
+  if (retryRecord === null || hasEnded(retryRecord, id)) {
+    const result = retryRecord === null ? null : machine.resultOf(retryRecord, id);
+    const code = retryRecord === null || retryRecord.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
     machine.outcome.results.push({ id, result: result ?? { kind: 'error', code } });
   } else if (!wasRestarted(machine, name)) return;
   if (holders.length > 0) abort(machine, name, holders);
 }
 
 /** True if the home partition aborted this attempt because of a split or an expiry. The client's write is then still undecided. */
-function wasRestarted({ sessions }: Machine, name: TxnAttemptName): boolean {
-  return sessions.outcomeOf(attemptId(name)) !== null;
+function wasRestarted({ retries }: Machine, name: TxnAttemptName): boolean {
+  return retries.outcomeOf(attemptId(name)) !== null;
 }
 
 /**
- * Records in the session that the attempt has ended, so that commands for it that are still in flight have no effect.
+ * Notes in the retry record that the attempt has ended, so that commands for it that are still in flight have no effect.
  */
 function recordAttemptEnded(machine: Machine, id: CommandId, result: CommandResult = { kind: 'notApplied' }): void {
-  const session = machine.internalSessionOf(id);
-  if (!session.done.has(id.sequence)) machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
+  const retryRecord = machine.internalRetryRecordOf(id);
+  if (!retryRecord.done.has(id.sequence))
+    machine.retries.finish(id.client, retryRecord, { sequence: id.sequence, result });
 }
 
 function applyDecision(machine: Machine, { id, name, end }: EndFields, writeSet: TxnWriteSet | undefined): void {
@@ -182,17 +183,21 @@ function applyDecision(machine: Machine, { id, name, end }: EndFields, writeSet:
 function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly id: CommandId }): void {
   const { header, partition: localPartition } = machine;
   // If another participant has forgotten the transaction and prepares a late duplicate, the home partition aborts that.
-  const session =
-    localPartition === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.internalSessionOf(id);
+  const retryRecord =
+    localPartition === txn.home ? machine.retryRecordOf(id, header.retryHorizonMs) : machine.internalRetryRecordOf(id);
   const participants = participantsOf(txn);
-  if (session === null || hasEnded(session, id) || (localPartition === txn.home && wasRestarted(machine, txn))) {
+  if (
+    retryRecord === null ||
+    hasEnded(retryRecord, id) ||
+    (localPartition === txn.home && wasRestarted(machine, txn))
+  ) {
     // Either the client has fenced the transaction, or this is a late duplicate. In the second case the participants
     // already know the outcome, and only confirm it.
     if (localPartition === txn.home) abort(machine, txn, participants);
     return;
   }
   if (header.reseeding !== null) {
-    if (localPartition === txn.home && header.split.stage === 'closes') endAsNotApplied(machine, txn, session);
+    if (localPartition === txn.home && header.split.stage === 'closes') endAsNotApplied(machine, txn, retryRecord);
     return;
   }
   recordFeature(crossPartitionTxnFeature, header);
@@ -202,7 +207,7 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
   if (!isPrepared) for (const recording of machine.recordings) recording.recordVote(attemptKey(txn), header.applied);
   const all = isPrepared ? votes : [...votes, voteOf(machine, { txn, votes })];
   if (localPartition === txn.home && all.length === participants.length)
-    return decide(machine, { txn, votes: all }, session);
+    return decide(machine, { txn, votes: all }, retryRecord);
   if (isPrepared) return;
   machine.crossPartition.prepare({ preparation: { txn, votes: all }, touch: locksOfTxn(partOf(txn, localPartition)) });
 }
@@ -211,10 +216,10 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
  * Ends the transaction as not applied, like any write during a legacy re-seeding. It cannot stay open, because a split
  * is waiting for its locks.
  */
-function endAsNotApplied(machine: Machine, txn: CrossPartitionTxn, session: Session): void {
+function endAsNotApplied(machine: Machine, txn: CrossPartitionTxn, retryRecord: RetryRecord): void {
   const { id } = txn;
   const result = { kind: 'notApplied' } as const;
-  machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
+  machine.retries.finish(id.client, retryRecord, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
   abort(machine, txn, participantsOf(txn));
 }
@@ -223,7 +228,7 @@ function endAsNotApplied(machine: Machine, txn: CrossPartitionTxn, session: Sess
  * Commits or aborts in the home partition. All participants hold their locks, so this is the transaction's
  * linearization point.
  */
-function decide(machine: Machine, { txn, votes }: Preparation, session: Session): void {
+function decide(machine: Machine, { txn, votes }: Preparation, retryRecord: RetryRecord): void {
   const { id, home, plan } = txn;
   // `holds` is true if a participant's comparisons succeeded.
   const holds = votes.every((vote) => vote.holds);
@@ -251,7 +256,7 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   const result =
     id.idempotency === undefined ? evaluatedResult : machine.idempotency.runOnce(id.idempotency, () => evaluatedResult);
   const end = refusal === null && result === evaluatedResult ? chosen : 'neither';
-  machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
+  machine.retries.finish(id.client, retryRecord, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
   const isReplicatedAtomically = end !== 'neither' && machine.header.features.has(remoteTxnFeature);
   const writeSet = isReplicatedAtomically ? writeSetOf(txn, votes, branch) : undefined;
@@ -275,8 +280,8 @@ function abort(machine: Machine, { id, home, plan }: TxnAttemptName, holders: re
   all.decide({ name: { id, home, plan }, end: 'neither', left: holders.filter((one) => one !== home) });
 }
 
-function hasEnded(session: Session, { sequence }: CommandId): boolean {
-  return session.revived || session.done.has(sequence) || sequence < session.answeredBelow;
+function hasEnded(retryRecord: RetryRecord, { sequence }: CommandId): boolean {
+  return retryRecord.revived || retryRecord.done.has(sequence) || sequence < retryRecord.answeredBelow;
 }
 
 /** If this partition writes for the transaction, adds the full write set to its region-log entry. */

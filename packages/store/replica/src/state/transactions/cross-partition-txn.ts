@@ -288,7 +288,7 @@ export function idAt(name: TxnAttemptName, at: PartitionId): CommandId {
 
 /**
  * The ID under which a partition records that the attempt has ended. Its derived client ID keeps the real client's
- * creation time, so that both sessions expire together.
+ * creation time, so that both retry records expire together.
  */
 export function attemptId({ id, home, plan }: TxnAttemptName): CommandId {
   const own = hex(hashText(`${id.client} of ${home + plan * planUnit}`), 8);

@@ -50,6 +50,6 @@ export function currentAttempt(home: Machine, txn: CrossPartitionTxn): CrossPart
 
 function hasExpired(home: Machine, attempt: CrossPartitionTxn): boolean {
   const id = attemptId(attempt);
-  const session = home.sessions.find(id.client);
-  return session !== null && home.resultOf(session, id)?.kind === expiredAttempt.kind;
+  const retryRecord = home.retries.find(id.client);
+  return retryRecord !== null && home.resultOf(retryRecord, id)?.kind === expiredAttempt.kind;
 }

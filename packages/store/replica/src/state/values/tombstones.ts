@@ -40,7 +40,7 @@ export class Tombstones {
   readonly #store: StagedStore;
   readonly #records: KeyRecords;
   /**
-   * All runs in order, or null until they are read from storage. One anti-entropy session adds only a few runs, however
+   * All runs in order, or null until they are read from storage. One anti-entropy exchange adds only a few runs, however
    * many tombstones it brings.
    */
   #runs: Run[] | null = null;

@@ -4,14 +4,14 @@ import { plainFeed } from '../values/feed.ts';
 import type { InstanceClient } from '../instance-types.ts';
 
 /** The instance's client, or its client for the region to which it has failed over. Only the first has `inRegion`. */
-export type SessionClient = Pick<
+export type RegionClient = Pick<
   InstanceClient,
   'watch' | 'lease' | 'list' | 'set' | 'delete' | 'regions' | 'connection'
 > &
   Partial<Pick<InstanceClient, 'inRegion'>>;
 
-export interface SessionParts {
-  readonly client: SessionClient;
+export interface RegionCallsParts {
+  readonly client: RegionClient;
   readonly runtime: Runtime;
   readonly process: string;
   /** The serving region, which holds the leases. */
@@ -37,16 +37,16 @@ export const callMs = 10_000;
 export const regionsPollMs = 5_000;
 
 /** The calls on claims and failure marks during one registration. A call that the serving region does not complete in time rejects. */
-export class Session {
+export class RegionCalls {
   readonly process: string;
   readonly region: string;
   readonly signal: AbortSignal;
   readonly storeTimeMs: () => number;
-  readonly #client: SessionClient;
+  readonly #client: RegionClient;
   readonly #runtime: Runtime;
   #ids = 0;
 
-  constructor({ client, runtime, process, region, signal, storeTimeMs }: SessionParts) {
+  constructor({ client, runtime, process, region, signal, storeTimeMs }: RegionCallsParts) {
     this.#client = client;
     this.#runtime = runtime;
     this.process = process;
