@@ -14,7 +14,7 @@ import { ProtocolError } from '../../packages/store/protocol/src/protocol-error.
 import { parseReceipt } from '../../packages/store/api/src/receipt.ts';
 import { clientMessages, serverMessages } from '../../packages/store/protocol/src/testing/arbitraries.ts';
 import { parseTicket } from '../../packages/store/api/src/ticket.ts';
-import { packWire, unpackWire, type Wire } from '../../packages/store/protocol/src/wire.ts';
+import { packWire, type Wire } from '../../packages/store/protocol/src/wire.ts';
 import { decodePosition } from '../../packages/store/recipes/src/position.ts';
 import { ConfigError, loadConfig } from '../../packages/apps/server/src/config/config.ts';
 import { CausalToken } from '../../packages/apps/server/src/http/causal-token.ts';
@@ -24,6 +24,7 @@ import { decodeValue, encodeKey, encodeValue } from '../../packages/store/storag
 import { StorageCorruptError } from '../../packages/store/replica/src/index.ts';
 import { mutateTree } from './lib/mutate.ts';
 import { isDecodeError, ofBytes, ofText, type Target } from './lib/target.ts';
+import { unpackWire } from '../../packages/store/protocol/src/testing/unpack.ts';
 
 const isProtocolError = (error: unknown): boolean => error instanceof ProtocolError;
 const never = (): boolean => false;

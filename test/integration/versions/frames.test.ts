@@ -1,9 +1,10 @@
 import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { thisBuild } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
-import { unpackWire, type Wire } from '../../../packages/store/protocol/src/wire.ts';
+import type { Wire } from '../../../packages/store/protocol/src/wire.ts';
 import { previousRelease } from '../../support/harness/builds.ts';
 import { alterations, decode, outcomeOf, readFrames, replaceAt, valueAt, type RecordedFrame } from './frames.ts';
+import { unpackWire } from '../../../packages/store/protocol/src/testing/unpack.ts';
 
 /* Compares the client protocol's codec with the recorded behavior of the previous release. `formats.system.test.ts` records the fixtures. */
 

@@ -6,9 +6,10 @@ import { expect } from 'vitest';
 import { messagesOf, type Build } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
 import { casesIn, casesOf, partsOf, type Part } from '../../../packages/store/protocol/src/testing/coverage.ts';
 import { messageShape, senders, type Sender } from '../../../packages/store/protocol/src/testing/shapes.ts';
-import { unpackWire, type Wire } from '../../../packages/store/protocol/src/wire.ts';
+import type { Wire } from '../../../packages/store/protocol/src/wire.ts';
 import { checkoutOf, importOf, type Release } from '../../support/harness/builds.ts';
 import { alterations, decode, fixtureOf, lineOf, outcomeOf, replaceAt, type RecordedFrame } from './frames.ts';
+import { unpackWire } from '../../../packages/store/protocol/src/testing/unpack.ts';
 
 /** Records frames with a release's own layouts and codec. It fails unless they cover every case of those layouts. */
 export async function recordFrames(release: Release): Promise<void> {

@@ -20,7 +20,7 @@ export type * from './front-end.ts';
 export * from './global.ts';
 export * from './history.ts';
 export * from './leases.ts';
-export { hasFlags, isFlags } from './flags.ts';
+export { isFlags } from './flags.ts';
 export * from './intervals.ts';
 export * from './changes.ts';
 export * from './program.ts';

@@ -5,7 +5,6 @@ import {
   CausalContext,
   compactValue,
   documentValue,
-  multiRegisterValues,
   prepareOperation,
   valueDigest,
   valueWeight,
@@ -14,6 +13,7 @@ import {
   type WriteRequest,
 } from './index.ts';
 import { operationBytes, valueBytes } from './testing/cluster.ts';
+import { multiRegisterValues } from './testing/views.ts';
 
 const text = (value: string): Uint8Array => utf8Encode(value);
 

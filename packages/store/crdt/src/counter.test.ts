@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   applyOperation,
   compactValue,
-  counterTotal,
   defaultLimits,
   LimitError,
   mergeValues,
@@ -22,6 +21,7 @@ import {
   type Step,
 } from './testing/cluster.ts';
 import { isOvertaken, testLaws } from './testing/laws.ts';
+import { counterTotal } from './testing/views.ts';
 
 const view = (state: Value | null): bigint => counterTotal(state) ?? 0n;
 

@@ -14,15 +14,8 @@ import {
   steps,
 } from './testing/arbitraries.ts';
 import { Cluster, stateText, type PlannedRequest } from './testing/cluster.ts';
-import {
-  counterTotal,
-  documentValue,
-  flagValue,
-  multiRegisterValues,
-  partView,
-  registerValue,
-  setValues,
-} from './views.ts';
+import { documentValue, partView, registerValue } from './views.ts';
+import { multiRegisterValues, counterTotal, setValues, flagValue } from './testing/views.ts';
 
 const text = (value: Value | null): string => {
   const { high, low } = value === null ? { high: 0, low: 0 } : valueDigest('key', value);

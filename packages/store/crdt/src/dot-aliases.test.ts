@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   applyOperation,
   CausalContext,
-  counterTotal,
   deleteOfOriginal,
   DotAliases,
   prepareOperation,
@@ -13,6 +12,7 @@ import {
   type Value,
   type WriteRequest,
 } from './index.ts';
+import { counterTotal } from './testing/views.ts';
 
 const first: Dot = { replica: replicaId(7), sequence: 3 };
 const stamp = (wallMs: number) => ({ ...stampZero, wallMs });

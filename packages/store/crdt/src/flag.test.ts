@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { flagValue, type Value } from './index.ts';
+import type { Value } from './index.ts';
 import { flagRequests } from './testing/arbitraries.ts';
 import { Cluster, type HistoryEntry } from './testing/cluster.ts';
 import { isOvertaken, testLaws } from './testing/laws.ts';
+import { flagValue } from './testing/views.ts';
 
 const view = (state: Value | null): boolean => flagValue(state) ?? false;
 

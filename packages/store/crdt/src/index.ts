@@ -91,17 +91,7 @@ export {
   type WriteIdentity,
   type WriteRequest,
 } from './prepare.ts';
-export {
-  counterTotal,
-  documentValue,
-  flagValue,
-  multiRegisterValues,
-  partView,
-  registerFlags,
-  registerValue,
-  setHas,
-  setValues,
-} from './views.ts';
+export { documentValue, partView, registerFlags, registerValue } from './views.ts';
 export { editsCollectedDocument, editsMissingDocument, withoutCollectedEdits } from './ended-documents.ts';
 export { documentHistory, isCompactable, type DocumentHistory } from './document-history.ts';
 export type { DocumentConflict } from './document-conflicts.ts';

@@ -1,9 +1,10 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { CausalContext, compareStamps, defaultLimits, multiRegisterValues, type Value } from './index.ts';
+import { CausalContext, compareStamps, defaultLimits, type Value } from './index.ts';
 import { multiRegisterRequests } from './testing/arbitraries.ts';
 import { Cluster, type HistoryEntry } from './testing/cluster.ts';
 import { isOvertaken, testLaws } from './testing/laws.ts';
+import { multiRegisterValues } from './testing/views.ts';
 
 function view(state: Value | null): (string | null)[] {
   return (multiRegisterValues(state)?.siblings ?? []).map(({ value }) => utf8Decode(value));

@@ -1,9 +1,10 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { setHas, setValues, valueType, type Value } from './index.ts';
+import { valueType, type Value } from './index.ts';
 import { setRequests } from './testing/arbitraries.ts';
 import { Cluster, type HistoryEntry } from './testing/cluster.ts';
 import { isOvertaken, testLaws } from './testing/laws.ts';
+import { setValues, setHas } from './testing/views.ts';
 
 function view(state: Value | null): (string | null)[] {
   return (setValues(state) ?? []).map(utf8Decode);

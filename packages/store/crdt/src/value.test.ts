@@ -3,11 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   applyOperation,
-  counterTotal,
   isTombstone,
   prepareOperation,
   registerValue,
-  setValues,
   stampToText,
   valueStamp,
   valueType,
@@ -19,6 +17,7 @@ import {
 import { anyRequests, replicaCount, steps } from './testing/arbitraries.ts';
 import { Cluster, stateText, type PlannedRequest } from './testing/cluster.ts';
 import { testLaws } from './testing/laws.ts';
+import { counterTotal, setValues } from './testing/views.ts';
 
 /** Only the visible part, which is all that users see of a key with several types. */
 function view(state: Value | null): string {

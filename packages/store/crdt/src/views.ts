@@ -1,9 +1,6 @@
 import type { CausalContext } from './context.ts';
-import { counterSum } from './types/counter/counter.ts';
 import { documentChunks } from './types/document.ts';
-import { multiRegisterView, type Sibling } from './types/multi-register.ts';
 import { crdtOf, type Part, type PartView, type ValueType } from './types/registry.ts';
-import { setHasElement } from './types/set.ts';
 import { isLiving, visiblePart, type Value } from './value.ts';
 
 /*
@@ -28,34 +25,6 @@ export function registerFlags(value: Value | null): bigint {
   return visibleAs(value, 'register')?.flags ?? 0n;
 }
 
-/** The concurrent values in timestamp order, and the context that a write must pass to replace them. */
-export function multiRegisterValues(
-  value: Value | null,
-): { siblings: readonly Sibling[]; context: CausalContext } | null {
-  const part = visibleAs(value, 'multiRegister');
-  return part === null ? null : multiRegisterView(part);
-}
-
-export function counterTotal(value: Value | null): bigint | null {
-  const part = visibleAs(value, 'counter');
-  return part === null ? null : counterSum(part);
-}
-
-/** The elements in byte order. */
-export function setValues(value: Value | null): readonly Uint8Array[] | null {
-  return viewAs(value, 'set')?.elements ?? null;
-}
-
-export function setHas(value: Value | null, element: Uint8Array): boolean | null {
-  const part = visibleAs(value, 'set');
-  return part === null ? null : setHasElement(part, element);
-}
-
-/** The value of the boolean CRDT type `flag`, which is unrelated to {@link registerFlags}. */
-export function flagValue(value: Value | null): boolean | null {
-  return viewAs(value, 'flag')?.enabled ?? null;
-}
-
 /**
  * The Automerge chunks for a `DocumentEngine`, the context that a compaction of exactly these chunks must pass, and the
  * number of Automerge operations in them.
@@ -67,12 +36,7 @@ export function documentValue(
   return part === null ? null : documentChunks(part);
 }
 
-function visibleAs<T extends ValueType>(value: Value | null, type: T): Extract<Part, { type: T }> | null {
+export function visibleAs<T extends ValueType>(value: Value | null, type: T): Extract<Part, { type: T }> | null {
   const part = value === null ? null : visiblePart(value);
   return part !== null && part.type === type ? (part as Extract<Part, { type: T }>) : null;
-}
-
-function viewAs<T extends ValueType>(value: Value | null, type: T): Extract<PartView, { type: T }> | null {
-  const part = visibleAs(value, type);
-  return part === null ? null : (crdtOf(part).view(part) as Extract<PartView, { type: T }>);
 }

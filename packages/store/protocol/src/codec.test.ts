@@ -6,7 +6,8 @@ import { decodeClientFrame, decodeServerFrame, encodeFrame } from './codec.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { ClientMessage, RequestMessage, ServerMessage } from './messages.ts';
 import { clientMessages, serverMessages, wires } from './testing/arbitraries.ts';
-import { packWire, unpackWire, wireDepthMax, type Wire } from './wire.ts';
+import { packWire, wireDepthMax, type Wire } from './wire.ts';
+import { unpackWire } from './testing/unpack.ts';
 
 const get: RequestMessage = {
   kind: 'request',

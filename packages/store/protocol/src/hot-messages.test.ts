@@ -7,7 +7,8 @@ import { answerLayout, operationLayout, writeIdLayout } from './layouts.ts';
 import type { AnswerMessage, RequestMessage } from './messages.ts';
 import { messagesOf, thisBuild, wires } from './testing/arbitraries.ts';
 import type { UnionLayout } from './testing/shapes.ts';
-import { packWire, unpackWire, WireReader, writeWire, type Wire } from './wire.ts';
+import { packWire, WireReader, writeWire, type Wire } from './wire.ts';
+import { unpackWire } from './testing/unpack.ts';
 
 function only({ name, alternatives }: UnionLayout, ...kinds: string[]): UnionLayout {
   return { name, alternatives: alternatives.filter(({ kind }) => kinds.includes(kind)) };

@@ -128,5 +128,5 @@ export {
 export { checkRequestJson } from './request-json.ts';
 export { httpValueRoutes, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
-export { hasFlags, isFlags, noKey } from '@skerry/api';
+export { isFlags, noKey } from '@skerry/api';
 export { isLagKnown, withLagKnown } from './region-lag.ts';

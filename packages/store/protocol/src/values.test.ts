@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { decodeClientFrame, decodeServerFrame, encodeFrame } from './codec.ts';
 import type { ClientMessage, RequestMessage, ServerMessage } from './messages.ts';
 import type { KeyAnswer, ValueChange, ValueView } from '@skerry/api';
-import { packWire, unpackWire, type Wire } from './wire.ts';
+import { packWire, type Wire } from './wire.ts';
+import { unpackWire } from './testing/unpack.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const id = { client: '0'.repeat(32) as never, sequence: 1, answeredBelow: 1, retry: false };

@@ -76,24 +76,17 @@ function memory(bytes: number): Uint8Array {
   return Buffer === undefined ? new Uint8Array(bytes) : Buffer.allocUnsafeSlow(bytes);
 }
 
+function malformed(detail: string): ProtocolError {
+  return new ProtocolError('MALFORMED_FRAME', detail);
+}
+
 /**
- * Decodes one MessagePack value that fills `bytes`. Byte strings in the result are views of the input.
+ * Decodes MessagePack values. Byte strings in the result are views of the input.
  *
  * Decoding does not use msgpackr, because the input is untrusted. That library allocates whatever length an array
  * declares, recurses without a limit, builds extension types, and silently replaces invalid UTF-8. This reader's time
  * and memory are bounded by the size of the input, and it throws MALFORMED_FRAME for anything invalid.
  */
-export function unpackWire(bytes: Uint8Array): Wire {
-  const reader = new WireReader(bytes);
-  const value = reader.value(0);
-  reader.end();
-  return value;
-}
-
-function malformed(detail: string): ProtocolError {
-  return new ProtocolError('MALFORMED_FRAME', detail);
-}
-
 export class WireReader {
   readonly #bytes: Uint8Array;
   #view: DataView | null = null;

@@ -53,4 +53,3 @@ export {
   encodeSnapshotMeta,
 } from './codec-state.ts';
 export { decodeMessage, encodeMessage } from './codec-message.ts';
-export { describeConfig, describeEntry, describeMessage, describeStatus } from './describe.ts';

@@ -1,6 +1,5 @@
 import { emptyBytes, type NodeId } from '@skerry/base';
 import { RaftCore } from './core.ts';
-import { describeStatus } from './describe.ts';
 import { campaign, ownVoteDurable, suspectLeader } from './election.ts';
 import { conflictIn, firstConflict, historyMarks } from './history.ts';
 import { configRefusal, proposeChange } from './membership.ts';
@@ -289,11 +288,6 @@ export class Raft {
    */
   quorumActive(): boolean {
     return this.#core.quorumActive;
-  }
-
-  /** Formats the status as text, for tests and debugging. */
-  describe(): string {
-    return describeStatus(this.status());
   }
 
   #proposeRefusal(): ProposeRefusal | null {

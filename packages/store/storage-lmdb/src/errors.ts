@@ -1,6 +1,6 @@
 /**
  * The reason why a data directory could not be opened. Corruption is reported separately, as a `StorageCorruptError` of
- * `@skerry/replica`. Its {@link corruptCode} appears in logs and exit messages in the same way as these codes.
+ * `@skerry/replica`.
  */
 export type StorageOpenErrorCode =
   /** This process or another one has the directory open. The message contains the other process's PID. */
@@ -17,9 +17,6 @@ export type StorageOpenErrorCode =
   | 'FORMAT_VERSION'
   /** The identity in the SKERRY file and the one in the environment are not the same, or one of them is missing. */
   | 'IDENTITY_MISMATCH';
-
-/** The code that represents a `StorageCorruptError` wherever a {@link StorageOpenErrorCode} would be reported. */
-export const corruptCode = 'CORRUPT';
 
 export class StorageOpenError extends Error {
   override readonly name = 'StorageOpenError';

@@ -1,7 +1,7 @@
 export { compactFolder } from './compact.ts';
 export { wasLeftOpen } from './data-lock.ts';
 export { canDowngrade } from './downgrade.ts';
-export { corruptCode, StorageOpenError, type StorageOpenErrorCode } from './errors.ts';
+export { StorageOpenError, type StorageOpenErrorCode } from './errors.ts';
 export type { GroupCommitLimits } from './group-commit.ts';
 export { verifyFolder, type VerifyOptions, type VerifyReport } from './guard.ts';
 export { formatVersion, formatWithoutJournal, type StorageIdentity } from './identity.ts';

@@ -4,7 +4,6 @@ import { replicaId, replicaIdMax, utf8Encode } from '@skerry/base';
 import {
   applyOperation,
   compareStamps,
-  counterTotal,
   deadlineOf,
   expiredForm,
   isTombstone,
@@ -30,6 +29,7 @@ import {
 } from '../testing/arbitraries.ts';
 import { Cluster, type HistoryEntry, type PlannedRequest } from '../testing/cluster.ts';
 import { isOvertaken, testLaws } from '../testing/laws.ts';
+import { counterTotal } from '../testing/views.ts';
 
 const expire = (expiresAtMs: number): PlannedRequest => ({ type: 'deadline', expiresAtMs });
 const until = (expiresAtMs: number, request: PlannedRequest) => ({ ...request, expiresAtMs }) as PlannedRequest;

@@ -11,7 +11,6 @@ import {
   HybridClock,
   isTombstone,
   mergeValues,
-  multiRegisterValues,
   prepareOperation,
   WrongTypeError,
   type Discarded,
@@ -19,6 +18,7 @@ import {
   type Value,
   type WriteRequest,
 } from '../index.ts';
+import { multiRegisterValues } from './views.ts';
 
 /**
  * One write of a test run and the writes that its writer had seen. The reference models compute their results from

@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../codec.ts';
-import { unpackWire, type Wire } from '../wire.ts';
+import type { Wire } from '../wire.ts';
 import { messagesOf, thisBuild } from './arbitraries.ts';
 import { casesIn, casesOf, partsOf } from './coverage.ts';
 import { messageShape, senders, unionsOf } from './shapes.ts';
+import { unpackWire } from './unpack.ts';
 
 it('the generators produce every field of every layout in each of its forms, and the codec reads each back', () => {
   const missingFields = new Set([

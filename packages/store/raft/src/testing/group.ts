@@ -2,6 +2,7 @@ import { assertPresent, nodeId, SeededRandom, utf8Encode, type NodeId } from '@s
 import { logIndex, term, type Entry, type Message, type RaftOptions } from '../index.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { TestNode, testOptions } from './test-node.ts';
+import { describeStatus } from './describe.ts';
 
 export interface GroupOptions {
   readonly voters?: readonly string[];
@@ -115,7 +116,7 @@ export class Group {
   }
 
   describe(): string {
-    return [...this.nodes.values()].map((node) => node.raft.describe()).join('\n');
+    return [...this.nodes.values()].map((node) => describeStatus(node.raft.status())).join('\n');
   }
 }
 

@@ -1,6 +1,7 @@
 import { nodeId, utf8Encode } from '@skerry/base';
-import { describeMessage, logIndex, term, type MemberChange, type Message, type ProposeResult } from '../index.ts';
+import { logIndex, term, type MemberChange, type Message, type ProposeResult } from '../index.ts';
 import { Group, logOf } from './group.ts';
+import { describeStatus, describeMessage } from './describe.ts';
 
 /**
  * Runs a data-driven test script, and returns the script with the actual output in place of the expected output. Blank
@@ -74,7 +75,7 @@ class Session {
         return [...this.#group.nodes.values()].map((node) => `${node.id}: ${logOf(node)}`);
       case 'status':
         return (args.length > 0 ? args : [...this.#group.nodes.keys()]).flatMap((id) =>
-          this.#raft(id).describe().split('\n'),
+          describeStatus(this.#raft(id).status()).split('\n'),
         );
       case 'reads':
         return this.#group.node(first).readStates.map((state) => `${state.context}: ${state.index ?? 'failed'}`);

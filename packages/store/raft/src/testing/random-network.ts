@@ -13,6 +13,7 @@ import { decodeMessage, encodeMessage, logIndex, type LogIndex, type MemberChang
 import { MemoryStorage } from './memory-storage.ts';
 import { SafetyChecker } from './safety-checker.ts';
 import { TestNode, testOptions, testTicks } from './test-node.ts';
+import { describeStatus } from './describe.ts';
 
 interface Packet {
   readonly at: number;
@@ -368,7 +369,7 @@ export class RandomNetwork {
   }
 
   describe(): string {
-    return this.#nodes.map((node) => `${node.up ? '' : 'down '}${node.raft.describe()}`).join('\n');
+    return this.#nodes.map((node) => `${node.up ? '' : 'down '}${describeStatus(node.raft.status())}`).join('\n');
   }
 
   #nodeOf(id: NodeId): TestNode {

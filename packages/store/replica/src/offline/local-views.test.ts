@@ -1,8 +1,8 @@
 import { utf8Encode } from '@skerry/base';
-import { setValues } from '@skerry/crdt';
 import { describe, expect, it, vi } from 'vitest';
 import type { Replica } from '../replica.ts';
 import { World } from '../testing/world.ts';
+import { setValues } from '../testing/views.ts';
 
 const add = (key: string, element: string) =>
   ({

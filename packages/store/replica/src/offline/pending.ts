@@ -113,11 +113,6 @@ export class HeldWrite implements PendingWrite {
     return 192 + this.write.key.length + this.end - this.start;
   }
 
-  /** The number of other nodes that are known to store the write. */
-  get holderCount(): number {
-    return this.#holders?.size ?? 0;
-  }
-
   isHeldBy(node: NodeId): boolean {
     return this.#holders?.has(node) === true;
   }

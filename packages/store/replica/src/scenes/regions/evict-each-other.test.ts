@@ -1,10 +1,10 @@
 import { SeededRandom } from '@skerry/base';
-import { counterTotal } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Answer, Operation } from '@skerry/api';
 import { addElement, healed, header, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, type World } from '../../testing/world.ts';
+import { counterTotal } from '../../testing/views.ts';
 
 const del = (key: string): Operation => ({ kind: 'delete', key, consistent: true });
 const timing = { tombstoneKeepMs: 100 };

@@ -15,10 +15,6 @@ export type { LeaseAttachment };
 
 type State = Pick<Machine, 'leases' | 'header'>;
 
-export function attachmentOf({ lease, lockIndex = 0 }: Pick<KeyRecord, 'lease' | 'lockIndex'>): LeaseAttachment {
-  return { lease, lockIndex };
-}
-
 /** The session that holds the key; null if the key has no lease, or one that is not a session. */
 export function holderOf(
   { leases }: Pick<State, 'leases'>,

@@ -3,7 +3,6 @@ import {
   applyOperation,
   CausalContext,
   compactValue,
-  counterTotal,
   residualOperation,
   mergeValues,
   prepareOperation,
@@ -15,6 +14,7 @@ import {
 } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import { UnseenRemovals, removesUnseenWrite } from './unseen-removals.ts';
+import { counterTotal } from '../../testing/views.ts';
 
 const bytes = utf8Encode('a');
 /** Avoids the replica's first sequence number, which a counter would immediately fold into its sum. */

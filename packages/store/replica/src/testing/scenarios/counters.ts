@@ -1,8 +1,8 @@
 import { SeededRandom } from '@skerry/base';
-import { counterTotal } from '@skerry/crdt';
 import type { Operation } from '@skerry/api';
 import { connectOnly, del, update } from '../evictions.ts';
 import { RegionsWorld } from '../regions-world.ts';
+import { counterTotal } from '../views.ts';
 
 /**
  * Increments, deletes and resets at random, with network partitions and lost heartbeats, so that some regions collect a

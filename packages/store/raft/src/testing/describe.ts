@@ -1,8 +1,8 @@
-import type { Message } from './messages.ts';
-import type { ConfigState, Entry, Status } from './types.ts';
+import type { Message } from '../messages.ts';
+import type { ConfigState, Entry, Status } from '../types.ts';
 
 /** Formats a configuration as `(voters) from (outgoing) learners (learners) next (next)`, omitting empty parts. */
-export function describeConfig(config: ConfigState): string {
+function describeConfig(config: ConfigState): string {
   const joint = config.votersOutgoing.length > 0 ? ` from (${config.votersOutgoing.join(' ')})` : '';
   const learners = config.learners.length > 0 ? ` learners (${config.learners.join(' ')})` : '';
   const next = config.learnersNext.length > 0 ? ` next (${config.learnersNext.join(' ')})` : '';
@@ -10,7 +10,7 @@ export function describeConfig(config: ConfigState): string {
 }
 
 /** Formats an entry as `index/term` followed by its kind, its data (if short printable ASCII) or its size. */
-export function describeEntry(entry: Entry): string {
+function describeEntry(entry: Entry): string {
   if (entry.kind !== 'normal') return `${entry.index}/${entry.term} ${entry.kind}`;
   const short = entry.data.length <= 16 && entry.data.every((byte) => byte > 0x20 && byte < 0x7f);
   const data = short ? `"${String.fromCharCode(...entry.data)}"` : `${entry.data.length}B`;

@@ -1,0 +1,9 @@
+import { WireReader, type Wire } from '../wire.ts';
+
+/** Decodes one MessagePack value that fills `bytes`. */
+export function unpackWire(bytes: Uint8Array): Wire {
+  const reader = new WireReader(bytes);
+  const value = reader.value(0);
+  reader.end();
+  return value;
+}
