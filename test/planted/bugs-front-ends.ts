@@ -37,7 +37,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
     what: 'The conditions of a branch do not make its writes guarded, so every region accepts an etcd transaction.',
     edits: [
       {
-        file: `${directory}/transactions/program/guarded.ts`,
+        file: `${directory}/transactions/program/commands.ts`,
         find: 'conditionsOf(step).length > 0',
         replace: "step.kind !== 'branch' && conditionsOf(step).length > 0",
       },

@@ -57,7 +57,8 @@ export const placementBugs: readonly PlantedBug[] = [
       {
         file: 'packages/store/replica/src/placement/places.ts',
         find: 'const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);',
-        replace: `for (const held of [...pending.all()]) if ([...this.#nodeContext.connected].some((node) => held.isHeldBy(node))) pending.release(held.write.op.dot);
+        replace: `for (const held of [...pending.all()]) if ([...this.#nodeContext.connected].some((node) => held.isHeldBy(node)))
+      pending.release(held.write.op.dot);
     const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);`,
       },
     ],

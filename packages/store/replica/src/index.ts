@@ -103,7 +103,7 @@ export {
 } from './leases/lease-keys.ts';
 export type { LocalLeaseKeys } from './leases/local-lease-keys.ts';
 export { dropCoveredMarks } from './offline/session-marks.ts';
-export type { ClockStatus } from './status/clock-status.ts';
+export type { ClockStatus } from './status/core-status.ts';
 export type { HistoryConflict } from './node/records/history-conflict.ts';
 export { storedOutdatedBy } from './node/records/outdated.ts';
 export type { Retained, RetentionKind, SpaceStatus } from './status/space-status.ts';

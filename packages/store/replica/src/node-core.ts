@@ -10,7 +10,6 @@ import { GlobalCalls } from './global/global-calls.ts';
 import { CoreStatus } from './status/core-status.ts';
 import { GossipMembership } from './placement/gossip/gossip-membership.ts';
 import { Splits } from './splits/splits.ts';
-import { hasNoEffects, onlyStoring } from './node/effects.ts';
 import { HistoryReads } from './history/history-reads.ts';
 import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
@@ -25,7 +24,15 @@ import { QuorumlessWrites } from './offline/quorumless.ts';
 import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
 import { RegionLives } from './regions/lives/region-lives.ts';
 import { RegionDirectory } from './regions/region-directory.ts';
-import type { Effects, Now, CoreOptions, RequestHandle, TimeSlice } from './node/core-api.ts';
+import {
+  type Effects,
+  type Now,
+  type CoreOptions,
+  type RequestHandle,
+  type TimeSlice,
+  hasNoEffects,
+  onlyStoring,
+} from './node/core-api.ts';
 import type { ClientRequest } from '@skerry/api';
 import { startRecording, type OpenRecording } from './backups/stored-values.ts';
 import { RequestRouter, type RequestRouterParts } from './requests/router.ts';

@@ -675,7 +675,7 @@ export class Replica implements OfflineContext {
       this.proposals.onResigned();
       this.links.onResigned();
       const { commit, lastIndex } = this.raft.status();
-      // Without `dotTerm`, the next leader may reuse the dots of these uncommitted entries (see `skipped-dots.ts`).
+      // Without `dotTerm`, the next leader may reuse the dots of these uncommitted entries (see `own-log.ts`).
       if (lastIndex > commit && this.state.header.dotTerm === undefined)
         recordResignation(this.nodeContext, this.id, { term: this.#ledTerm, commit });
     }

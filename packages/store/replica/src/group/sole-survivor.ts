@@ -19,7 +19,7 @@ const resignationLayout = record<Resignation>({ term: count, commit: count });
 
 /**
  * The stored commit index lags, so without this record a sole survivor cannot tell which of its last entries were acknowledged. Only a
- * partition that does not skip dots yet needs to know (`state/regions/skipped-dots.ts`).
+ * partition that does not skip dots yet needs to know (`state/regions/own-log.ts`).
  */
 export function recordResignation({ store }: NodeContext, id: PartitionId, resignation: Resignation): void {
   store.put(raftKeys(id).resignation, encoded(resignationLayout, resignation));

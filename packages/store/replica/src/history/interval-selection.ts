@@ -8,6 +8,7 @@ import {
   type KeyInterval,
   type RangeOperation,
   type Selection,
+  prefixEnd,
 } from '@skerry/api';
 import { lastChangeUnder } from '../state/history/block-reads.ts';
 import type { IntervalCounts } from '../state/history/interval-counts.ts';
@@ -15,11 +16,21 @@ import { scanInOrder, scanInterval, type KeyStateScan } from '../state/history/i
 import type { Steps } from '../state/history/reader.ts';
 import { isPage, isWithoutValues, Selector } from '../state/history/selection.ts';
 import { errorAnswer } from '../writes/answers.ts';
-import { scanDirectories } from './directory-scan.ts';
 import { itemHeapBytes } from '../reads/read-cache.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
+import type { Machine } from '../state/machine.ts';
 
 /* An error response. */
+
+/** A step skips at most this many directories. */
+const directoriesPerStep = 32;
+
+interface Listing {
+  readonly prefix: string;
+  readonly separator: string;
+  readonly revision: number;
+  readonly isWithoutValues: boolean;
+}
 
 export type Failure = Extract<Answer, { kind: 'error' }>;
 
@@ -155,4 +166,30 @@ function* collect(
 
 function tooLarge(reason: string): Failure {
   return errorAnswer('LIMIT_EXCEEDED', `the response ${reason}; read fewer keys at a time`) as Failure;
+}
+
+/**
+ * Lists one level of a prefix, within an interval under it. A *directory* is the start of a key, up to and including the first separator
+ * after the prefix. The scan yields the first key of each directory, and seeks past its other keys.
+ */
+function* scanDirectories(machine: Machine, { key, end }: Required<KeyInterval>, listing: Listing): KeyStateScan {
+  const { prefix, separator, revision, isWithoutValues } = listing;
+  let from: string | null = key;
+  for (let seeks = 1; from !== null; seeks++) {
+    const states: KeyStateScan = scanInterval(
+      machine,
+      { key: from, end },
+      { revision, isWithoutValues, wantedCount: 1 },
+    );
+    from = null;
+    for (const state of states) {
+      yield state;
+      if (state === undefined) continue;
+      const at = state.key.indexOf(separator, prefix.length);
+      if (at < 0) continue;
+      from = prefixEnd(state.key.slice(0, at + separator.length));
+      break;
+    }
+    if (seeks % directoriesPerStep === 0) yield;
+  }
 }

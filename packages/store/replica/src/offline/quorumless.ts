@@ -17,7 +17,7 @@ import {
 } from '@skerry/crdt';
 import { errorAnswer, keyReusedError, reusedIdError, writeAnswer, withDeadline } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
-import { limitRefusal } from '../writes/limit-detail.ts';
+import { limitRefusal } from '../writes/error-details.ts';
 import { formatReceipt, versionOf } from '../state/offline/public-ids.ts';
 import { promotableBytes, spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../writes/needs-space.ts';

@@ -38,9 +38,8 @@ import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '.
 import { outcomeNameOf, ticketOfRequest } from '../global/tickets.ts';
 import { refusalOfKeyless } from '../leases/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../leases/lease-keys.ts';
-import { withLimitDetail } from '../writes/limit-detail.ts';
+import { withLimitDetail, withTypeDetail } from '../writes/error-details.ts';
 import { sharedLeasesOf, type RenewalRequest } from '../leases/renewals.ts';
-import { withTypeDetail } from '../writes/type-detail.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import type { OpenRequest } from './open-request.ts';

@@ -11,7 +11,6 @@ import {
   type Refusal,
 } from '../node/refusals.ts';
 import type { NodeLimits } from '../node/core-api.ts';
-import { refusalOfPendingKeys } from './pending-keys.ts';
 import { refusalOfUpdateSteps } from '../transactions/step-validation.ts';
 import { refusalOfProgram } from '../transactions/program-validation.ts';
 import { refusalOfRestore } from '../backups/validation.ts';
@@ -32,6 +31,7 @@ import {
   type TxnOperation,
   type ValueChange,
   wholePrefixesMax,
+  pendingKeysMax,
 } from '@skerry/api';
 import { isVersion } from '../state/transactions/txn-layout.ts';
 
@@ -281,4 +281,10 @@ function arePartsOf(
   return (
     parts.length <= wholePrefixesMax && parts.every((part) => prefix && part.startsWith(key) && isWellFormed(part))
   );
+}
+
+function refusalOfPendingKeys(keys: readonly string[], limits: NodeLimits): Refusal | null {
+  if (keys.length > pendingKeysMax)
+    return badRequest(`a watch lists at most ${pendingKeysMax} pending keys; request the current state instead`);
+  return keys.reduce<Refusal | null>((refusal, key) => refusal ?? refusalOfKey(key, limits), null);
 }

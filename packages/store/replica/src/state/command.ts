@@ -2,12 +2,10 @@ import { ByteReader, ByteWriter, DecodeError, Slab, type ClientId } from '@skerr
 import { decodeDot, isRegisterOperation, type Dot } from '@skerry/crdt';
 import { commandId } from './retries/command-id.ts';
 import { antiEntropyCommands, type AntiEntropyCommand } from './regions/exchange-commands.ts';
-import { exactDeleteCommands, type ExactDeleteCommand } from './leases/exact-delete.ts';
-import { expireCommands, type ExpireCommand } from './retention/commands.ts';
 import { finalizeCommands, type FinalizeCommand } from './upgrades/commands.ts';
 import { globalCommands, type GlobalCommand } from './global/commands.ts';
 import { historyCommands, purgeCommands, type HistoryCommand, type PurgeCommand } from './history/commands.ts';
-import { leaseCommands, type LeaseCommand } from './leases/commands.ts';
+import { leaseCommands, type LeaseCommand, exactDeleteCommands, type ExactDeleteCommand } from './leases/commands.ts';
 import { lockRegionCommands, type LockRegionCommand } from './regions/lock-regions/commands.ts';
 import { memberCommands, type MemberCommand } from './members/commands.ts';
 import { placementCommands, type PlacementCommand } from './placement/commands.ts';
@@ -26,6 +24,7 @@ import type { ChangeDefinition, ChangeDefinitions, WriteDefinition, WriteDefinit
 import { fieldListOf, readFields, writeFields, type Field, type FieldList } from './encoding/record.ts';
 import { skipTagged } from './encoding/tagged.ts';
 import { deadlineCommands, type DeadlineCommand } from './expiry/commands.ts';
+import { expireCommands, type ExpireCommand } from './retention/collection.ts';
 
 export type { CommandId } from './retries/command-id.ts';
 

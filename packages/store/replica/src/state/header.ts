@@ -116,7 +116,7 @@ export interface StateHeader {
   ahead?: MergedAhead | undefined;
   /** The regions that this state must be compared with, each with the Raft index of the request (`regions/uncompared.ts`). */
   uncompared?: ReadonlyMap<RegionId, number> | undefined;
-  /** The Raft term that `lastDot` belongs to (`regions/skipped-dots.ts`). Only from cluster version 0.4, in a partition that knows other regions. */
+  /** The Raft term that `lastDot` belongs to (`state/regions/own-log.ts`). Only from cluster version 0.4, in a partition that knows other regions. */
   dotTerm?: number | undefined;
   /**
    * The position in each log that every active region has reported under its current log. Only from cluster version 0.5,

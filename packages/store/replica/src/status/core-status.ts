@@ -1,6 +1,5 @@
 import type { NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
 import type { Latency, NodeId, PartitionId, RegionId } from '@skerry/base';
-import { clockStatus, type ClockStatus } from './clock-status.ts';
 import { leasedKeys } from '../regions/membership/eviction-preview.ts';
 import type { HistoryGuard } from '../group/integrity/history-guard.ts';
 import { lastingKeys, type LastingKey, type LastingKeysQuery } from './lasting-keys.ts';
@@ -26,6 +25,17 @@ import type { OutOfServiceReplica } from '../node/out-of-service.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import type { HousekeepingStall } from '../leader/housekeeping-monitor.ts';
+import type { Replica } from '../replica.ts';
+import type { Clocks } from '../node/timing/clocks.ts';
+import type { ClockJump } from '../node/timing/steady-clock.ts';
+
+export interface ClockStatus {
+  /** The time that the node gives to new timestamps. */
+  readonly nowMs: number;
+  /** How far the newest timestamp of any hosted partition is ahead of `nowMs`, or 0. */
+  readonly stampsAheadMs: number;
+  readonly jump: ClockJump | null;
+}
 
 interface CoreStatusParts extends RequestRouterParts {
   readonly regionState: RegionState;
@@ -247,4 +257,10 @@ export class CoreStatus {
   get stored(): StorageSource {
     return this.#nodeContext.store.durableSource;
   }
+}
+
+function clockStatus(clocks: Clocks, replicas: readonly Replica[]): ClockStatus {
+  const nowMs = clocks.wallMs();
+  const newestMs = replicas.reduce((latest, { state }) => Math.max(latest, state.header.clock.wallMs), nowMs);
+  return { nowMs, stampsAheadMs: newestMs - nowMs, jump: clocks.jump };
 }

@@ -13,16 +13,18 @@ import {
   type UpdateRequest,
   type WriteRequest,
 } from '@skerry/crdt';
+import { compareText } from '@skerry/base';
 import { hasRule } from '../legacy/replay-rules.ts';
 import { commandId, type CommandId } from '../retries/command-id.ts';
 import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../encoding/record.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 import { stagePart, takeParts } from './uploads.ts';
-import { joinedRequests } from '../values/joined-requests.ts';
 import { refusalOfEdit, withCompactionRules } from '../values/document-writes.ts';
 import { clearingFields, mustSpareHidden, sparedHidden, type ClearingFields } from '../expiry/hidden-values.ts';
 import { refusalOfDeadline } from '../values/commands.ts';
+
+type RequestOf<Type extends UpdateRequest['type']> = Extract<UpdateRequest, { readonly type: Type }>;
 
 /** See {@link RestoreOperation}. */
 export interface RestoreCommand {
@@ -161,4 +163,42 @@ function writesOf(machine: Machine, { key, mode, requests, expiresAtMs }: Restor
 
 function reject(code: Rejection['code'], detail: string): Rejection {
   return { kind: 'rejected', code, detail };
+}
+
+/** Joins the pieces into which a client has divided the changes of a document or a map, so that each is one write again. */
+function joinedRequests(requests: readonly UpdateRequest[]): readonly UpdateRequest[] {
+  const runs: UpdateRequest[][] = [];
+  for (const request of requests) {
+    const run = runs.at(-1);
+    if (run !== undefined && continues(run[0] as UpdateRequest, request)) run.push(request);
+    else runs.push([request]);
+  }
+  return runs.map((run) => {
+    const first = run[0] as UpdateRequest;
+    if (run.length === 1) return first;
+    return first.type === 'map' ? joinedMap(run as RequestOf<'map'>[]) : joinedDocument(run as RequestOf<'document'>[]);
+  });
+}
+
+function continues(first: UpdateRequest, next: UpdateRequest): boolean {
+  return (next.type === 'document' || next.type === 'map') && first.type === next.type && first.action === next.action;
+}
+
+function joinedDocument(pieces: readonly RequestOf<'document'>[]): UpdateRequest {
+  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.bytes.length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    bytes.set(piece.bytes, at);
+    at += piece.bytes.length;
+  }
+  const operations = pieces.reduce((sum, piece) => Math.min(sum + piece.operations, Number.MAX_SAFE_INTEGER), 0);
+  return { ...(pieces[0] as RequestOf<'document'>), bytes, operations };
+}
+
+function joinedMap(pieces: readonly RequestOf<'map'>[]): UpdateRequest {
+  const names = pieces.flatMap((piece) => (piece.action === 'remove' ? piece.names : []));
+  if (pieces[0]?.action === 'remove')
+    return { type: 'map', action: 'remove', names: [...new Set(names)].sort(compareText) };
+  const fields = new Map(pieces.flatMap((piece) => (piece.action === 'update' ? piece.fields : [])));
+  return { type: 'map', action: 'update', fields: [...fields].sort(([a], [b]) => compareText(a, b)) };
 }

@@ -5,9 +5,33 @@ import { recordFeature, revisionsFeature } from '../upgrades/features.ts';
 import { endLease, drainLeaseKeys } from './ending.ts';
 import { orderNumberOf, type LeaseOrder } from './lease-order.ts';
 import { sessionFields, type Lease } from './leases.ts';
-import type { Machine, WriteDefinitions } from '../machine.ts';
+import type { Machine, WriteDefinitions, ChangeDefinitions } from '../machine.ts';
 import { count, optional, record, text } from '../encoding/record.ts';
 import type { CommandResult } from '../result.ts';
+import { promotionLayout, type Promotion } from '../offline/promotion.ts';
+
+/**
+ * Deletes the write of a lease that has ended, and no later write (`leases/exact-deletes.ts`). It merges like a promoted
+ * delete, but needs no retry record and no writer of its own.
+ */
+export interface ExactDeleteCommand {
+  readonly kind: 'exactDelete';
+  /** The operation's dot is a placeholder for the next dot of the region's log. */
+  readonly write: Promotion;
+}
+
+export const exactDeleteCommands: ChangeDefinitions<ExactDeleteCommand> = {
+  exactDelete: {
+    code: 122,
+    fields: { write: promotionLayout },
+    apply({ header, values, owns }, { write }) {
+      if (header.reseeding !== null || !owns(write.key)) return;
+      const dot = values.own.nextDot();
+      values.own.useDot();
+      values.promote({ ...write, op: { ...write.op, dot } });
+    },
+  },
+};
 
 export type LeaseCommand =
   | { readonly kind: 'leaseGrant'; readonly id: CommandId; readonly lease: string; readonly ttlMs: number }

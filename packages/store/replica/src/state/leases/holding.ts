@@ -1,7 +1,7 @@
 import { assert } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
-import type { LeaseAttachment, KeyRecord } from '../values/key-record.ts';
+import type { LeaseAttachment } from '../values/key-record.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
 import { hasRule } from '../legacy/replay-rules.ts';
 

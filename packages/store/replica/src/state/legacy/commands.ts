@@ -9,8 +9,9 @@
  * new features on it.
  */
 
-import { replicaId, type ReplicaId } from '@skerry/base';
-import type { ChangeDefinitions } from '../machine.ts';
+import { replicaId, type ReplicaId, type RegionId } from '@skerry/base';
+import { mergeValues, withoutSeen } from '@skerry/crdt';
+import type { ChangeDefinitions, Machine } from '../machine.ts';
 import {
   bool,
   bytes,
@@ -27,8 +28,7 @@ import {
   type Field,
 } from '../encoding/record.ts';
 import type { LogSegment, NewLog } from '../regions/region-changes.ts';
-import { positionsLayout } from '../regions/region-record.ts';
-import { mergePage, type MergedValues } from './merge-values.ts';
+import { positionsLayout, type Positions } from '../regions/region-record.ts';
 import { replaceValues, type ReplacedValues } from './replace-values.ts';
 import {
   reseed,
@@ -39,6 +39,15 @@ import {
   type ReseededRegion,
   type SeedingRegion,
 } from './reseeding.ts';
+import { decodeAttributedValue } from '../history/attributes.ts';
+import { storeMerged } from '../values/exchanged.ts';
+
+/** A page of another region's values. That region had applied `positions` when it read them. */
+interface MergedValues {
+  readonly region: RegionId;
+  readonly positions: Positions;
+  readonly values: readonly { readonly key: string; readonly value: Uint8Array }[];
+}
 
 export type LegacyCommand =
   | ({ readonly kind: 'mergeValues' } & MergedValues)
@@ -102,3 +111,22 @@ export const legacy: ChangeDefinitions<LegacyCommand> = {
     apply: ({ regions }, log) => regions.beginLog({ ...log, keptDots: 0 }),
   },
 };
+
+/** Applies one page of anti-entropy under the legacy merge rule. `commands.ts` explains why this directory exists. */
+function mergePage(machine: Machine, page: MergedValues): void {
+  const { header, values, regions, owns } = machine;
+  // Ignore a page that was requested before this region learned of its eviction. Re-seeding compares the values
+  // that it receives with the local ones.
+  if (regions.isReplacing()) return;
+  for (const { key, value: bytes } of page.values) {
+    if (!owns(key)) continue;
+    const current = values.read(key);
+    const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
+    // A restored region may have made deletes that no other region will receive. It accepts those values again, because
+    // the regions would otherwise never converge.
+    const theirs = decodeAttributedValue(bytes);
+    const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
+    const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
+    storeMerged(machine, { key, current, theirs, joined }, page);
+  }
+}

@@ -1,5 +1,5 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
-import type { Dot, Operation } from '@skerry/crdt';
+import { type Dot, type Operation, skippedDotsMin } from '@skerry/crdt';
 import { hasRule } from '../legacy/replay-rules.ts';
 import type { GlobalMessage } from '../global/messages.ts';
 import type { Note } from '../history/note.ts';
@@ -10,8 +10,13 @@ import type { MachineParts } from '../machine-parts.ts';
 import { EntryListWriter, type Effect, type RegionEntry, type SequenceRange } from './region-entry.ts';
 import { originOf, originState, type OriginState, type RegionLog } from './region-log.ts';
 import type { Positions } from './region-record.ts';
-import { dotsToSkip } from './skipped-dots.ts';
 import type { TxnWriteSet } from './write-set.ts';
+
+/*
+ * A sole survivor applies its whole Raft log, including entries that a later leader has replaced. Their dots must not name that leader's
+ * writes too (I12), so each term skips a range of dots before its first entry in the region log. All regions count the range as seen, which
+ * keeps contexts free of holes.
+ */
 
 /** The position of an entry: a region log and a sequence number in it. */
 export interface EntryPosition {
@@ -198,4 +203,12 @@ export class OwnLog {
     }
     return own;
   }
+}
+
+/**
+ * The number of dots to skip before the next write. Terms without a committed write count too, because their leaders
+ * may have left uncommitted ones.
+ */
+function dotsToSkip({ term, dotTerm = term }: StateHeader): number {
+  return Math.max(0, term - dotTerm) * skippedDotsMin;
 }

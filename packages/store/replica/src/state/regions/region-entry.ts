@@ -21,7 +21,7 @@ export interface EntryFields {
   readonly purge?: PurgedKey | undefined;
   /** The effects whose values a lease of the writing region will delete, by the sequence numbers of their dots. */
   readonly leased?: readonly number[] | undefined;
-  /** The dots of this log that no committed write has (`skipped-dots.ts`). */
+  /** The dots of this log that no committed write has (`own-log.ts`). */
   readonly skipped?: SequenceRange | undefined;
   /** A region applies the entry only after it has reached these positions in other logs (`retired-logs.ts`). */
   readonly requires?: Positions | undefined;

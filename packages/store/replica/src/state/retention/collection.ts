@@ -1,14 +1,39 @@
 import { clientId } from '@skerry/base';
 import { hasRule } from '../legacy/replay-rules.ts';
 import { endLease } from '../leases/ending.ts';
-import type { Machine } from '../machine.ts';
+import type { Machine, ChangeDefinitions } from '../machine.ts';
 import { locksToEndLease } from '../transactions/locks.ts';
 
-import type { Retention } from './retention.ts';
+import { type Retention, retentionLayout } from './retention.ts';
 import { decodeConflict } from '../values/ledger.ts';
 import type { CommandResult } from '../result.ts';
 import { clientCreatedMs } from '../retries/retry-table.ts';
 import { dropAbandonedUploads } from '../backups/uploads.ts';
+import { count } from '../encoding/record.ts';
+
+/** The commands carry the leader's retention settings, so that every replica uses the same ones. */
+export type ExpireCommand =
+  /** Removes the records that have expired by cluster time. */
+  | { readonly kind: 'expire'; readonly retention: Retention }
+  /**
+   * Replaces `expire` in a partition whose cluster time is behind the region time, which client IDs carry. It needs cluster
+   * version 0.5.
+   */
+  | { readonly kind: 'expireLagging'; readonly regionMs: number; readonly retention: Retention };
+
+export const expireCommands: ChangeDefinitions<ExpireCommand> = {
+  expire: {
+    code: 10,
+    fields: { retention: retentionLayout },
+    apply: (machine, { retention }) => expire(machine, retention, machine.header.clusterMs),
+  },
+  expireLagging: {
+    code: 123,
+    fields: { regionMs: count, retention: retentionLayout },
+    apply: (machine, { regionMs, retention }) =>
+      expire(machine, retention, Math.max(regionMs, machine.header.clusterMs)),
+  },
+};
 
 /**
  * Receipts have a higher limit, because they are deleted a page at a time and quorum-less writes have the highest rate.

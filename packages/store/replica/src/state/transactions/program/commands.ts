@@ -1,13 +1,21 @@
-import { programLimits, type ProgramStep, type StepFailure, type StepResult } from '@skerry/api';
+import {
+  programLimits,
+  type ProgramStep,
+  type StepFailure,
+  type StepResult,
+  allSteps,
+  conditionsOf,
+  type KeyInterval,
+} from '@skerry/api';
 import { commandId, type CommandId } from '../../retries/command-id.ts';
 import { recordFeature, revisionsFeature } from '../../upgrades/features.ts';
 import { refusalOfGuardedWrite } from '../../regions/lock-regions/guard.ts';
 import type { Machine, WriteDefinitions } from '../../machine.ts';
 import { Budget, BudgetExceeded } from './budget.ts';
 import { Evaluation } from './evaluation.ts';
-import { guardedIntervals } from './guarded.ts';
 import { stepsLayout, type ProgramResult } from './layout.ts';
 import type { Rejection } from '../../result.ts';
+import { singlePutKeyOf } from './shape.ts';
 
 /**
  * A program that can write. A program is a transaction with branches, which the etcd and Consul APIs use. It needs the
@@ -83,4 +91,21 @@ function run(machine: Machine, steps: readonly ProgramStep[], budget: Budget): P
   machine.values.history.keepRevision();
   // A program has no native steps.
   return { kind: 'program', revision, term, results: results as StepResult[], failures: noFailures };
+}
+
+/**
+ * The intervals that only their lock region may write. A condition guards the writes of every branch, so that a client in another region
+ * is refused whichever branch the local copy would choose. Without conditions, only writes that name a lease or session are guarded.
+ */
+function guardedIntervals(steps: readonly ProgramStep[]): KeyInterval[] {
+  if (singlePutKeyOf(steps) !== null) return [];
+  const all = allSteps(steps);
+  const isConditional = all.some((step) => conditionsOf(step).length > 0);
+  const intervals: KeyInterval[] = [];
+  for (const step of all) {
+    if (step.kind === 'delete' && isConditional) intervals.push(step.interval);
+    else if (step.kind === 'lock' || (step.kind === 'put' && (isConditional || step.lease !== undefined)))
+      intervals.push({ key: step.key });
+  }
+  return intervals;
 }
