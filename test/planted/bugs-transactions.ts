@@ -32,9 +32,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/transactions/cross-partition-commands.ts',
-        find: 'if (retryRecord === null || hasEnded(retryRecord, id) || (localPartition',
-        replace:
-          'if (retryRecord === null || (hasEnded(retryRecord, id) && localPartition !== txn.home) || (localPartition',
+        find: 'hasEnded(retryRecord, id) ||\n    (localPartition',
+        replace: '(hasEnded(retryRecord, id) && localPartition !== txn.home) || (localPartition',
       },
     ],
     caughtBy: plan('bank-1'),

@@ -1,6 +1,6 @@
 import { boundBytesMax } from '@skerry/api';
 import { expect, test } from 'vitest';
-import { refusalOfBound } from './validation.ts';
+import { refusalOfBound } from './refusals.ts';
 
 test('the refusal of a long bound has the limit in its details', () => {
   expect(refusalOfBound('k'.repeat(boundBytesMax))).toBeNull();
