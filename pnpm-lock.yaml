@@ -36,6 +36,9 @@ catalogs:
     '@types/express-session':
       specifier: 1.19.0
       version: 1.19.0
+    '@types/negotiator':
+      specifier: 0.6.5
+      version: 0.6.5
     '@types/node':
       specifier: 20.19.43
       version: 20.19.43
@@ -117,12 +120,18 @@ catalogs:
     lossless-json:
       specifier: 4.3.4
       version: 4.3.4
+    lru-cache:
+      specifier: 11.6.12
+      version: 11.6.12
     markdown-it:
       specifier: 15.3.0
       version: 15.3.0
     msgpackr:
       specifier: 2.1.6
       version: 2.1.6
+    negotiator:
+      specifier: 1.1.0
+      version: 1.1.0
     oidc-provider:
       specifier: 9.17.0
       version: 9.17.0
@@ -138,6 +147,9 @@ catalogs:
     oxlint-tsgolint:
       specifier: 7.1.2003
       version: 7.1.2003
+    p-limit:
+      specifier: 7.3.3
+      version: 7.3.3
     pino:
       specifier: 10.4.0
       version: 10.4.0
@@ -153,6 +165,9 @@ catalogs:
     protobufjs:
       specifier: 8.8.1
       version: 8.8.1
+    re2js:
+      specifier: 2.14.0
+      version: 2.14.0
     reflect-metadata:
       specifier: 0.2.2
       version: 0.2.2
@@ -282,6 +297,9 @@ importers:
       openid-client:
         specifier: 'catalog:'
         version: 6.9.1
+      p-limit:
+        specifier: 'catalog:'
+        version: 7.3.3
       reflect-metadata:
         specifier: 'catalog:'
         version: 0.2.2
@@ -367,6 +385,9 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.3.3
+      p-limit:
+        specifier: 'catalog:'
+        version: 7.3.3
       zod:
         specifier: 'catalog:'
         version: 4.7.4
@@ -425,6 +446,12 @@ importers:
       lossless-json:
         specifier: 'catalog:'
         version: 4.3.4
+      lru-cache:
+        specifier: 'catalog:'
+        version: 11.6.12
+      negotiator:
+        specifier: 'catalog:'
+        version: 1.1.0
       pino:
         specifier: 'catalog:'
         version: 10.4.0
@@ -438,6 +465,9 @@ importers:
         specifier: 'catalog:'
         version: 4.7.4
     devDependencies:
+      '@types/negotiator':
+        specifier: 'catalog:'
+        version: 0.6.5
       jose:
         specifier: 'catalog:'
         version: 6.3.3
@@ -551,6 +581,12 @@ importers:
       lossless-json:
         specifier: 'catalog:'
         version: 4.3.4
+      lru-cache:
+        specifier: 'catalog:'
+        version: 11.6.12
+      re2js:
+        specifier: 'catalog:'
+        version: 2.14.0
       smol-toml:
         specifier: 'catalog:'
         version: 1.9.1
@@ -637,6 +673,9 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
+      diff:
+        specifier: 'catalog:'
+        version: 10.0.1
 
   packages/store/delivery-records:
     dependencies:
@@ -1765,6 +1804,9 @@ packages:
   '@types/koa@3.0.6':
     resolution: {integrity: sha512-DE+pHreOjYRFbEFpbZ0uWADh2EW6j0iKJzCTvnuGMouq6LX4fUL5nXp5gUqkAAG0yZBLE/uNN06Gpip2dwjPrw==}
 
+  '@types/negotiator@0.6.5':
+    resolution: {integrity: sha512-MPOlB48mfWhoUlynY0ga7CFsXIPcH6vGPkjzXMn2p+4PH1QUyn2KPtw0hrLLmO6SaX4zse3X6h2x/083vveAlA==}
+
   '@types/node@20.19.43':
     resolution: {integrity: sha512-6oYBAi5ikg4Pl+kGsoYtawUMBT2zZMCvPNF7pVLnHZfd1zf38DRiWn/gT01RYCdUqkv7Fhr+C9ot4/tb+2sVvA==}
 
@@ -2698,6 +2740,10 @@ packages:
       vite-plus:
         optional: true
 
+  p-limit@7.3.3:
+    resolution: {integrity: sha512-SKgVvDU5TNIxQ4r30U75BNLC6a+6GOEjngrk/ysM5+Zu3oJuk1SC5ApzIzY/7PjCEjoVPMWJ0zho/4QUiEB7TQ==}
+    engines: {node: '>=20'}
+
   papi@1.1.2:
     resolution: {integrity: sha512-cwM6pPpfAYgPe3EQi23SmB5J5s4XFS9lou9z63I5BbnMGmFaR8LAKvKboW7n1IUAKj76OtnyK0YU16JjnZrqVg==}
     engines: {node: '>=10.0.0'}
@@ -2802,6 +2848,10 @@ packages:
   raw-body@3.0.2:
     resolution: {integrity: sha512-K5zQjDllxWkf7Z5xJdV0/B0WTNqx6vxG70zJE4N0kBs4LovmEYWJzQGxC9bS9RAKu3bgM40lrd5zoLJ12MQ5BA==}
     engines: {node: '>= 0.10'}
+
+  re2js@2.14.0:
+    resolution: {integrity: sha512-RvwLTkegIVdPRHaloIUqWqrT68w1k0Yf3entjXf8r4XX3Pnn6t2jOpp8K0CEEvTDyMFWPHuCPmo0YeQ3dyvJXA==}
+    engines: {node: '>=20.0.0'}
 
   real-require@1.0.0:
     resolution: {integrity: sha512-P4nbQYQfePJxRSmY+v/KINxVucm4NF3p3s7pJveMTtom52FR4YGltUQLB8idDXwDDWW+eYrWDFbuzUnjoWHF7g==}
@@ -3155,6 +3205,10 @@ packages:
   yargs@17.7.3:
     resolution: {integrity: sha512-GZtjxm/J/4TSxuL3FNYjCmLktBTnIw/rVmKSIyKeYAZpmJB2ig9VauCC5xsa82GNKVKDAqpOn3KVzNt0zmrU0g==}
     engines: {node: '>=12'}
+
+  yocto-queue@1.2.2:
+    resolution: {integrity: sha512-4LCcse/U2MHZ63HAJVE+v71o7yOdIe4cZ70Wpf8D/IyjDKYQLV5GD46B+hSTjJsvV5PztjvHoU580EftxjDZFQ==}
+    engines: {node: '>=12.20'}
 
   zod@4.7.4:
     resolution: {integrity: sha512-Zg2ELt04O4gl2YtJPEsC5je428+/edPpaegUxHdqZ39kj+NrVK3wQVhm10bcAXkr5fRwSLjLrExl6IiUnJnJyA==}
@@ -3713,6 +3767,8 @@ snapshots:
       '@types/keygrip': 1.0.6
       '@types/koa-compose': 3.2.9
       '@types/node': 20.19.43
+
+  '@types/negotiator@0.6.5': {}
 
   '@types/node@20.19.43':
     dependencies:
@@ -4638,6 +4694,10 @@ snapshots:
       '@oxlint/binding-win32-x64-msvc': 1.101.0
       oxlint-tsgolint: 7.1.2003
 
+  p-limit@7.3.3:
+    dependencies:
+      yocto-queue: 1.2.2
+
   papi@1.1.2: {}
 
   parseurl@1.3.3: {}
@@ -4735,6 +4795,8 @@ snapshots:
       http-errors: 2.0.1
       iconv-lite: 0.7.4
       unpipe: 1.0.0
+
+  re2js@2.14.0: {}
 
   real-require@1.0.0: {}
 
@@ -5064,5 +5126,7 @@ snapshots:
       string-width: 4.2.3
       y18n: 5.0.8
       yargs-parser: 21.1.1
+
+  yocto-queue@1.2.2: {}
 
   zod@4.7.4: {}

@@ -18,6 +18,7 @@ catalog:
   '@peculiar/x509': 3.2.0
   '@types/express': 5.0.6
   '@types/express-session': 1.19.0
+  '@types/negotiator': 0.6.5
   # The types are those of the oldest supported Node.js.
   '@types/node': 20.19.43
   '@types/oidc-provider': 9.16.1
@@ -51,18 +52,22 @@ catalog:
   jose: 6.3.3
   lmdb: 3.5.12
   lossless-json: 4.3.4
+  lru-cache: 11.6.12
   markdown-it: 15.3.0
   msgpackr: 2.1.6
+  negotiator: 1.1.0
   oidc-provider: 9.17.0
   openid-client: 6.9.1
   oxfmt: 0.86.0
   oxlint: 1.101.0
   oxlint-tsgolint: 7.1.2003
+  p-limit: 7.3.3
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0
   prom-client: 15.1.3
   protobufjs: 8.8.1
+  re2js: 2.14.0
   reflect-metadata: 0.2.2
   rolldown: 1.6.0
   smol-toml: 1.9.1
