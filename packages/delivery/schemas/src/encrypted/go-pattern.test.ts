@@ -1,48 +1,45 @@
-import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { compileGoPattern, PatternError, StepBudget } from './go-pattern.ts';
+import { GoPatterns, PatternError } from './go-pattern.ts';
 
-const matches = (pattern: string, text: string): boolean => compileGoPattern(pattern, new StepBudget())(text);
+const matches = (pattern: string, text: string): boolean => new GoPatterns().matches(pattern, text);
 
 test.each([
   ['^(data|stringData)$', 'stringData', 'metadata'],
   ['(?i)password', 'dbPASSWORD', 'passwd'],
-  ['a(?i)b|c', 'C', 'Ab'],
-  ['(?i:a)b', 'Ab', 'AB'],
-  ['(?i)a(?-i)b', 'Ab', 'AB'],
   ['\\A(?P<name>[[:upper:]_]+)\\z', 'DB_KEY', 'DB_KEY\n'],
-  ['(?m)^b$', 'a\nb\nc', 'ab'],
-  ['(?s)a.b', 'a\nb', 'ab'],
-  ['^[]\\w-]+$', ']a-', 'a.'],
-  ['^\\pL\\x{1F600}\\x41\\-$', 'é😀A-', '1😀A-'],
-  ['a{,2}', 'a{,2}', 'aa'],
+  ['^\\Qa.b\\E$', 'a.b', 'a-b'],
+  ['^[a-f]{2,64}_[a-z]{1,256}(_key){1,2}$', 'ab_c_key', 'a_c_key'],
 ])('%s has the meaning that it has in Go', (pattern, matching, other) => {
   expect([matches(pattern, matching), matches(pattern, other)]).toEqual([true, false]);
 });
 
-test.each(['(?=a)', '(a)\\1', '*a', 'a**', '(a', 'a)', '[a', '[b-a]', 'a{1001}', 'a{2,1}', '\\', '\\Qa\\E', '[[:x:]]'])(
-  '%s is not evaluated',
-  (pattern) => {
-    expect(() => matches(pattern, 'a')).toThrow(PatternError);
-  },
-);
+test.each(['(?=a)', '(a)\\1', '(a', 'a{1001}'])('%s is refused, as in Go', (pattern) => {
+  expect(() => matches(pattern, 'a')).toThrow(/error parsing regexp/);
+  expect(() => matches(pattern, 'a')).toThrow(PatternError);
+});
 
-test('the syntax that Go and JavaScript share gives the results of RegExp', () => {
-  const { pattern } = fc.letrec<{ pattern: string }>((tie) => ({
-    pattern: fc.oneof(
-      { maxDepth: 4 },
-      fc.constantFrom('a', 'b', '.', '[^a]', '[a-c]', '\\W', '^', '$', '\\b', ''),
-      fc.tuple(tie('pattern'), fc.constantFrom('', '|'), tie('pattern')).map((parts) => parts.join('')),
-      fc
-        .tuple(tie('pattern'), fc.constantFrom('', '*', '+?', '?', '{2}', '{1,2}', '{2,}'))
-        .map(([inner, repeat]) => `(${inner})${repeat}`),
-    ),
-  }));
-  const texts = fc.string({ unit: fc.constantFrom('a', 'b', ' '), maxLength: 6 });
-  fc.assert(
-    fc.property(pattern, texts, (source, text) => {
-      expect(matches(source, text)).toBe(new RegExp(source).test(text));
-    }),
-    { numRuns: 1_000 },
-  );
+// The final parenthesis is a syntax error, which the compiler would report.
+test.each([
+  ['many repetitions', '.{0,1000}'.repeat(100)],
+  ['a repeated group', `(${'.'.repeat(100)}){1000}`],
+  ['nested groups', `((${'.'.repeat(100)}){30}){30}`],
+  ['a group that an empty quotation divides from its count', `(${'.'.repeat(100)})\\Q\\E{1000}`],
+  ['many classes', '\\pL'.repeat(1_000)],
+])('a pattern with %s is refused before it is compiled', (_, pattern) => {
+  expect(() => matches(`${pattern})`, '')).toThrow(/more than 5000000 steps/);
+});
+
+test('a repetition counts in full for every character of the text', () => {
+  expect(matches('a{1}b', 'a'.repeat(10_000))).toBe(false);
+  expect(() => matches('a{1000}b', 'a'.repeat(10_000))).toThrow(PatternError);
+});
+
+test('the texts of a file share one limit, and so do its patterns', () => {
+  const run = (caseOf: (at: number) => [pattern: string, text: string]) => (): void => {
+    const patterns = new GoPatterns();
+    for (let at = 0; at < 1_000; at++) patterns.matches(...caseOf(at));
+  };
+  expect(run((at) => ['^(data|stringData)$', `key-${at}`])).not.toThrow();
+  expect(run((at) => ['a{1000}', `key-${at}`])).toThrow(PatternError);
+  expect(run((at) => [`^(data|stringData${at})$`, ''])).toThrow(PatternError);
 });

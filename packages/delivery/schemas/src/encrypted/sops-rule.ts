@@ -1,4 +1,4 @@
-import { compileGoPattern, PatternError, type StepBudget } from './go-pattern.ts';
+import { PatternError, type GoPatterns } from './go-pattern.ts';
 
 /** The settings with which an author replaces the default rule of SOPS. A file has at most one. */
 export const selectiveRules = [
@@ -17,14 +17,13 @@ export class SopsRule {
   /** True once the pattern has proved unusable. The rule then selects nothing, and the file gets a warning. */
   hasFailed = false;
   readonly #text: string;
-  readonly #budget: StepBudget;
+  readonly #patterns: GoPatterns;
   readonly #results = new Map<string, boolean>();
-  #test: ((text: string) => boolean) | null = null;
 
-  constructor(settings: ReadonlyMap<unknown, string>, budget: StepBudget) {
+  constructor(settings: ReadonlyMap<unknown, string>, patterns: GoPatterns) {
     this.name = selectiveRules.find((name) => settings.has(name)) ?? 'unencrypted_suffix';
     this.#text = settings.get(this.name) ?? defaultSuffix;
-    this.#budget = budget;
+    this.#patterns = patterns;
     // An unusable pattern is noticed even in a file without a key or a comment to match.
     this.#matches('');
   }
@@ -53,8 +52,7 @@ export class SopsRule {
     if (this.name.endsWith('_suffix')) return text.endsWith(this.#text);
     if (this.hasFailed) return false;
     try {
-      this.#test ??= compileGoPattern(this.#text, this.#budget);
-      const result = this.#results.get(text) ?? this.#test(text);
+      const result = this.#results.get(text) ?? this.#patterns.matches(this.#text, text);
       this.#results.set(text, result);
       return result;
     } catch (error) {

@@ -3,7 +3,7 @@ import { lineAt, ParseError } from '../parsing/document.ts';
 import { decodeValue } from '../parsing/parse.ts';
 import { printable } from '../wording.ts';
 import { dotenvTree, iniTree } from './flat-trees.ts';
-import { StepBudget } from './go-pattern.ts';
+import { GoPatterns } from './go-pattern.ts';
 import { jsonTree } from './json-tree.ts';
 import { selectiveRules, SopsRule } from './sops-rule.ts';
 import { metadataKey, type Branch, type Entry, type Leaf, type Tree } from './tree.ts';
@@ -108,7 +108,7 @@ class SopsReader {
   readonly #recipients = new Set<string>();
   readonly #text: string;
   readonly #type: SopsType;
-  readonly #budget = new StepBudget();
+  readonly #patterns = new GoPatterns();
   readonly #rules: SopsRule[] = [];
   readonly #valueCounts = { encrypted: 0, plain: 0 };
 
@@ -123,7 +123,7 @@ class SopsReader {
     const settings = this.#settings(metadata);
     if (!encryptedValue.test(settings.get('mac') ?? '')) throw this.#error('has no MAC in its metadata', metadata);
     if (this.#readRecipients(metadata) === 0) throw this.#error('has no recipient in its metadata', metadata);
-    const rule = new SopsRule(settings, this.#budget);
+    const rule = new SopsRule(settings, this.#patterns);
     this.#rules.push(rule);
     const data = tree.filter((entry) => entry !== metadata);
     const firstSection = data.findIndex(({ kind }) => kind === 'branch');
