@@ -1,11 +1,11 @@
 import { isEncryptionFormat, type ValueFormat, type Violation } from '@skerry/protocol';
+import { LRUCache } from 'lru-cache';
 import { encryptionProblem } from './encrypted/index.ts';
 import type { CompileJob, CompileResult, Interruption, JobValue, ValidateJob, ValidateResult } from './jobs.ts';
 import { compileSchema, type Compilation } from './json-schema/compile.ts';
 import { findingsMax } from './json-schema/explain.ts';
 import { ParseError, type ParsedDocument } from './parsing/document.ts';
 import { parseValue } from './parsing/parse.ts';
-import { SchemaCache } from './schema-cache.ts';
 import { starved, timedOut, type RunWithin } from './time-limit.ts';
 import { encryptionViolation, parseViolation, schemaViolations } from './violations.ts';
 
@@ -20,24 +20,29 @@ export interface RunnerOptions {
   readonly nowMs: () => number;
 }
 
+/** The memory of a small compiled schema, in characters of text. */
+const smallSchemaCharacters = 4_096;
+
 type Cached = Compilation | { readonly kind: 'timedOut'; readonly retryAtMs: number };
 type Parsed = Map<ValueFormat, ParsedDocument[] | Violation>;
 
 /** Runs the jobs of a validation worker. Compiling, parsing and checking have separate time limits. */
 export class JobRunner {
   readonly #options: RunnerOptions;
-  readonly #schemas: SchemaCache<Cached>;
+  readonly #schemas: LRUCache<string, Cached>;
 
   constructor(options: RunnerOptions) {
     this.#options = options;
-    this.#schemas = new SchemaCache(options.cachedCharactersMax);
+    // The library accepts only an integer.
+    const maxSize = Math.min(Math.ceil(options.cachedCharactersMax), Number.MAX_SAFE_INTEGER);
+    this.#schemas = new LRUCache({ maxSize });
   }
 
   compile({ text, limitMs, schemaId }: CompileJob): CompileResult {
     const compilation = this.#options.runWithin(limitMs, () => compileSchema(text, { isNew: true }));
     if (compilation === timedOut) return { kind: 'timedOut' };
     if (compilation === starved) return { kind: 'starved' };
-    if (schemaId !== undefined) this.#schemas.set(schemaId, text, compilation);
+    if (schemaId !== undefined) this.#keep(schemaId, text, compilation);
     return { kind: 'done', problem: compilation.kind === 'refused' ? compilation.problem : null };
   }
 
@@ -100,8 +105,13 @@ export class JobRunner {
     const compilation = runWithin(limits.compileMs, () => compileSchema(text, { isNew: false }));
     if (compilation === starved) return starved;
     const entry: Cached = compilation === timedOut ? { kind: 'timedOut', retryAtMs: nowMs() + retryMs } : compilation;
-    this.#schemas.set(id, text, entry);
+    this.#keep(id, text, entry);
     return entry;
+  }
+
+  /** A schema that exceeds the limit by itself stays too, in place of all others. */
+  #keep(id: string, text: string, entry: Cached): void {
+    this.#schemas.set(id, entry, { size: Math.min(text.length + smallSchemaCharacters, this.#schemas.maxSize) });
   }
 }
 

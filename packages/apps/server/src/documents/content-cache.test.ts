@@ -16,3 +16,13 @@ test('a failed load is tried again', async () => {
   await expect(cache.get([], () => Promise.reject(new Error('busy')))).rejects.toThrow('busy');
   expect(await cache.get([], async () => '{}')).toBe('{}');
 });
+
+test('a reader gets a document that is evicted while it loads, or that exceeds the limit', async () => {
+  const cache = new ContentCache(1_256);
+  let finish = (_: string): void => {};
+  const slow = cache.get([Uint8Array.of(1)], () => new Promise((resolve) => (finish = resolve)));
+  await cache.get([Uint8Array.of(2)], async () => '2'.repeat(1_000));
+  finish('1');
+  expect(await slow).toBe('1');
+  expect(await cache.get([Uint8Array.of(3)], async () => '3'.repeat(5_000))).toHaveLength(5_000);
+});

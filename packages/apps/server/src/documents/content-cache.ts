@@ -1,10 +1,5 @@
 import { createHash } from 'node:crypto';
-
-interface Entry {
-  readonly content: Promise<string>;
-  /** Includes the content once it is loaded. */
-  size: number;
-}
+import { LRUCache } from 'lru-cache';
 
 const entryOverhead = 256;
 
@@ -13,45 +8,22 @@ const entryOverhead = 256;
  * single load.
  */
 export class ContentCache {
-  readonly #sizeMax: number;
-  /** Ordered from least to most recently used. */
-  readonly #entries = new Map<string, Entry>();
-  #size = 0;
+  readonly #contents: LRUCache<string, string, () => Promise<string>>;
 
   /** `sizeMax` is in UTF-16 code units. */
   constructor(sizeMax: number) {
-    this.#sizeMax = sizeMax;
+    this.#contents = new LRUCache({
+      maxSize: sizeMax,
+      sizeCalculation: ({ length }) => entryOverhead + length,
+      fetchMethod: (_name, _stale, { context: load }) => load(),
+      // The readers of a document still need its content if it is evicted while it loads.
+      ignoreFetchAbort: true,
+    });
   }
 
   get(chunks: readonly Uint8Array[], load: () => Promise<string>): Promise<string> {
     const hash = createHash('sha256');
     for (const chunk of chunks) hash.update(`${chunk.length}:`).update(chunk);
-    const name = hash.digest('base64');
-    const entry = this.#entries.get(name) ?? this.#load(name, load);
-    this.#entries.delete(name);
-    this.#entries.set(name, entry);
-    return entry.content;
-  }
-
-  #load(name: string, load: () => Promise<string>): Entry {
-    const entry = { content: load(), size: 0 };
-    entry.content.then(
-      ({ length }) => {
-        entry.size = entryOverhead + length;
-        this.#size += entry.size;
-        this.#trim();
-      },
-      () => this.#entries.delete(name),
-    );
-    return entry;
-  }
-
-  #trim(): void {
-    for (const [name, { size }] of this.#entries) {
-      if (this.#size <= this.#sizeMax) return;
-      if (size === 0) continue;
-      this.#entries.delete(name);
-      this.#size -= size;
-    }
+    return this.#contents.forceFetch(hash.digest('base64'), { context: load });
   }
 }
