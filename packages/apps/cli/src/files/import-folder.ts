@@ -1,4 +1,5 @@
-import { readFile, stat } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { forEachLimited, readProblem, utf8Decode } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
 import type { WriteOptions } from '../cluster/call-options.ts';
@@ -7,7 +8,6 @@ import { walkFolder, type FoundFile, type WalkOptions } from './directory-walk.t
 import type { Terminal } from '../base/terminal.ts';
 import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { ByteSemaphore } from './byte-semaphore.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
 import { requireSeparator, type PrefixOptions } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
@@ -25,6 +25,11 @@ export interface FolderImport extends WalkOptions, PrefixOptions {
   readonly concurrency: number;
 }
 
+interface SizedFile extends FoundFile {
+  readonly size: number;
+  readonly isExecutable: boolean;
+}
+
 /** The nodes' default limit on the size of a value. */
 export const maxBytesDefault: number = 512 * 1_024;
 /** The limit on value bytes in flight. It stays below the client's own limit, however large the files are. */
@@ -37,21 +42,19 @@ export async function importFolder(
   options: FolderImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
-  const gate = new ByteSemaphore(bytesMax);
   const executables: string[] = [];
-  const setFile = async (file: FoundFile): Promise<void> => {
-    const content = await readContent(file, options);
-    if ('reason' in content) return copy.skip(content);
+  const setFile = async (file: SizedFile): Promise<void> => {
+    const value = await readContent(file, options);
+    if ('reason' in value) return copy.skip(value);
     try {
-      const { value } = content;
-      const result = await gate.run(value.length, () => db.set(file.key, value, options.call).then(checkOrigin));
+      const result = await db.set(file.key, value, options.call).then(checkOrigin);
       if (!result.valid)
         throw new CliError(
           `timeout at ${file.key} after ${copy.keys} keys; it is safe to run the import again`,
           exitCode.timeout,
         );
       copy.written(file.key, value.length);
-      if (content.isExecutable) executables.push(file.key.slice(options.prefix.length));
+      if (file.isExecutable) executables.push(file.key.slice(options.prefix.length));
     } catch (error) {
       const refusal = refusalOf(error);
       if (refusal === null) {
@@ -61,10 +64,10 @@ export async function importFolder(
       copy.skip({ name: file.name, ...refusal });
     }
   };
-  const pool = { limit: options.concurrency, signal: terminal.interrupted };
+  const bytesOf = ({ size }: SizedFile): number => size;
+  const pool = { limit: options.concurrency, bytesMax, bytesOf, signal: terminal.interrupted };
   try {
     await forEachLimited(filesOf(folder, options, copy), pool, async (file) => {
-      requireSeparator(options, file.key.slice(options.prefix.length));
       await setFile(file);
       spinner.show(`Importing: ${countOf(copy.keys, 'key')}, ${copy.bytes} bytes`);
     });
@@ -74,28 +77,40 @@ export async function importFolder(
   }
 }
 
-function* filesOf(folder: string, options: WalkOptions, copy: TransferReport): Generator<FoundFile> {
+function* filesOf(folder: string, options: FolderImport, copy: TransferReport): Generator<SizedFile> {
   for (const found of walkFolder(folder, options)) {
     if ('file' in found) {
       const { file } = found;
       const reason = lockKeySkipReason(file.key);
-      if (reason === null) yield file;
-      else copy.leaveOut({ name: file.name, reason });
+      if (reason !== null) {
+        copy.leaveOut({ name: file.name, reason });
+        continue;
+      }
+      requireSeparator(options, file.key.slice(options.prefix.length));
+      const sized = withSize(file, options.maxBytes);
+      if ('reason' in sized) copy.skip(sized);
+      else yield sized;
     } else if ('skipped' in found) copy.skip(found.skipped);
     else copy.leaveOut(found.leftOut);
+  }
+}
+
+function withSize(file: FoundFile, maxBytes: number | undefined): SizedFile | Skipped {
+  try {
+    const { size, mode } = statSync(file.path);
+    if (size > (maxBytes ?? maxBytesDefault)) return tooLarge(file.name, size, maxBytes);
+    return { ...file, size, isExecutable: (mode & 0o100) !== 0 };
+  } catch (error) {
+    return { name: file.name, reason: readProblem(error) };
   }
 }
 
 async function readContent(
   { name, path }: FoundFile,
   { maxBytes, bytes }: FolderImport,
-): Promise<{ readonly value: Uint8Array; readonly isExecutable: boolean } | Skipped> {
+): Promise<Uint8Array | Skipped> {
   let value: Uint8Array;
-  let isExecutable: boolean;
   try {
-    const { size, mode } = await stat(path);
-    isExecutable = (mode & 0o100) !== 0;
-    if (size > (maxBytes ?? maxBytesDefault)) return tooLarge(name, size, maxBytes);
     value = await readFile(path);
   } catch (error) {
     return { name, reason: readProblem(error) };
@@ -103,7 +118,7 @@ async function readContent(
   // The file may have grown since the `stat`.
   if (value.length > (maxBytes ?? maxBytesDefault)) return tooLarge(name, value.length, maxBytes);
   if (!bytes && utf8Decode(value) === null) return { name, reason: 'not UTF-8 (use --bytes to include it)' };
-  return { value, isExecutable };
+  return value;
 }
 
 function tooLarge(name: string, size: number, maxBytes: number | undefined): Skipped {

@@ -3,6 +3,7 @@
  */
 import { forEachLimited } from '@skerry/base';
 import type { RestoreMode } from '@skerry/protocol';
+import pLimit from 'p-limit';
 import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
 import { deleteKey } from '../cluster/conditional-writes.ts';
@@ -12,7 +13,6 @@ import type { Shown } from '../output/shown.ts';
 import type { Change } from '../types/change.ts';
 import type { AnyType } from '../types/type.ts';
 import { isTypedError } from '../base/typed-error.ts';
-import { ByteSemaphore } from './byte-semaphore.ts';
 
 /** The changes that give a key its value. */
 export interface ValueWrite {
@@ -39,7 +39,7 @@ const unchanged = { valid: true, timeout: false, view: null, version: null, outc
 export class StepwiseWriter {
   readonly #session: ClientSession;
   readonly #call: ReadOptions & WriteOptions;
-  readonly #elements = new ByteSemaphore(elementsMax);
+  readonly #elements = pLimit(elementsMax);
 
   constructor(session: ClientSession, call: ReadOptions & WriteOptions) {
     this.#session = session;
@@ -100,7 +100,7 @@ export class StepwiseWriter {
     let result: ViewResult = unchanged;
     await forEachLimited(write.changes, { limit: elementsMax, signal: this.#call.signal }, async (change) => {
       if (!result.valid) return;
-      const next = await this.#elements.run(1, () => this.#update(write, change));
+      const next = await this.#elements(() => this.#update(write, change));
       if (result.valid) result = next;
     });
     return result;
