@@ -1,6 +1,6 @@
 /*
  * Decompresses the start of a DEFLATE stream (RFC 1951). The replicated state depends on the result, so every platform
- * and release must compute the same one, also for damaged input.
+ * and release must compute the same one, also for damaged input. The zlib of Node.js and other libraries do not promise that.
  */
 import { DecodeError } from '@skerry/base';
 

@@ -1,3 +1,7 @@
+/*
+ * Matches keys against patterns with `*` and `**`, in time that is linear in the key's length. Glob libraries translate a pattern
+ * into a regular expression, which can backtrack, and a node matches the keys of writes on its main thread.
+ */
 import { isWellFormed, utf8Length, withoutNested } from '@skerry/base';
 import { systemPrefix } from '@skerry/api';
 

@@ -1,3 +1,4 @@
+/* The MessagePack of frames. The reader is our own, because it must bound its time and memory before a sender is authorized. */
 import { plainBytes, asciiText, utf8Decode, type ByteWriter } from '@skerry/base';
 import { Packr } from 'msgpackr';
 import { ProtocolError } from './protocol-error.ts';
