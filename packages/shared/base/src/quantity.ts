@@ -17,10 +17,12 @@ const size: Quantity = {
 /** The numbers of JSON and YAML, followed by an optional unit. */
 const numberPattern = /^(0x[\da-f]+|0o[0-7]+|[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?) ?([a-z]*)$/i;
 
-/** Parses a number, a duration in milliseconds or a size in bytes. The error's message begins with "must be". */
+/** Parses a number, a duration such as `1h30m` in milliseconds, or a size in bytes. The error's message begins with "must be". */
 export function parseQuantity(kind: 'plain' | 'duration' | 'size', text: string): number {
   const { units, form } = { plain, duration, size }[kind];
   const [, digits, unit = ''] = numberPattern.exec(text.trim()) ?? [];
+  const sumMs = digits === undefined && kind === 'duration' ? durationMsOf(text.trim()) : null;
+  if (sumMs !== null) return sumMs;
   if (digits === undefined || (unit !== '' && !Object.hasOwn(units, unit)))
     throw new Error(`must be ${form}, not ${JSON.stringify(text)}`);
   const value = Number(digits) * (units[unit] ?? 1);

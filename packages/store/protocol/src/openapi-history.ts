@@ -30,7 +30,7 @@ export const historySchemas: Readonly<Record<string, z.ZodType>> = {
 };
 
 const revisionNumber: JsonObject = { type: 'integer', minimum: 1, maximum: 999_999_999_999_999 };
-const timeForms = 'an RFC 3339 timestamp, or a duration before now such as 2h';
+const timeForms = 'an RFC 3339 timestamp, or a duration before now such as 2h or 1h30m';
 
 export const revision: JsonObject = query(
   'revision',

@@ -106,16 +106,17 @@ export const lease: JsonObject = query(
   { ...text, pattern: leaseHandlePattern.source },
   'Attach the key to this lease. Requires a consistent write.',
 );
+const durationPattern = '([0-9]+(\\.[0-9]+)?(ms|s|m|h|d))+';
 export const ttl: JsonObject = query(
   'ttl',
-  { ...text, pattern: '^[1-9][0-9]*(ms|s|m|h|d)?$' },
-  'Delete the key after this time, in milliseconds or with a unit, such as 30s. The key gets a lease of this region. Requires a consistent write, and cannot be combined with lease, expiresIn or expiresAt.',
+  { ...text, pattern: `^([1-9][0-9]*|${durationPattern})$` },
+  'Delete the key after this time, in milliseconds or as a duration such as 30s or 1h30m. The key gets a lease of this region. Requires a consistent write, and cannot be combined with lease, expiresIn or expiresAt.',
 );
 
 export const deadline: readonly JsonObject[] = [
   query(
     'expiresIn',
-    { ...text, pattern: '^(never|([0-9]+(\\.[0-9]+)?(ms|s|m|h|d))+)$' },
+    { ...text, pattern: `^(never|${durationPattern})$` },
     'Let the value expire in every region after this duration, such as 90s or 1h30m, or never. Cannot be combined with expiresAt, ttl or lease.',
   ),
   query(

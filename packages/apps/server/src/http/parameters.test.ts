@@ -38,3 +38,25 @@ test.each([
   for (const name of ['expiresAt', 'since'] as const)
     expect(() => readParameters(`/?${name}=${encodeURIComponent(text)}`, [name])).toThrow('with a zone');
 });
+
+test.each([
+  ['1500ms', 1_500],
+  ['7d', 604_800_000],
+  ['1h30m', 5_400_000],
+  ['1.5s', 1_500],
+])('every parameter that takes a duration reads %s alike', (text, ms) => {
+  const beforeMs = Date.now();
+  const names = ['ttl', 'expiresIn', 'since', 'time'] as const;
+  const { since, time, ...rest } = readParameters(`/?${names.map((name) => `${name}=${text}`).join('&')}`, names);
+  expect(rest).toEqual({ ttl: ms, expiresIn: { kind: 'in', ms } });
+  for (const atMs of [since, time])
+    expect(atMs).toSatisfy((at: number) => at + ms >= beforeMs && at + ms <= Date.now());
+});
+
+test('a ttl without a unit is in milliseconds', () => {
+  expect(readParameters('/?ttl=600000', ['ttl'])).toEqual({ ttl: 600_000 });
+});
+
+test.each(['0', '0s', '1.5', '1h30', '-1s', '', '366d1ms'])('the ttl "%s" is refused', (text) => {
+  expect(() => readParameters(`/?ttl=${text}`, ['ttl'])).toThrow(/ttl: must be/);
+});

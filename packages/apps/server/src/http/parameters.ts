@@ -1,4 +1,4 @@
-import { isName, parseQuantity } from '@skerry/base';
+import { durationMsOf, isName } from '@skerry/base';
 import { localTimestampOf, timestampOf } from '@skerry/processes';
 import {
   deadlineOfTimeText,
@@ -33,11 +33,8 @@ const regionCount = z
   .optional();
 const ttl = z
   .string()
-  .regex(
-    /^[1-9]\d*(ms|s|m|h|d)?$/,
-    'must be a positive number of milliseconds, or a duration such as 30s, 5m, 2h or 7d',
-  )
-  .transform((text) => parseQuantity('duration', text))
+  .transform((text) => Math.ceil(durationMsOf(/^\d+$/.test(text) ? `${text}ms` : text) ?? 0))
+  .refine((ms) => ms > 0, 'must be a positive number of milliseconds, or a duration such as 30s, 1h30m or 7d')
   .refine((ms) => ms <= leaseTtlMsMax, 'must be at most one year')
   .optional();
 const revision = z
@@ -49,10 +46,10 @@ const revision = z
 const time = z
   .string()
   .transform((text) => {
-    if (/^\d{1,9}(ms|s|m|h|d)$/.test(text)) return Date.now() - parseQuantity('duration', text);
-    return timestampMsOf(text);
+    const agoMs = durationMsOf(text);
+    return agoMs === null ? timestampMsOf(text) : Date.now() - agoMs;
   })
-  .refine(Number.isFinite, 'must be a timestamp with a zone, such as 2026-12-24T09:00:00Z, or a duration such as 2h')
+  .refine(Number.isFinite, 'must be a timestamp with a zone, such as 2026-12-24T09:00:00Z, or a duration such as 1h30m')
   .transform((ms) => Math.max(0, ms))
   .optional();
 const expiresIn = z
