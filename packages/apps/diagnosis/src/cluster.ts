@@ -161,5 +161,9 @@ export function isForTrying(cluster: Cluster): boolean {
   return statuses.length > 0 && statuses.every(({ faultInjection }) => faultInjection === true);
 }
 
+let collator: Intl.Collator | undefined;
+
 /** Sorts `region-2` before `region-10`. The collator is shared, because `localeCompare` creates one for each comparison. */
-export const compareNames: (a: string, b: string) => number = new Intl.Collator('en', { numeric: true }).compare;
+export function compareNames(a: string, b: string): number {
+  return (collator ??= new Intl.Collator('en', { numeric: true })).compare(a, b);
+}
