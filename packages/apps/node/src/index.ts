@@ -24,7 +24,6 @@ export {
   issuerKey,
   bindingKey,
   readRecord,
-  parseJson,
   newToken,
   type RoleRecord,
   type TokenRecord,

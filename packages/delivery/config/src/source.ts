@@ -1,3 +1,4 @@
+import { messageOf } from '@skerry/base';
 import { SkerryError, type Runtime } from '@skerry/client';
 import { backoffMs, passed } from './timing.ts';
 
@@ -57,10 +58,6 @@ async function connectUnless<C extends Closable>(connect: () => Promise<C>, sign
   } finally {
     signal.removeEventListener('abort', onEnd);
   }
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** The fields of a problem that an error caused. */

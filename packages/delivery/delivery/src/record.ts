@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js';
-import { utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
+import { isRecord, isTextList, jsonOrNull, utf8Encode, utf8Length } from '@skerry/base';
 import { prefixProblem, recordKey, valueHash, valueHashLength } from '@skerry/delivery-records';
 import { DeliveryError } from './errors.ts';
 
@@ -99,15 +99,10 @@ export function fitRecord(record: ApplyRecord, bytesMax: number): ApplyRecord {
 
 /** Returns null if the value is not a record that this release can read. */
 export function decodeRecord(value: Uint8Array): ApplyRecord | null {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(utf8Decode(value) ?? '');
-  } catch {
-    return null;
-  }
-  if (!isObject(parsed)) return null;
+  const parsed = jsonOrNull(value);
+  if (!isRecord(parsed)) return null;
   const { version, author, message, timeMs, hashes } = parsed;
-  if (version !== formatVersion || typeof timeMs !== 'number' || !isObject(hashes)) return null;
+  if (version !== formatVersion || typeof timeMs !== 'number' || !isRecord(hashes)) return null;
   const entries = Object.entries(hashes);
   if (!entries.every((entry): entry is [string, string] => typeof entry[1] === 'string')) return null;
   const commit = commitIn(parsed['commit']);
@@ -130,7 +125,7 @@ export function decodeRecord(value: Uint8Array): ApplyRecord | null {
  * can store a record.
  */
 function commitIn(value: unknown): Commit | null {
-  if (!isObject(value)) return null;
+  if (!isRecord(value)) return null;
   const { hash, subject, timeMs, parents, modified } = value;
   if (!isCommitHash(hash) || typeof subject !== 'string' || typeof timeMs !== 'number') return null;
   if (!Array.isArray(parents) || !parents.every(isCommitHash)) return null;
@@ -139,14 +134,6 @@ function commitIn(value: unknown): Commit | null {
 
 export function isCommitHash(value: unknown): value is string {
   return typeof value === 'string' && /^[0-9a-f]{40,64}$/.test(value);
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function isTextList(value: unknown): value is string[] {
-  return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
 function textOrNull(value: unknown): string | null {

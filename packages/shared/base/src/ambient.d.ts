@@ -1,5 +1,5 @@
 /**
- * Declares the text codecs and the URL parser, which both Node and browsers provide. They are deterministic and do no
+ * Declares the text codecs, base64 and the URL parser, which both Node and browsers provide. They are deterministic and do no
  * I/O, so the platform-independent packages may use them. No other host API is declared here.
  */
 declare class TextEncoder {
@@ -14,3 +14,5 @@ declare class URL {
   constructor(text: string);
   readonly protocol: string;
 }
+declare function atob(text: string): string;
+declare function btoa(text: string): string;

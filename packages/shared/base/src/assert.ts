@@ -34,3 +34,8 @@ function formatDetails(details: AssertDetails): string {
     .map(([name, value]) => `${name}=${String(value)}`)
     .join(' ');
 }
+
+/** The message of anything that was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -11,8 +11,9 @@ export {
 } from './address.ts';
 export { hiddenSecret, isUnexpanded, placeholderProblem, shownName, withoutSecrets } from './secrets.ts';
 export { anyAddress, tlsOnly, tlsPolicyOf, type TlsPolicy } from './tls-policy.ts';
+export { base64Bytes, toBase64, urlSafe } from './base64.ts';
 export { Backoff, backoffMs, outageRetryMs, type BackoffRange } from './backoff.ts';
-export { assert, assertPresent, InvariantError, unreachable, type AssertDetails } from './assert.ts';
+export { assert, assertPresent, InvariantError, messageOf, unreachable, type AssertDetails } from './assert.ts';
 export {
   clientId,
   isClientId,
@@ -67,9 +68,11 @@ export { Fifo } from './fifo.ts';
 export { crc32, hashText, mixHash } from './hash.ts';
 export { interruptible } from './interruptible.ts';
 export { endOfJsonString, fixedShapeProblem, shortened } from './json-text.ts';
+export { isRecord, isTextList, jsonOrNull } from './json-values.ts';
 export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';
 export { Latencies, Latency } from './latency.ts';
 export { LinkedList, type Linked } from './linked-list.ts';
+export { addTo, groupBy, partitionPoint, splitList } from './lists.ts';
 export { NumberTable } from './number-table.ts';
 export { withoutNested } from './prefixes.ts';
 export { idlePollMs, Poll, type PollClock } from './poll.ts';

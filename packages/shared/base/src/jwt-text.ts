@@ -1,7 +1,5 @@
-import { utf8Decode } from './text.ts';
-
-/** Node and browsers both have `atob`, but platform-independent packages include the type declarations of neither. */
-declare function atob(text: string): string;
+import { base64Bytes } from './base64.ts';
+import { isRecord, jsonOrNull } from './json-values.ts';
 
 /** Whether the text has the shape of a JSON Web Token: three parts, of which the first encodes a JSON object. */
 export function isJwt(text: string): boolean {
@@ -12,9 +10,8 @@ export function isJwt(text: string): boolean {
 export function unverifiedClaims(text: string): Readonly<Record<string, unknown>> | null {
   if (!isJwt(text)) return null;
   try {
-    const binary = atob((text.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
-    const claims: unknown = JSON.parse(utf8Decode(Uint8Array.from(binary, (byte) => byte.charCodeAt(0))) ?? '');
-    return typeof claims === 'object' && !Array.isArray(claims) ? (claims as Record<string, unknown> | null) : null;
+    const claims = jsonOrNull(base64Bytes(text.split('.')[1] ?? ''));
+    return isRecord(claims) ? claims : null;
   } catch {
     return null;
   }

@@ -1,4 +1,4 @@
-import { withoutCredentials, type TlsPolicy } from '@skerry/base';
+import { jsonOrNull, withoutCredentials, type TlsPolicy } from '@skerry/base';
 import type { CallerTls } from './dial.ts';
 import { request, type AccessToken } from './request.ts';
 
@@ -150,9 +150,5 @@ function failureOf({ status, headers }: Response, { code, detail }: Record<strin
 }
 
 function objectIn(text: string): Record<string, unknown> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
+  return { ...(jsonOrNull(text) as object | null) };
 }

@@ -1,4 +1,4 @@
-import { compareText, utf8Decode, utf8Encode } from '@skerry/base';
+import { compareText, partitionPoint, utf8Decode, utf8Encode } from '@skerry/base';
 
 /** One key, or consecutive keys in the order of their UTF-8 bytes. */
 export interface KeyInterval {
@@ -139,13 +139,10 @@ function characterFrom(bytes: Uint8Array): string | null {
   const at = (index: number): string =>
     String.fromCodePoint(index < surrogates.first ? index : index + surrogates.count);
   const count = codePointMax + 1 - surrogates.count;
-  let [low, high] = [0, count];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const encoded = utf8Encode(at(middle));
+  const found = partitionPoint(count, (index) => {
+    const encoded = utf8Encode(at(index));
     const differs = encoded.findIndex((byte, i) => byte !== bytes[i]);
-    if (differs >= 0 && (encoded[differs] as number) < (bytes[differs] ?? -1)) low = middle + 1;
-    else high = middle;
-  }
-  return low < count ? at(low) : null;
+    return differs >= 0 && (encoded[differs] as number) < (bytes[differs] ?? -1);
+  });
+  return found < count ? at(found) : null;
 }

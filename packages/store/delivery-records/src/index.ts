@@ -29,3 +29,4 @@ export {
   type SchemaSafeguard,
 } from './safeguards.ts';
 export * from './weakenings.ts';
+export * as shapes from './shapes.ts';

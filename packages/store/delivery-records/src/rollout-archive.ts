@@ -1,9 +1,7 @@
+import { toBase64 } from '@skerry/base';
 import type { ArchivedChange, ArchivedChanges } from './rollouts.ts';
 
 /* What the records keep of a value once they no longer hold it. Controllers write these forms, and a node's purge rewrites them. */
-
-/** Node and browsers both have `btoa`, but platform-independent packages include the type declarations of neither. */
-declare function btoa(text: string): string;
 
 export const valueHashLength = 22;
 
@@ -12,7 +10,7 @@ export const erasedHash = 'purged';
 
 /** The hash by which delivery records identify a value: the first 128 bits of its SHA-256, in base64. The platform supplies `sha256`. */
 export function valueHash(value: Uint8Array, sha256: (bytes: Uint8Array) => Uint8Array): string {
-  return btoa(String.fromCharCode(...sha256(value).subarray(0, 16))).slice(0, valueHashLength);
+  return toBase64(sha256(value).subarray(0, 16)).slice(0, valueHashLength);
 }
 
 /** The archive of a candidate. It omits the secret values, and the values of the changes that `isPurged` selects. */

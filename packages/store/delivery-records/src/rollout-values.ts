@@ -1,4 +1,4 @@
-import { utf8Decode } from '@skerry/base';
+import { jsonOrNull } from '@skerry/base';
 import {
   departedCountMax,
   type ArchivedChanges,
@@ -21,49 +21,22 @@ import {
   type StopNotice,
 } from './rollouts.ts';
 import type { Staging } from './fixed-stages.ts';
+import { amount, flag, listOf, objectOf, oneOf, optional, text, textOrNull, type Shape, type Test } from './shapes.ts';
 
 /*
  * Readers of the rollout records. Any token with write access can store any bytes, so a malformed record reads as null.
  * Unknown fields are kept.
  */
 
-type Test = (value: unknown) => boolean;
-type Shape<T> = { readonly [Name in keyof T]-?: Test };
 export type RecordReader<T> = (value: Uint8Array | null) => T | null;
 
-const text: Test = (value) => typeof value === 'string';
-const textOrNull: Test = (value) => value === null || text(value);
-const flag: Test = (value) => typeof value === 'boolean';
-const amount: Test = (value) => typeof value === 'number' && value >= 0;
 const id: Test = (value) => typeof value === 'string' && /^[0-9a-z]{1,64}$/.test(value);
-
-function oneOf(...values: readonly unknown[]): Test {
-  return (value) => values.includes(value);
-}
-
-function optional(test: Test): Test {
-  return (value) => value === undefined || test(value);
-}
-
-function listOf(test: Test): Test {
-  return (value) => Array.isArray(value) && value.every(test);
-}
-
-function objectOf<T>(shape: Shape<T>): Test {
-  const fields = Object.entries<Test>(shape);
-  return (value) =>
-    typeof value === 'object' && value !== null && fields.every(([name, test]) => test(Reflect.get(value, name)));
-}
 
 function readerOf<T>(shape: Shape<T>): RecordReader<T> {
   const test = objectOf(shape);
   return (value) => {
-    try {
-      const json: unknown = value === null ? null : JSON.parse(utf8Decode(value) ?? '');
-      return test(json) ? (json as T) : null;
-    } catch {
-      return null;
-    }
+    const json = jsonOrNull(value);
+    return test(json) ? (json as T) : null;
   };
 }
 

@@ -1,15 +1,8 @@
-import { hashText, utf8Encode } from '@skerry/base';
+import { hashText, isTextList, utf8Encode } from '@skerry/base';
 import { systemPrefix } from '@skerry/api';
 import { changeRuleOf, storedRuleProblem, type ChangeRule } from './change-rules.ts';
 import { timeOfVersion } from './rollout-presence.ts';
-import {
-  hasSchemaFields,
-  isTextList,
-  objectIn,
-  schemaPrefixOf,
-  type Safeguard,
-  type SafeguardChange,
-} from './safeguards.ts';
+import { hasSchemaFields, objectIn, schemaPrefixOf, type Safeguard, type SafeguardChange } from './safeguards.ts';
 
 /*
  * System keys have no history, so the node that accepts a change of a safeguard stores an entry of the *rule log*. Only nodes write

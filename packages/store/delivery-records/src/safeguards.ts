@@ -1,4 +1,4 @@
-import { hashText, utf8Decode } from '@skerry/base';
+import { hashText, isTextList, jsonOrNull } from '@skerry/base';
 import { systemPrefix, valueFormats, type ValueFormat } from '@skerry/api';
 import { decodeChangeRule, isChangeRuleKey, parseChangeRuleKey, type ChangeRule } from './change-rules.ts';
 import { parseRecordKey } from './delivery-keys.ts';
@@ -103,15 +103,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The JSON object in a value. It is empty if the value is anything else. */
 export function objectIn(value: Uint8Array): Fields {
-  try {
-    return { ...(JSON.parse(utf8Decode(value) ?? '') as object) };
-  } catch {
-    return {};
-  }
-}
-
-export function isTextList(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((one) => typeof one === 'string');
+  return { ...(jsonOrNull(value) as object | null) };
 }
 
 export function hasSchemaFields(

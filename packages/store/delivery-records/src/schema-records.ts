@@ -1,4 +1,4 @@
-import { utf8Decode, utf8Encode } from '@skerry/base';
+import { jsonOrNull, utf8Encode } from '@skerry/base';
 import { valueFormats, type ValueFormat } from '@skerry/api';
 import { recordKey } from './delivery-keys.ts';
 
@@ -69,12 +69,7 @@ export function encodeSchemaRecord({ schemas, rollout }: SchemaRecord): Uint8Arr
 
 /** Returns null if the value is not a record that this release can read. */
 export function decodeSchemaRecord(value: Uint8Array): SchemaRecord | null {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(utf8Decode(value) ?? '');
-  } catch {
-    return null;
-  }
+  const parsed = jsonOrNull(value);
   const { version, schemas, rollout } = (parsed ?? {}) as Readonly<Record<string, unknown>>;
   if (version !== formatVersion || !Array.isArray(schemas) || !schemas.every(isPrefixSchema)) return null;
   return { schemas, ...(typeof rollout === 'string' && { rollout }) };

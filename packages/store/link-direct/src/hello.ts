@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { isName, type NodeId, type RegionId } from '@skerry/base';
+import { isName, isRecord, jsonOrNull, type NodeId, type RegionId } from '@skerry/base';
 import type { LinkRefusal as AdmissionRefusal } from '@skerry/replica';
 
 /** Both sides must use the same version. A reader skips unknown fields of the hello. */
@@ -100,15 +100,8 @@ export function readRefusal(headers: IncomingHttpHeaders, status: number): LinkR
 }
 
 function parseObject(text: string | string[] | undefined): Record<string, unknown> | null {
-  if (typeof text !== 'string') return null;
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? (value as Record<string, unknown>)
-      : null;
-  } catch {
-    return null;
-  }
+  const value = typeof text === 'string' ? jsonOrNull(text) : null;
+  return isRecord(value) ? value : null;
 }
 
 function isText(value: unknown): value is string {

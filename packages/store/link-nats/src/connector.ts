@@ -1,4 +1,4 @@
-import { assert } from '@skerry/base';
+import { assert, messageOf } from '@skerry/base';
 import {
   PermissionViolationError,
   TimeoutError,
@@ -7,7 +7,7 @@ import {
 } from '@nats-io/transport-node';
 import { socketOf } from './connect.ts';
 import { Pause, retryBackoff } from './retry.ts';
-import { reasonOf, type LinkContext } from './context.ts';
+import type { LinkContext } from './context.ts';
 import { readCredentials } from './credentials.ts';
 import { NatsDialer } from './dialer.ts';
 import { LinkError } from './link-error.ts';
@@ -193,5 +193,5 @@ export class Connector {
 
 function lossReason(ending: Ending, error: Error | void, silenceMs: number): string {
   if (ending === 'hung') return `the server sent nothing for ${silenceMs} ms`;
-  return error === undefined ? 'closed' : reasonOf(error);
+  return error === undefined ? 'closed' : messageOf(error);
 }

@@ -31,7 +31,3 @@ export interface LinkContext {
 export function requestTimeoutOf({ timing, roundTrip }: LinkContext): number {
   return Math.max(timing.requestTimeoutMs, roundTrip.allowanceMs);
 }
-
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

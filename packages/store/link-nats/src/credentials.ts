@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
+import { messageOf } from '@skerry/base';
 import { jwtAuthenticator, nkeyAuthenticator, nkeys, type Authenticator } from '@nats-io/transport-node';
-import { reasonOf } from './context.ts';
 
 const fileBytesMax = 1024 * 1024;
 
@@ -12,7 +12,7 @@ export function readCredentials(path: string): Authenticator {
     if (!stats.isFile() || stats.size > fileBytesMax) throw new Error('it is not a regular file of at most 1 MiB');
     return parseCredentials(readFileSync(path, 'utf8'));
   } catch (error) {
-    throw new Error(`cannot use the NATS credentials in ${path}: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`cannot use the NATS credentials in ${path}: ${messageOf(error)}`, { cause: error });
   }
 }
 

@@ -1,6 +1,6 @@
+import { messageOf } from '@skerry/base';
 import { TimeoutError, type ConnectionOptions, type NatsConnection } from '@nats-io/transport-node';
 import { connect } from './connect.ts';
-import { reasonOf } from './context.ts';
 
 /**
  * Opens connections, and detects the order of the TLS handshake. A NATS server normally sends its greeting first. With
@@ -39,10 +39,10 @@ export class NatsDialer {
 
 /** OpenSSL reports this when it reads the text `INFO` as a TLS record. */
 function isPlainGreeting(error: unknown): boolean {
-  return /wrong version number|packet length too long/.test(reasonOf(error));
+  return /wrong version number|packet length too long/.test(messageOf(error));
 }
 
 /** The library reports this when the server closes the connection without sending anything. */
 export function isSilentClose(error: unknown): boolean {
-  return reasonOf(error).includes('undefined error');
+  return messageOf(error).includes('undefined error');
 }

@@ -1,6 +1,5 @@
-import { usesTls } from '@skerry/base';
+import { messageOf, usesTls } from '@skerry/base';
 import { TimeoutError } from '@nats-io/transport-node';
-import { reasonOf } from './context.ts';
 import { isSilentClose } from './dialer.ts';
 
 const unknownAuthority: ReadonlySet<string> = new Set([
@@ -12,7 +11,7 @@ const unknownAuthority: ReadonlySet<string> = new Set([
 
 /** Describes why connecting to `server` failed. For certificate errors, it includes the remedy. */
 export function refusalOf(error: unknown, server: string): string {
-  const reason = reasonOf(error);
+  const reason = messageOf(error);
   const { code = '' } = error as NodeJS.ErrnoException;
   if (unknownAuthority.has(code))
     return `the certificate of the NATS server is signed by an unknown certificate authority: add the CA to tlsCa or NODE_EXTRA_CA_CERTS (${reason})`;

@@ -1,10 +1,7 @@
-import { unverifiedClaims, utf8Encode } from '@skerry/base';
+import { isRecord, jsonOrNull, toBase64, unverifiedClaims, urlSafe, utf8Encode } from '@skerry/base';
 import type { LoginIssuer } from './login.ts';
 
 /* The ways in which identity providers deviate from OpenID Connect, for the CLI and the console. */
-
-/** Node and browsers both have `btoa`, but platform-independent packages include the type declarations of neither. */
-declare function btoa(text: string): string;
 
 /** The members of a discovery document that decide what a login requests. */
 export interface ProviderMetadata {
@@ -132,15 +129,11 @@ export function standardResponse(issuer: LoginIssuer, text: string): StandardRes
 }
 
 function parseObject(text: string): object | null {
-  try {
-    const json: unknown = JSON.parse(text);
-    return typeof json === 'object' && !Array.isArray(json) ? json : null;
-  } catch {
-    return null;
-  }
+  const json = jsonOrNull(text);
+  return isRecord(json) ? json : null;
 }
 
 function withClaims(jwt: string, claims: object): string {
-  const base64 = btoa(Array.from(utf8Encode(JSON.stringify(claims)), (byte) => String.fromCharCode(byte)).join(''));
-  return jwt.split('.').with(1, base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')).join('.');
+  const payload = urlSafe(toBase64(utf8Encode(JSON.stringify(claims))));
+  return jwt.split('.').with(1, payload).join('.');
 }

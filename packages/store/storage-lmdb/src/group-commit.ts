@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel';
+import { messageOf } from '@skerry/base';
 import { StorageFailedError } from '@skerry/replica';
 
 /** The encoded form of one submitted batch. */
@@ -183,7 +184,7 @@ export class GroupCommit<B extends Submitted> {
       await this.#options.commit(group);
     } catch (error) {
       if (this.#options.isOutOfSpace(error, size)) return true;
-      this.#fail(new StorageFailedError(`commit failed: ${describe(error)}`, { cause: error }));
+      this.#fail(new StorageFailedError(`commit failed: ${messageOf(error)}`, { cause: error }));
       return false;
     }
     const endMs = performance.now();
@@ -232,8 +233,4 @@ function sizeOf(group: readonly Submitted[]): GroupSize {
     records += batch.keys.length;
   }
   return { bytes, records };
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -4,7 +4,7 @@ import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { prefixHint } from '../arguments/suggestions.ts';
 import type { Regions } from '../cluster/call-options.ts';
 import { deleteKey } from '../cluster/conditional-writes.ts';
-import { formatJson, visible } from '../output/format.ts';
+import { countOf, formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from '../session/call-flags.ts';
 import {
@@ -88,10 +88,10 @@ async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string
     .finally(() => spinner.end());
   const { deleted, timeout } = result;
   if (output === 'json') terminal.out(formatJson(result));
-  else if (!timeout) terminal.out(`deleted ${countOf(deleted)}\n`);
+  else if (!timeout) terminal.out(`deleted ${countOf(deleted, 'key')}\n`);
   else
     terminal.err(
-      `timeout after deleting at least ${countOf(deleted)}. Run the same command again to delete the rest\n`,
+      `timeout after deleting at least ${countOf(deleted, 'key')}. Run the same command again to delete the rest\n`,
     );
   return timeout ? exitCode.timeout : exitCode.valid;
 }
@@ -121,7 +121,8 @@ async function confirm(
   } finally {
     spinner.end();
   }
-  const keys = prefix === '' ? `all ${countOf(count)}` : `${countOf(count)} that start with ${visible(prefix)}`;
+  const keys =
+    prefix === '' ? `all ${countOf(count, 'key')}` : `${countOf(count, 'key')} that start with ${visible(prefix)}`;
   const what = expiredCount === 0 ? keys : `${keys} (${expiredCount} expired)`;
   if (count === 0) return null;
   const reply = await terminal.ask(`Delete ${what}? [y/N] `);
@@ -131,8 +132,4 @@ async function confirm(
       'was deleted'
     );
   return /^\s*y(es)?\s*$/i.test(reply) ? null : 'refused: nothing was deleted';
-}
-
-function countOf(count: number): string {
-  return `${count} ${count === 1 ? 'key' : 'keys'}`;
 }

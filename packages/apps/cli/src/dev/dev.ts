@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { existsSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { keepPrivate } from '@skerry/storage-lmdb';
@@ -267,14 +268,8 @@ function nodeTable(regions: readonly DevRegion[], options: DevOptions): string {
   );
 }
 
-function untilAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      resolve();
-    };
-    if (signal.aborted) end();
-    else signal.addEventListener('abort', end, { once: true });
-  });
+async function untilAborted(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await once(signal, 'abort');
 }
 
 const realParts: DevParts = { launch: launchServer, isReady: isReadyByStatus, askMembers: fetchMembersFromStatus };

@@ -1,3 +1,4 @@
+import { isRecord } from '@skerry/base';
 import type { TextEdits } from '@skerry/client';
 import { CliError } from '@skerry/processes';
 import { checkAssignedName } from '../base/assignment.ts';
@@ -48,7 +49,7 @@ export function applyEdit(draft: Record<string, unknown>, edit: Edit, text: Text
   if (edit.action === 'append') {
     const name = edit.path.at(-1) ?? '';
     const holder = parentOf(draft, edit.path, true);
-    if (typeof name === 'string' && isObject(holder) && !Object.hasOwn(holder, name)) holder[name] = [];
+    if (typeof name === 'string' && isRecord(holder) && !Object.hasOwn(holder, name)) holder[name] = [];
     const list = valueAt(draft, edit.path);
     if (!Array.isArray(list)) throw new CliError(`${where} is not a list; use ${where}:=[] to make it one`);
     list.push(edit.value);
@@ -69,15 +70,11 @@ export function applyEdit(draft: Record<string, unknown>, edit: Edit, text: Text
       throw new CliError(`${where} does not exist; use ${pathText(edit.path.slice(0, -1))}[] to append`);
     if (edit.action === 'delete') parent.splice(last, 1);
     else parent[last] = edit.value;
-  } else if (!isObject(parent)) {
+  } else if (!isRecord(parent)) {
     throw new CliError(`${where} does not exist: ${pathText(edit.path.slice(0, -1))} is not an object`);
   } else if (edit.action === 'assign') parent[last] = edit.value;
   else if (Object.hasOwn(parent, last)) delete parent[last];
   else throw new CliError(`${where} does not exist`);
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Returns the container of the path's last step. With `make`, creates missing objects along the path. */

@@ -1,4 +1,4 @@
-import { fixedShapeProblem } from '@skerry/base';
+import { fixedShapeProblem, isRecord } from '@skerry/base';
 import { parseJson } from '../base/json.ts';
 import { toFlags } from '../types/records.ts';
 import {
@@ -71,7 +71,7 @@ export function parseForeignExport(
     const problem = fixedShapeProblem(part);
     if (problem !== null) throw new Error(problem);
     line += part.split('\n').length - 1;
-    const isRange = isObject(document) && ('header' in document || 'kvs' in document);
+    const isRange = isRecord(document) && ('header' in document || 'kvs' in document);
     isPartial ||= isRange && document['more'] === true;
     const listed = isRange ? entriesOfRange(document) : [document].flat();
     if (isRange && !allowsEmpty) requireValues(listed, 'the etcd export has');
@@ -103,7 +103,7 @@ function encodingOf(entries: readonly Entry[]): EntryEncoding {
 
 /** etcd omits an empty value, so a listing of keys would overwrite every value with nothing. */
 function requireValues(entries: readonly unknown[], subject: string): void {
-  if (entries.length > 0 && entries.every((entry) => isObject(entry) && (entry['value'] ?? null) === null))
+  if (entries.length > 0 && entries.every((entry) => isRecord(entry) && (entry['value'] ?? null) === null))
     throw new Error(`${subject} no values. ${emptyValuesAdvice}; otherwise, run etcdctl get again without --keys-only`);
 }
 
@@ -123,7 +123,7 @@ function entriesOfRange({ kvs = [], count = 0 }: Fields): readonly unknown[] {
 }
 
 function entryOf(entry: unknown, { isEtcd, allowsEmpty }: Record<'isEtcd' | 'allowsEmpty', boolean>): ForeignEntry {
-  if (!isObject(entry)) throw new Error('expected a JSON object with a "key" field');
+  if (!isRecord(entry)) throw new Error('expected a JSON object with a "key" field');
   // Consul's HTTP API capitalizes the names, and has null for an empty value.
   const { key = entry['Key'], value = entry['Value'], flags = entry['Flags'], lease = entry['Session'] } = entry;
   if (isEtcd || 'create_revision' in entry || 'mod_revision' in entry)
@@ -150,10 +150,6 @@ function keyOf(entry: ForeignEntry, encoding: EntryEncoding): ForeignKey {
     const hint = 'If keys and values are already decoded, use --plain; if only the keys are, use --base64-values';
     throw new Error(`${message}. ${hint}`, { cause: error });
   }
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** etcd's HTTP API writes numbers as strings. */

@@ -1,3 +1,4 @@
+import { utf8Decode } from '@skerry/base';
 import { jsonText } from '../base/json.ts';
 
 export type OutputFormat = 'json' | 'table';
@@ -82,11 +83,8 @@ export function formatJson(value: unknown): string {
 /** Represents bytes in JSON without loss: as `value` if they are valid UTF-8, and otherwise as `valueBase64`. */
 export function jsonValue(bytes: Uint8Array | null): { value: string | null } | { valueBase64: string } {
   if (bytes === null) return { value: null };
-  try {
-    return { value: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes) };
-  } catch {
-    return { valueBase64: Buffer.from(bytes).toString('base64') };
-  }
+  const value = utf8Decode(bytes);
+  return value === null ? { valueBase64: Buffer.from(bytes).toString('base64') } : { value };
 }
 
 /** Formats a count with its noun, such as `1 key` or `3 keys`. */

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { assertPresent, parseQuantity, timerMsMax } from '@skerry/base';
+import { assertPresent, parseQuantity, splitList, timerMsMax } from '@skerry/base';
 import type { RegionCount, Client } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
@@ -370,11 +370,5 @@ function parseInteger(text: string, min: number): number {
 
 /** Collects the comma-separated values of a repeatable flag. */
 export function collectList(text: string, before: readonly string[] | undefined): string[] {
-  return [
-    ...(before ?? []),
-    ...text
-      .split(',')
-      .map((part) => part.trim())
-      .filter((part) => part !== ''),
-  ];
+  return [...(before ?? []), ...splitList(text)];
 }

@@ -1,7 +1,7 @@
 // Reads the file that `--config` names, such as the profile of `skerry cluster init`.
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { isName, shownName } from '@skerry/base';
+import { isName, isTextList, shownName } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { readSettingsFile } from '../base/text-file.ts';
 import { credentialFields, type CredentialSettings } from '../cluster/credentials.ts';
@@ -97,10 +97,6 @@ function pathsBeside(path: string, file: CredentialSettings): CredentialSettings
       file[field] ? [[field, resolve(directory, file[field])]] : [],
     ),
   );
-}
-
-function isTextList(value: unknown): value is string[] {
-  return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
 function parseJson(path: string): Record<string, unknown> {

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { isName, tlsPolicyOf, withoutCredentials } from '@skerry/base';
+import { isName, splitList, tlsPolicyOf, withoutCredentials } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { readCredentials, type Credentials, type CredentialSettings } from '../cluster/credentials.ts';
 import { readDevState, readRunningDevState, requireRunningDevState, type DevState } from '../cluster/dev-state.ts';
@@ -60,7 +60,7 @@ export function resolveSettings(
   const home = homeOf(flags, env, file);
   const listed =
     requireSome('--endpoint', flags.endpoint) ??
-    splitList(env['SKERRY_ENDPOINTS']) ??
+    listOrUndefined(env['SKERRY_ENDPOINTS']) ??
     requireSome('endpoints', file.endpoints);
   const profile = listed === undefined ? file.regions : undefined;
   const named = listed ?? (profile === undefined ? localNode(env) : homeEndpoints(profile, home));
@@ -176,11 +176,8 @@ function parseSwitch(value: string | undefined, where: string): boolean | undefi
   throw new CliError(`${where} must be true or false, not ${JSON.stringify(value)}`);
 }
 
-function splitList(text: string | undefined): string[] | undefined {
-  const parts = (text ?? '')
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '');
+function listOrUndefined(text: string | undefined): string[] | undefined {
+  const parts = splitList(text ?? '');
   return parts.length === 0 ? undefined : parts;
 }
 

@@ -1,5 +1,5 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
-import { utf8Decode, utf8Length } from '@skerry/base';
+import { jsonOrNull, utf8Length } from '@skerry/base';
 import { operatorSchemasPrefix } from '@skerry/delivery-records';
 import { z } from 'zod';
 import { bindingSchema, issuerSchema, type BindingRecord, type IssuerRecord } from './jwt/records.ts';
@@ -110,17 +110,8 @@ const schemasByKind = { role: roleSchema, token: tokenSchema, issuer: issuerSche
 export function readRecord(key: string, value: Uint8Array | null): AccessRecord | null {
   const [, kind = '', id = ''] = /^(\w+)\/(.+)$/s.exec(key.slice(accessPrefix.length)) ?? [];
   if (!Object.hasOwn(schemasByKind, kind)) return null;
-  const record = schemasByKind[kind as AccessRecord['kind']].safeParse(value && parseJson(value)).data ?? null;
+  const record = schemasByKind[kind as AccessRecord['kind']].safeParse(value && jsonOrNull(value)).data ?? null;
   return { kind, name: id, record } as AccessRecord;
-}
-
-/** Null if the value is not JSON. */
-export function parseJson(value: Uint8Array): unknown {
-  try {
-    return JSON.parse(utf8Decode(value) ?? '');
-  } catch {
-    return null;
-  }
 }
 
 const tokenPattern = /^skerry_([0-9a-f]{12})_([A-Za-z0-9_-]{43})$/;

@@ -1,4 +1,4 @@
-import { compareText, withoutNested } from '@skerry/base';
+import { compareText, partitionPoint, withoutNested } from '@skerry/base';
 import { deliveryPrefix, prefixesOf, recordKinds, recordsUnder } from '@skerry/delivery-records';
 import { isEmptyInterval, isSystemKey, prefixEnd, systemPrefix, type KeyInterval } from '@skerry/protocol';
 
@@ -138,11 +138,6 @@ export const noRights: Rights = new Rights([]);
 /** `prefixes` are sorted and none contains another, so only the last one that sorts at or before `key` can match. */
 function isCovered(key: string, prefixes: readonly string[]): boolean {
   if (prefixes[0] === '') return true;
-  let [low, high] = [0, prefixes.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareText(prefixes[middle] as string, key) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low > 0 && key.startsWith(prefixes[low - 1] as string);
+  const count = partitionPoint(prefixes.length, (at) => compareText(prefixes[at] as string, key) <= 0);
+  return count > 0 && key.startsWith(prefixes[count - 1] as string);
 }

@@ -1,7 +1,7 @@
-import { usesTls } from '@skerry/base';
+import { jsonOrNull, usesTls } from '@skerry/base';
 import { isProtectedUrl } from '@skerry/protocol';
 import { download, type ProxySettings } from '@skerry/sockets';
-import { parseJson, quote, keySetSchema, type IssuerRecord, type SigningKey } from '@skerry/node';
+import { quote, keySetSchema, type IssuerRecord, type SigningKey } from '@skerry/node';
 
 const limits = { timeoutMs: 3_000, bytesMax: 512 * 1_024 };
 
@@ -15,7 +15,7 @@ export async function fetchKeys(
     const bytes = await download(address, { ...limits, ca, proxy, signal }).catch((error: unknown) => {
       throw new Error(`${address}: ${(error as Error).message}`);
     });
-    const json = parseJson(bytes);
+    const json = jsonOrNull(bytes);
     if (typeof json !== 'object' || json === null) throw new Error(`${address}: the response is not a JSON object`);
     return json as Record<string, unknown>;
   };

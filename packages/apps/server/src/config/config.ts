@@ -1,9 +1,9 @@
-import { shownName, withoutSecrets } from '@skerry/base';
+import { isRecord, shownName, withoutSecrets } from '@skerry/base';
 import { z } from 'zod';
 import { fields, type ServerConfig } from './fields.ts';
 import { effectiveConfig, clampToRanges } from './ranges.ts';
 import { relationProblems } from './relations.ts';
-import { dashed, environmentName, isRecord, readValue, type ConfigFieldKind } from './text.ts';
+import { dashed, environmentName, readValue, type ConfigFieldKind } from './text.ts';
 
 export {
   describeConfig,

@@ -1,4 +1,4 @@
-import { parseQuantity } from '@skerry/base';
+import { isRecord, parseQuantity, splitList } from '@skerry/base';
 
 /** Determines how the text of a flag or an environment variable is parsed. */
 export type ConfigFieldKind = 'text' | 'number' | 'boolean' | 'list' | 'peers' | 'regions' | 'overrides';
@@ -19,10 +19,6 @@ export function readValue(field: string, kind: ConfigFieldKind, given: unknown):
     default:
       return withNumbersAsText(value);
   }
-}
-
-export function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function mapValues(record: object, convert: (value: unknown, name: string) => unknown): object {
@@ -83,13 +79,6 @@ function parseOverrides(text: string): Record<string, unknown> {
     overrides.set(name, number);
   }
   return Object.fromEntries(overrides);
-}
-
-function splitList(text: string, separator = ','): string[] {
-  return text
-    .split(separator)
-    .map((part) => part.trim())
-    .filter((part) => part !== '');
 }
 
 /** Converts `clientPort` to `client-port`, with the given separator. */

@@ -1,4 +1,4 @@
-import { interruptible } from '@skerry/base';
+import { interruptible, messageOf } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import { CacheFile } from './cache-file.ts';
 import {
@@ -13,7 +13,7 @@ import type { InstanceClient, InstanceProblem, RolloutOptions } from '../instanc
 import { Instance } from '../instance/instance.ts';
 import { bindingOf, Layers } from '../values/layers.ts';
 import { decodeMemory, savedKeyVersion } from '../values/memory.ts';
-import { causeOf, followSource, messageOf } from '../source.ts';
+import { causeOf, followSource } from '../source.ts';
 import type { Layered } from '../values/stored-versions.ts';
 import { backoffMs, passed, systemRuntime } from '../timing.ts';
 import { Validator, type Invalid, type Valid } from './validator.ts';

@@ -1,3 +1,4 @@
+import { messageOf } from '@skerry/base';
 import { assemble, type Binding, type Format, type Raw } from '../values/entries.ts';
 import { issueOf, type ConfigIssue, type StandardSchema } from '../values/schema.ts';
 
@@ -46,6 +47,6 @@ async function ask<T>(schema: StandardSchema<T>, input: unknown): Promise<Verdic
     return { issues: result.issues.map((issue) => issueOf(issue, input)) };
   } catch (error) {
     // Some schemas throw instead of returning issues. The value is invalid in both cases.
-    return { issues: [{ path: [], message: error instanceof Error ? error.message : String(error) }] };
+    return { issues: [{ path: [], message: messageOf(error) }] };
   }
 }

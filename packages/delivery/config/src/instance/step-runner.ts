@@ -1,4 +1,4 @@
-import { unreachable } from '@skerry/base';
+import { messageOf, unreachable } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import type { DamageWatch, VerifyOptions } from '../state/damage-watch.ts';
 import type { Health } from '../state/health.ts';
@@ -9,7 +9,6 @@ import { withdrawalKey, type Goal, type NextStep } from '../state/next-step.ts';
 import type { RestartLimits } from '../state/restart-limits.ts';
 import type { Restarts } from '../restarts/restarts.ts';
 import type { Retries, Step } from '../state/retries.ts';
-import { messageOf } from '../source.ts';
 import type { Version } from '../values/version.ts';
 
 /** The application's side. The steps run one at a time, and fail by throwing. `T` is the result of a check. */

@@ -1,5 +1,5 @@
+import { messageOf } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
-import { messageOf } from '../source.ts';
 import type { Version } from '../values/version.ts';
 
 export interface VerifyOptions {

@@ -1,6 +1,6 @@
+import { messageOf } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import type { RolloutOptions } from '../instance-types.ts';
-import { messageOf } from '../source.ts';
 import { waitAtMost } from '../timing.ts';
 
 interface HealthOwner {

@@ -1,4 +1,4 @@
-import { equalBytes, readText, utf8Decode } from '@skerry/base';
+import { equalBytes, messageOf, readText, utf8Decode } from '@skerry/base';
 import type { View, WatchedChange } from '@skerry/client';
 import type { ConfigIssue } from './schema.ts';
 
@@ -35,7 +35,7 @@ export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
   try {
     return await shownOf(view);
   } catch (error) {
-    return { kind: 'unreadable', why: error instanceof Error ? error.message : String(error) };
+    return { kind: 'unreadable', why: messageOf(error) };
   }
 }
 
@@ -96,7 +96,7 @@ export function assemble(
       if (raw.kind === 'unreadable') throw new Error(raw.why);
       return format === 'text' ? asGiven(key, textOf(raw.bytes)) : parse(raw.bytes, format);
     } catch (error) {
-      issues.push({ path, message: error instanceof Error ? error.message : String(error) });
+      issues.push({ path, message: messageOf(error) });
       return undefined;
     }
   };

@@ -1,8 +1,7 @@
-import { equalBytes, utf8Encode } from '@skerry/base';
+import { equalBytes, messageOf, utf8Encode } from '@skerry/base';
 import { decryptedName, encryptionOf } from '@skerry/delivery-records';
 import type { EncryptionFormat } from '@skerry/protocol';
 import type { Raw } from './entries.ts';
-import { messageOf } from '../source.ts';
 
 /** Describes the value that a {@link Decrypt} function receives. */
 export interface EncryptedValue {

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@skerry/base';
+import { urlSafe, utf8Encode } from '@skerry/base';
 import type { RegionIdentity } from '@skerry/client';
 import { DeliveryError } from '../errors.ts';
 import { hashOf } from '../record.ts';
@@ -83,8 +83,4 @@ function parse(body: string): Fields | null {
 
 function checksumOf(body: string, prefix: string): string {
   return urlSafe(hashOf(utf8Encode(`${body}.${prefix}`)).slice(0, 8));
-}
-
-function urlSafe(base64: string): string {
-  return base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }

@@ -1,4 +1,4 @@
-import { compareText, utf8Encode } from '@skerry/base';
+import { compareText, partitionPoint, utf8Encode } from '@skerry/base';
 import { timeOfVersion } from '@skerry/delivery-records';
 import { parentPartition, parseBypassMessage, type HistoryEntry } from '@skerry/protocol';
 import { hashOf } from '../record.ts';
@@ -160,13 +160,7 @@ function continues(last: Unit, next: Unit, eventTimes: readonly number[]): boole
 }
 
 function firstAfter(times: readonly number[], timeMs: number): number | undefined {
-  let [low, high] = [0, times.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((times[middle] as number) <= timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return times[low];
+  return times[partitionPoint(times.length, (at) => (times[at] as number) <= timeMs)];
 }
 
 /** The writes are oldest first, and have the same attribution. */

@@ -1,4 +1,4 @@
-import { compareText } from '@skerry/base';
+import { compareText, groupBy } from '@skerry/base';
 import { prefixesAbove, prefixProblem } from '@skerry/delivery-records';
 import { bindVariables, canBind, checkDirectories } from './bindings.ts';
 import type { Checkout } from './checkout.ts';
@@ -137,12 +137,10 @@ function refuseNested(byPrefix: ReadonlyMap<string, Outline>): void {
  * that target's position if it would change the order, such as a service's staging running after its production.
  */
 function keepOrder(outlines: readonly Outline[]): void {
-  const groups = new Map<string, Outline[]>();
-  for (const outline of outlines.filter(({ variables }) => Object.keys(variables).length > 0)) {
-    const key = JSON.stringify(Object.entries(outline.variables).toSorted(([a], [b]) => compareText(a, b)));
-    groups.set(key, groups.get(key) ?? []);
-    groups.get(key)?.push(outline);
-  }
+  const groups = groupBy(
+    outlines.filter(({ variables }) => Object.keys(variables).length > 0),
+    ({ variables }) => JSON.stringify(Object.entries(variables).toSorted(([a], [b]) => compareText(a, b))),
+  );
   for (const group of groups.values()) {
     group.sort((a, b) => a.generatedAt - b.generatedAt);
     const isMisplaced = (a: Outline): boolean =>

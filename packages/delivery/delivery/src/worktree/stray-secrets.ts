@@ -1,3 +1,4 @@
+import { groupBy } from '@skerry/base';
 import { encryptionOf } from '@skerry/delivery-records';
 import { recognize } from '../encrypted/findings.ts';
 import { nodeCrypto, nodeFs, nodePath } from '../node-modules.ts';
@@ -68,11 +69,7 @@ export class Siblings {
   #list(directory: string): Map<string, string[]> {
     const known = this.#directories.get(directory);
     if (known !== undefined) return known;
-    const stems = new Map<string, string[]>();
-    for (const name of nodeFs().readdirSync(directory)) {
-      stems.set(stemOf(name), stems.get(stemOf(name)) ?? []);
-      stems.get(stemOf(name))?.push(name);
-    }
+    const stems = groupBy(nodeFs().readdirSync(directory), stemOf);
     this.#directories.set(directory, stems);
     return stems;
   }

@@ -1,3 +1,4 @@
+import { addTo } from '@skerry/base';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import { exportGaps } from './exported.ts';
 import { absentSubmodule, gapsOf, staleSubmodule, unreadableRepository, type Gap, type Refusal } from './gaps.ts';
@@ -109,8 +110,7 @@ export class WorkTree {
       for (let place: Place | undefined = this.#placeOf(path); place?.gap === null; place = place.outer) {
         const found = trackingIn(place, path);
         if (found === null || found.name === '' || found.repository.index.has(found.name)) continue;
-        untracked.set(found.repository, untracked.get(found.repository) ?? []);
-        untracked.get(found.repository)?.push([found.name, path]);
+        addTo(untracked, found.repository, [found.name, path]);
       }
     }
     const ignored = new Set<string>();
@@ -167,8 +167,7 @@ function belowOf(root: string, paths: Iterable<string>): Layer['below'] {
   for (const path of paths) {
     for (let directory = path; directory !== root;) {
       directory = nodePath().dirname(directory);
-      below.set(directory, below.get(directory) ?? []);
-      below.get(directory)?.push(path);
+      addTo(below, directory, path);
     }
   }
   return below;

@@ -1,5 +1,5 @@
 /* The structure of an age file, as https://age-encryption.org/v1 specifies it. */
-import { utf8Decode } from '@skerry/base';
+import { base64Bytes, utf8Decode } from '@skerry/base';
 import { lineAt, ParseError } from '../parsing/document.ts';
 
 const versionLine = 'age-encryption.org/v1';
@@ -81,10 +81,7 @@ function withoutArmor(bytes: Uint8Array): Uint8Array {
     return !(index < end - 1 ? /^[A-Za-z0-9+/]{64}$/.test(line) : isLastArmorLine(line));
   });
   if (stray !== -1) throw errorAt(stray > end ? 'has text after its armor' : 'has damaged armor', stray);
-  const binary = atob(lines.slice(1, end).join(''));
-  const decoded = new Uint8Array(binary.length);
-  for (let at = 0; at < binary.length; at++) decoded[at] = binary.charCodeAt(at);
-  return decoded;
+  return base64Bytes(lines.slice(1, end).join(''));
 }
 
 function isLastArmorLine(line: string): boolean {

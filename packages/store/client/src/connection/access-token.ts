@@ -1,3 +1,4 @@
+import { messageOf } from '@skerry/base';
 import type { Host, OpenSocket, Socket } from '../host.ts';
 import { closeAsUnauthenticated } from './token-refusal.ts';
 import type { SocketToken } from './token-renewal.ts';
@@ -41,7 +42,7 @@ export function openerWithTokenFrom(
         if (isClosed) listener.onClose('closed');
         else socket = openerWith(token)(url, listener);
       } catch (error) {
-        const detail = `cannot get an access token: ${error instanceof Error ? error.message : String(error)}`;
+        const detail = `cannot get an access token: ${messageOf(error)}`;
         closeAsUnauthenticated(listener, detail);
       }
     };

@@ -1,4 +1,14 @@
-import { ByteReader, ByteWriter, crc32, DecodeError, type ReplicaId } from '@skerry/base';
+import {
+  base64Bytes,
+  ByteReader,
+  ByteWriter,
+  crc32,
+  DecodeError,
+  messageOf,
+  toBase64,
+  urlSafe,
+  type ReplicaId,
+} from '@skerry/base';
 import { decodeDot, dotToText, encodeDot, equalDots, type Dot } from '@skerry/crdt';
 import type { After, Causality, SeenMessage } from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
@@ -253,10 +263,7 @@ export class SessionToken {
     }
     const bytes = w.finish();
     const all = new ByteWriter().u32(crc32(bytes)).raw(bytes).finish();
-    return btoa(Array.from(all, (byte) => String.fromCharCode(byte)).join(''))
-      .replaceAll('+', '-')
-      .replaceAll('/', '_')
-      .replaceAll('=', '');
+    return urlSafe(toBase64(all));
   }
 
   #settle(partition: number, node: NodeSeen, isSettled: (dot: Dot) => boolean): void {
@@ -325,7 +332,7 @@ function missingIn({ positions, dots }: SessionPartition, seen: NodePartition | 
 
 function decode(text: string): { cluster: string; partitions: Map<number, SessionPartition> } {
   try {
-    const bytes = Uint8Array.from(atob(text.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0));
+    const bytes = base64Bytes(text);
     const r = new ByteReader(bytes);
     if (r.u32() !== crc32(bytes.subarray(4))) throw new DecodeError('checksum mismatch');
     const version = r.u8();
@@ -341,10 +348,6 @@ function decode(text: string): { cluster: string; partitions: Map<number, Sessio
     r.end();
     return { cluster, partitions };
   } catch (error) {
-    // `atob` throws a DOMException.
-    throw new SkerryError({
-      code: 'BAD_REQUEST',
-      detail: `invalid session token: ${error instanceof Error ? error.message : String(error)}`,
-    });
+    throw new SkerryError({ code: 'BAD_REQUEST', detail: `invalid session token: ${messageOf(error)}` });
   }
 }

@@ -1,4 +1,4 @@
-import { reasonOf } from '../context.ts';
+import { messageOf } from '@skerry/base';
 import { drained } from '../response.ts';
 import type { JetStreamApi } from './api.ts';
 import type { LogSubject } from './consumer.ts';
@@ -66,7 +66,7 @@ export class Audit {
     if (this.#isChecking || (!this.#isBehind && ++this.#idleRounds % slowdown !== 0)) return;
     this.#isChecking = true;
     void this.#compare()
-      .catch((error: unknown) => onFinding({ error: reasonOf(error) }))
+      .catch((error: unknown) => onFinding({ error: messageOf(error) }))
       .finally(() => (this.#isChecking = false));
   }
 

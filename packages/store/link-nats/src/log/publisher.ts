@@ -1,9 +1,9 @@
 import { jetstream, JetStreamApiError, type JetStreamClient } from '@nats-io/jetstream';
 import { TimeoutError, type NatsConnection } from '@nats-io/transport-node';
-import { RoundTripEstimate, type Backoff } from '@skerry/base';
+import { messageOf, RoundTripEstimate, type Backoff } from '@skerry/base';
 import type { LogBatch } from '@skerry/replica';
 import { Pause, retryBackoff } from '../retry.ts';
-import { reasonOf, requestTimeoutOf, type LinkContext } from '../context.ts';
+import { requestTimeoutOf, type LinkContext } from '../context.ts';
 import { logPartBytesOf } from '../limits.ts';
 import type { Part } from '../parts.ts';
 import { requestLifetimeMs, watchResponse } from '../response.ts';
@@ -253,7 +253,7 @@ export class LogPublisher {
 
   /** Logs an error, unless it has the same reason as the previous one in this outage. */
   #report(error: unknown, message: string): void {
-    const reason = reasonOf(error);
+    const reason = messageOf(error);
     if (reason !== this.#reported) this.#context.logger.warn({ reason }, message);
     this.#reported = reason;
   }

@@ -1,7 +1,8 @@
+import { messageOf } from '@skerry/base';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { Pause, retryBackoff } from '../retry.ts';
 import type { Arrivals } from '../arrivals.ts';
-import { reasonOf, type LinkContext } from '../context.ts';
+import type { LinkContext } from '../context.ts';
 import { idleSlowdownOf, logPartBytesOf } from '../limits.ts';
 import { PartJoiner } from '../parts.ts';
 import { JetStreamApi } from './api.ts';
@@ -141,7 +142,7 @@ export class LogReader {
         else if (typeof why === 'object') this.#noteFailure(why.error);
       } catch (error) {
         counters.log_read_failures_total++;
-        const [reason, problem] = [reasonOf(error), consumerProblemOf(error, this.#subject.stream)];
+        const [reason, problem] = [messageOf(error), consumerProblemOf(error, this.#subject.stream)];
         this.#problem = problem;
         if (reason !== reported && problem !== null)
           logger.warn({ region, partition }, `${problem.what} ${problem.todo}`);

@@ -1,4 +1,4 @@
-import { reasonOf } from '../context.ts';
+import { messageOf } from '@skerry/base';
 import { isLackOfRoom, isOutOfConsumers } from './stream.ts';
 
 /** Why JetStream does not carry a log, in two sentences for an operator. */
@@ -11,7 +11,7 @@ const effect = 'Regions fetch these changes from each other instead, which needs
 
 /** Describes why this region cannot create its stream, or write to it. */
 export function streamProblemOf(error: unknown, stream: string): StreamProblem {
-  const reason = reasonOf(error);
+  const reason = messageOf(error);
   if (isLackOfRoom(error))
     return {
       what: `JetStream has no storage left for the stream ${stream} (${reason}). ${effect}`,

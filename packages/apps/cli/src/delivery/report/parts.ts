@@ -1,3 +1,4 @@
+import { partitionPoint } from '@skerry/base';
 import { countOf } from '../../output/format.ts';
 import { clip, withoutLogCommands, type Markup } from './markup.ts';
 
@@ -32,13 +33,7 @@ function elasticPart(whole: string, bytesMin: number, shorten: (bytesMax: number
 
 /** The text of as many items as fit, by bisection. Each item takes at least one byte. */
 function longestText(count: number, bytesMax: number, textOf: (count: number) => string): string {
-  let [low, high] = [0, Math.min(count, bytesMax)];
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2);
-    if (Buffer.byteLength(textOf(middle)) <= bytesMax) low = middle;
-    else high = middle - 1;
-  }
-  return textOf(low);
+  return textOf(partitionPoint(Math.min(count, bytesMax), (at) => Buffer.byteLength(textOf(at + 1)) <= bytesMax));
 }
 
 /** A paragraph that lists names after a label. */

@@ -1,3 +1,4 @@
+import { addTo } from '@skerry/base';
 import {
   backlogText,
   headcountText,
@@ -125,10 +126,7 @@ function stagesText({ settings, stages, tally, leftOut, untested, gaps, changesS
 function fullReasonLines(instances: InstanceGroup['instances']): string[] {
   const namesByReason = new Map<string, string[]>();
   for (const { name, reason } of instances) {
-    if (reason === null || reason.length <= reasonLengthMax) continue;
-    const names = namesByReason.get(reason) ?? [];
-    names.push(name);
-    namesByReason.set(reason, names);
+    if (reason !== null && reason.length > reasonLengthMax) addTo(namesByReason, reason, name);
   }
   const shown = [...namesByReason].slice(0, fullReasonsMax);
   const lines = shown.map(([reason, names]) => `${namesText(names)}: ${visible(reason)}`);

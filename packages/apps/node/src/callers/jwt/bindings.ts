@@ -1,3 +1,4 @@
+import { addTo } from '@skerry/base';
 import { mismatchOf, valuesAt, type Claims } from './claims.ts';
 import type { BindingRecord, ClaimCondition } from './records.ts';
 
@@ -22,9 +23,8 @@ export class BindingIndex {
         countOf(each) < countOf(rarest) ? each : rarest,
       );
       const byValue = this.#bindings.get(name) ?? new Map<string, BindingRecord[]>();
-      const sharing = byValue.get(value) ?? [];
-      sharing.push(binding);
-      this.#bindings.set(name, byValue.set(value, sharing));
+      addTo(byValue, value, binding);
+      this.#bindings.set(name, byValue);
     }
   }
 

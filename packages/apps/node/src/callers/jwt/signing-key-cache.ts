@@ -1,7 +1,6 @@
-import { utf8Encode } from '@skerry/base';
+import { jsonOrNull, utf8Encode } from '@skerry/base';
 import type { Storage } from '@skerry/replica';
 import { z } from 'zod';
-import { parseJson } from '../records.ts';
 import { keySetSchema, type SigningKey } from './records.ts';
 
 export interface FetchedKeys {
@@ -27,7 +26,7 @@ export class SigningKeyCache {
   read(issuer: string): FetchedKeys | null {
     if (this.#saved.has(issuer)) return this.#saved.get(issuer) ?? null;
     const bytes = this.#storage.get(prefix + issuer);
-    return schema.safeParse(bytes && parseJson(bytes)).data ?? null;
+    return schema.safeParse(bytes && jsonOrNull(bytes)).data ?? null;
   }
 
   /** Null deletes them. */

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { utf8Encode } from '@skerry/base';
+import { jsonOrNull, utf8Encode } from '@skerry/base';
 import {
   archiveOf,
   candidateLimits,
@@ -17,7 +17,6 @@ import {
 } from '@skerry/delivery-records';
 import type { Compare, TxnOperation } from '@skerry/protocol';
 import { z } from 'zod';
-import { parseJson } from '../../callers/records.ts';
 import { bytesOfChange } from '../checks/schemas/candidate-values.ts';
 import type { RecordStore, Stored } from './record-store.ts';
 
@@ -202,12 +201,12 @@ function changesOf(stored: Stored | null): readonly ArchivedChange[] {
 }
 
 function undoOf(stored: Stored | null): Hashes {
-  return stored?.value == null ? [] : (hashesSchema.safeParse(parseJson(stored.value)).data ?? []);
+  return stored?.value == null ? [] : (hashesSchema.safeParse(jsonOrNull(stored.value)).data ?? []);
 }
 
 function summaryOf(stored: Stored | null): z.infer<typeof summarySchema> | undefined {
   if (stored?.value == null) return undefined;
-  const summary = summarySchema.safeParse(parseJson(stored.value)).data;
+  const summary = summarySchema.safeParse(jsonOrNull(stored.value)).data;
   return summary && { ...summary, firstVersion: summary.firstVersion ?? stored.version };
 }
 

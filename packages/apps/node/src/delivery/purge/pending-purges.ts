@@ -1,8 +1,7 @@
-import { utf8Encode } from '@skerry/base';
+import { jsonOrNull, utf8Encode } from '@skerry/base';
 import { purgeMarkerPrefix } from '@skerry/protocol';
 import type { NodeAnswer, RequestHandle } from '@skerry/replica';
 import { z } from 'zod';
-import { parseJson } from '../../callers/records.ts';
 import type { RequestOwner } from '../../requests/open-request.ts';
 import { eraseFromRecords, hashOf } from './erasure.ts';
 import { RecordStore, type RecordStoreOptions, type Stored } from './record-store.ts';
@@ -128,7 +127,7 @@ export class PendingPurges implements RequestOwner {
   }
 
   async #erase({ value, version }: Stored): Promise<boolean> {
-    const marker = value === null ? undefined : markerSchema.safeParse(parseJson(value)).data;
+    const marker = value === null ? undefined : markerSchema.safeParse(jsonOrNull(value)).data;
     if (marker === undefined) return false;
     const kept = [...marker.kept, ...hashesOf(await this.store.get(marker.key))];
     const bounds = { startedBefore: version, below: marker.below ?? version };

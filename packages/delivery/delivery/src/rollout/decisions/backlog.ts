@@ -1,4 +1,4 @@
-import { compareText } from '@skerry/base';
+import { compareText, groupBy } from '@skerry/base';
 import { supersededProcesses, type InstanceReport } from '@skerry/delivery-records';
 import { isReachable, isWaiting, type Reachable, type Situation } from './members.ts';
 import { listText } from '../records/reasons.ts';
@@ -70,15 +70,8 @@ export function stageQueueOf({ records, members, reachable }: Situation): Backlo
 }
 
 function groupsOf(reports: readonly InstanceReport[]): BacklogGroup[] {
-  const groups = new Map<BacklogReason, string[]>();
-  for (const report of reports) {
-    const reason = reasonOf(report);
-    const names = groups.get(reason) ?? [];
-    names.push(report.name);
-    groups.set(reason, names);
-  }
-  return [...groups]
-    .map(([reason, names]) => ({ reason, names: names.sort(compareText) }))
+  return [...groupBy(reports, reasonOf)]
+    .map(([reason, group]) => ({ reason, names: group.map(({ name }) => name).sort(compareText) }))
     .sort((a, b) => compareText(a.reason, b.reason));
 }
 

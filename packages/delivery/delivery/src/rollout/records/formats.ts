@@ -1,4 +1,4 @@
-import { utf8Decode, utf8Encode } from '@skerry/base';
+import { base64Bytes, jsonOrNull, toBase64, utf8Decode, utf8Encode } from '@skerry/base';
 import {
   readArchivedChanges,
   readRolloutAbort,
@@ -6,6 +6,7 @@ import {
   readRolloutStart,
   readSelection,
   rolloutKeys,
+  shapes,
   type ArchivedChange,
   type CandidateChange,
   type PromotionRemarks,
@@ -154,39 +155,14 @@ export interface UndoEntry {
   readonly flags?: string;
 }
 
-type Test = (value: unknown) => boolean;
+type Test = shapes.Test;
 
-const text: Test = (value) => typeof value === 'string';
-const number: Test = (value) => typeof value === 'number' && value >= 0;
-const flag: Test = (value) => typeof value === 'boolean';
-const textOrNull: Test = (value) => value === null || text(value);
+const { text, textOrNull, flag, amount: number, optional, listOf, objectOf: fields } = shapes;
 const amount: Test = (value) => fields({ count: number })(value) || fields({ percent: number })(value);
-
-function optional(test: Test): Test {
-  return (value) => value === undefined || test(value);
-}
-
-function listOf(test: Test): Test {
-  return (value) => Array.isArray(value) && value.every(test);
-}
-
-function fields(shape: Readonly<Record<string, Test>>): Test {
-  const tests = Object.entries(shape);
-  return (value) =>
-    typeof value === 'object' && value !== null && tests.every(([name, test]) => test(Reflect.get(value, name)));
-}
-
-function parseJson(value: Uint8Array | null): unknown {
-  try {
-    return value === null ? null : JSON.parse(utf8Decode(value) ?? '');
-  } catch {
-    return null;
-  }
-}
 
 function readerOf<T>(
   test: Test,
-  parse: (value: Uint8Array | null) => unknown = parseJson,
+  parse: (value: Uint8Array | null) => unknown = jsonOrNull,
 ): (value: Uint8Array | null) => T | null {
   return (value) => {
     const json = parse(value);
@@ -264,10 +240,10 @@ export function encodeValue(bytes: Uint8Array | null): Pick<CandidateChange, 'va
   if (bytes === null) return { value: null };
   const value = utf8Decode(bytes);
   if (value !== null) return { value };
-  return { value: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')), encoding: 'base64' };
+  return { value: toBase64(bytes), encoding: 'base64' };
 }
 
 export function decodeValue({ value, encoding }: CandidateChange): Uint8Array | null {
   if (value === null) return null;
-  return encoding === 'base64' ? Uint8Array.from(atob(value), (unit) => unit.charCodeAt(0)) : utf8Encode(value);
+  return encoding === 'base64' ? base64Bytes(value) : utf8Encode(value);
 }

@@ -1,4 +1,4 @@
-import { equalBytes } from '@skerry/base';
+import { equalBytes, groupBy } from '@skerry/base';
 import {
   readArchivedChanges,
   readCurrentRollout,
@@ -129,13 +129,7 @@ function comparedChanges(
 }
 
 function byKey<T extends { readonly key: string }>(items: readonly T[]): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(item.key) ?? [];
-    group.push(item);
-    groups.set(item.key, group);
-  }
-  return groups;
+  return groupBy(items, ({ key }) => key);
 }
 
 function writesChange(step: TxnOperation, change: CandidateChange & { readonly flags?: unknown }): boolean {

@@ -1,4 +1,4 @@
-import { utf8Decode } from '@skerry/base';
+import { jsonOrNull } from '@skerry/base';
 import { parseRecordKey, rolloutKeys } from '@skerry/delivery-records';
 import type { TxnOperation } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
@@ -50,19 +50,11 @@ export function isOperatorAbort(operation: Operation): boolean {
     records.includes(step.key) &&
     step.lease === undefined &&
     step.expiry === undefined &&
-    codeOf(step.value) === 'operator';
+    (jsonOrNull(step.value) as { readonly code?: unknown } | null)?.code === 'operator';
   return (
     compares(keys.start(id), '>') &&
     compares(keys.abort(id), '=') &&
     compares(keys.promotion(id), '=') &&
     operation.then.every(isRecord)
   );
-}
-
-function codeOf(record: Uint8Array): unknown {
-  try {
-    return (JSON.parse(utf8Decode(record) ?? '') as { readonly code?: unknown } | null)?.code;
-  } catch {
-    return undefined;
-  }
 }

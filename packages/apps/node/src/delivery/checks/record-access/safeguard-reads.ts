@@ -1,4 +1,4 @@
-import { utf8Encode, withoutNested } from '@skerry/base';
+import { jsonOrNull, utf8Encode, withoutNested } from '@skerry/base';
 import {
   changeRulesPrefix,
   coversSomeUnder,
@@ -17,7 +17,6 @@ import {
 } from '@skerry/delivery-records';
 import type { ConflictEntry } from '@skerry/protocol';
 import type { ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
-import { parseJson } from '../../../callers/records.ts';
 import type { Rights } from '../../../callers/rights.ts';
 
 /* How a caller reads the past of protections, freezes and schemas: in the rule log, and in the conflict ledger. */
@@ -101,7 +100,7 @@ function visibleConflict(entry: ConflictEntry, prefix: string, rights: Rights): 
     if (first === undefined || first.keys.length === 0) return { ...view, value: utf8Encode('{}') };
     if (first.kind !== 'schema') return { ...view, value: encodeChangeRule(first) };
     if (schemaPrefixOf(key) !== null) return view;
-    return { ...view, value: utf8Encode(JSON.stringify({ ...(parseJson(view.value) as object), keys: first.keys })) };
+    return { ...view, value: utf8Encode(JSON.stringify({ ...(jsonOrNull(view.value) as object), keys: first.keys })) };
   });
   return isShown ? [{ ...entry, loser, winner }] : [];
 }

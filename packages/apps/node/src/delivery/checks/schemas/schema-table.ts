@@ -1,8 +1,8 @@
-import { compareText, equalBytes } from '@skerry/base';
+import { compareText, equalBytes, jsonOrNull } from '@skerry/base';
 import { KeyPatterns, prefixesAbove, schemaPrefixOf } from '@skerry/delivery-records';
 import { valueFormats } from '@skerry/protocol';
 import { z } from 'zod';
-import { parseJson, schemaPrefix, type RuleChange } from '../../../callers/records.ts';
+import { schemaPrefix, type RuleChange } from '../../../callers/records.ts';
 import { byName, PrefixSchemas } from './prefix-schemas.ts';
 import type { Schema } from './schema.ts';
 
@@ -17,7 +17,7 @@ const recordSchema: z.ZodType<SchemaRecord> = z.object({
 
 /** Null if the change deletes the schema, or its record cannot be read. */
 export function readSchema({ key, value }: RuleChange): Schema | null {
-  const record = value === null ? undefined : recordSchema.safeParse(parseJson(value)).data;
+  const record = value === null ? undefined : recordSchema.safeParse(jsonOrNull(value)).data;
   return record === undefined ? null : { name: key.slice(schemaPrefix.length), ...record };
 }
 
