@@ -81,17 +81,18 @@ test('schema set lists the stored values that violate the schema or, with --allo
   });
 });
 
-test.each([
-  ['a byte-order mark and CRLF', Buffer.from(`\ufeff${json.replaceAll('\n', '\r\n')}`)],
-  ['UTF-16', Buffer.from(`\ufeff${yaml}`, 'utf16le')],
-])('a schema with %s is in force', async (_, input) => {
-  expect(await run('schema set saved - --keys saved', { input })).toMatchObject({ code: 0 });
-  expect((await run('kv set saved {"timeoutMs":"x"}')).err).toContain(message);
-  await run('schema rm saved');
-});
+test.each([['a byte-order mark and CRLF', Buffer.from(`\ufeff${json.replaceAll('\n', '\r\n')}`)]])(
+  'a schema with %s is in force',
+  async (_, input) => {
+    expect(await run('schema set saved - --keys saved', { input })).toMatchObject({ code: 0 });
+    expect((await run('kv set saved {"timeoutMs":"x"}')).err).toContain(message);
+    await run('schema rm saved');
+  },
+);
 
 test.each([
   ['x -', ' \n', 'standard input is empty'],
+  ['x -', Buffer.from(`\ufeff${yaml}`, 'utf16le'), 'save it as UTF-8'],
   ['x -', Buffer.from('title: Zürich', 'latin1'), 'save it as UTF-8'],
   ['x -', '{"type":', 'the schema cannot be used'],
   ['x /nonexistent.json', '', 'cannot read /nonexistent.json'],

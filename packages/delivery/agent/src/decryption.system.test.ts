@@ -110,14 +110,13 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     expect((await decrypt('a.age', file, identityOf(saved))).toString()).toBe('secret');
   });
 
-  test.each<[string, (text: string) => string | Buffer]>([
+  test.each<[string, (text: string) => string]>([
     ['trailing spaces', (text) => text.replaceAll('\n', ' \t\n')],
     [
       'indentation, a byte-order mark and a stray line',
       (text) => `\uFEFFPublic key: x\r\n${text.replaceAll(/^/gm, '  ')}`,
     ],
     ['another key first', (text) => readFileSync(other.file, 'utf8') + text],
-    ['UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
   ])('an identity file with %s opens age files and SOPS files alike', async (_, save) => {
     const identity = join(root, 'saved.key');
     writeFileSync(identity, save(readFileSync(own.file, 'utf8')));
@@ -132,6 +131,8 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     await expect(decrypt('a.sops.env', file, { identity })).rejects.toThrow(/128 \(the identity .* \(ENOENT\)\)$/);
     writeFileSync(identity, readFileSync(own.file, 'utf8').trim().slice(0, -1));
     await expect(decrypt('a.sops.env', file, { identity })).rejects.toThrow(/128 \(the key in line 3 .* is damaged\)$/);
+    writeFileSync(identity, `\uFEFF${readFileSync(own.file, 'utf8')}`, 'utf16le');
+    await expect(decrypt('a.sops.env', file, { identity })).rejects.toThrow(/damaged.key is not UTF-8 text/);
   });
 
   test('a failure of sops gives its exit status and what that means', async () => {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { readText } from '@skerry/base';
 
-/** The lines of an age identity file, whatever an editor or a secret store has done to its encoding and white space. */
+/** The lines of an age identity file, whatever an editor or a secret store has done to its white space. */
 export async function readIdentityLines(path: string): Promise<string[]> {
   const content = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
     throw new Error(`the identity file ${path} cannot be read (${code})`);
@@ -11,7 +11,7 @@ export async function readIdentityLines(path: string): Promise<string[]> {
       .split(/\r\n?|\n/)
       .map((line) => line.trim());
   } catch {
-    return [];
+    throw new Error(`the identity file ${path} is not UTF-8 text; save it as UTF-8, without a passphrase`);
   }
 }
 

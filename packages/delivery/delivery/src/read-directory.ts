@@ -57,7 +57,7 @@ export function walkDirectory(directory: string, options: DirectoryOptions): Wal
     else {
       if (content.isExecutable) onExecutable?.(key);
       if (!bytes && !isUsableWithoutBytes(key, content))
-        problems.set(key, `${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
+        problems.set(key, `${name}: ${encodingProblem('use --bytes')}`);
       files.set(key, { name, path, bytes: content.bytes });
     }
     onProgress?.(files.size);
@@ -100,7 +100,6 @@ export function readContent(path: string, bytesMax: number): Content | string {
 }
 
 /** Describes a file that is not UTF-8. `allowBytes` names the flag or option that allows such files. */
-export function encodingProblem([first, second]: Uint8Array, allowBytes: string): string {
-  const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  return `${isUtf16 ? 'saved as UTF-16' : 'not UTF-8'} (save it as UTF-8, or ${allowBytes} to store it as it is)`;
+export function encodingProblem(allowBytes: string): string {
+  return `not UTF-8 (save it as UTF-8, or ${allowBytes} to store it as it is)`;
 }

@@ -1,6 +1,5 @@
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const lenientDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const lineFeed = 0x0a;
 
 /** UTF-8 bytes of `text`. A lone surrogate becomes U+FFFD; check {@link isWellFormed} where that matters. */
@@ -17,49 +16,35 @@ export function utf8Decode(bytes: Uint8Array): string | null {
   }
 }
 
-/**
- * The input is not valid text. The message starts with the location, as in `line 3 has the byte 0xE9, which is not
- * UTF-8`.
- */
+/** The input is not UTF-8 text. The message starts with the line, so that a caller can put the file's name before it. */
 export class TextError extends Error {
   override readonly name = 'TextError';
+  readonly line: number;
+
+  constructor(line: number) {
+    super(`line ${line} is not UTF-8 text; save it as UTF-8`);
+    this.line = line;
+  }
 }
 
 /**
- * Decodes text as editors, shells and spreadsheets save it: UTF-8, or UTF-16 with a byte-order mark. The mark is
- * removed. Invalid input throws {@link TextError} instead of being replaced with U+FFFD.
+ * Decodes UTF-8 and removes a byte-order mark, or throws {@link TextError}. By default a null byte is not text, because ASCII
+ * that was saved as UTF-16 is valid UTF-8, and would otherwise be read as a different token or name.
  */
-export function readText(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  const utf16 = first === 0xff && second === 0xfe ? 'utf-16le' : first === 0xfe && second === 0xff ? 'utf-16be' : null;
-  if (utf16 !== null) {
-    try {
-      return new TextDecoder(utf16, { fatal: true }).decode(bytes);
-    } catch {
-      throw new TextError('the text starts as UTF-16 but is truncated or corrupt; save it as UTF-8');
-    }
+export function readText(bytes: Uint8Array, { allowsNull = false }: { readonly allowsNull?: boolean } = {}): string {
+  const decode = (part: Uint8Array): string | null => (allowsNull || !part.includes(0) ? utf8Decode(part) : null);
+  const text = decode(bytes);
+  if (text !== null) return withoutMark(text);
+  for (let line = 1, start = 0; ; line++) {
+    const end = bytes.indexOf(lineFeed, start);
+    if (end === -1 || decode(bytes.subarray(start, end)) === null) throw new TextError(line);
+    start = end + 1;
   }
-  const text = utf8Decode(bytes);
-  if (text === null) throw new TextError(`${notUtf8At(bytes)}; save it as UTF-8`);
-  // This is probably UTF-16, which Windows calls "Unicode". Read as UTF-8, it would contain invisible null characters.
-  if (first === 0 || second === 0)
-    throw new TextError('line 1 has null bytes, which suggests UTF-16 without a byte-order mark; save it as UTF-8');
-  return withoutMark(text);
 }
 
 /** Removes a leading byte-order mark, if there is one. */
 export function withoutMark(text: string): string {
   return text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
-}
-
-/** Describes the first invalid byte, which is found by decoding leniently, re-encoding and comparing with the input. */
-function notUtf8At(bytes: Uint8Array): string {
-  const again = utf8Encode(lenientDecoder.decode(bytes));
-  let at = 0;
-  let line = 1;
-  while (at < bytes.length && bytes[at] === again[at]) if (bytes[at++] === lineFeed) line++;
-  const odd = (bytes[at] ?? 0).toString(16).toUpperCase().padStart(2, '0');
-  return `line ${line} has the byte 0x${odd}, which is not UTF-8 (possibly Latin-1 or Windows-1252)`;
 }
 
 const asciiBytesMax = 64;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keySetText, parseKeySet } from './key-set-file.ts';
+import { parseKeySet } from './key-set-file.ts';
 
 const key = { kty: 'OKP', crv: 'Ed25519', x: 'AAAA' };
 const pem = (label: string): string => `-----BEGIN ${label}-----\nAAAA\n-----END ${label}-----\n`;
@@ -25,8 +25,4 @@ test.each([
 
 test.each(['', '\ufeff'])('a JWKS file that starts with %j is accepted', (prefix) => {
   expect(parseKeySet(prefix + JSON.stringify({ keys: [key] }))).toEqual({ keys: [key] });
-});
-
-test('a key in DER format is not mistaken for text in another encoding', () => {
-  expect(() => keySetText(Uint8Array.of(0x30, 0x82, 0x01, 0x22, 0x30, 0x0d, 0x06, 0x09))).toThrow('such as DER');
 });

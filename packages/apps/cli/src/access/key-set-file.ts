@@ -1,6 +1,5 @@
-import { readText } from '@skerry/base';
 import { parseJson } from '../base/json.ts';
-import { readBinaryFile, settingsBytesMax, settingsIn } from '../base/text-file.ts';
+import { readTextFile, settingsBytesMax, settingsIn } from '../base/text-file.ts';
 import { visible } from '../output/format.ts';
 
 const remedy =
@@ -8,16 +7,7 @@ const remedy =
 
 /** Reads the file of `--jwks-file`. Errors do not include the path. */
 export function readKeySetFile(path: string): object {
-  return parseKeySet(withRemedy(() => keySetText(readBinaryFile(path, settingsBytesMax))));
-}
-
-/** The tag of an ASN.1 sequence, with which DER and PKCS #12 files begin. */
-const sequenceTag = 0x30;
-
-export function keySetText(bytes: Uint8Array): string {
-  if (bytes[0] === sequenceTag && bytes.some((byte) => byte < 0x09))
-    throw new Error('it is a key or certificate in a binary format, such as DER');
-  return readText(bytes);
+  return parseKeySet(withRemedy(() => readTextFile(path, settingsBytesMax)));
 }
 
 /** Names the files that are often mistaken for a key set, and keeps a private key from being sent. The node checks the keys. */

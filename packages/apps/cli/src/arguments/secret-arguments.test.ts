@@ -83,8 +83,7 @@ test.each([
 });
 
 test('a secret that is not UTF-8 is not echoed', () => {
-  const raw = (): { args: null; environment: null } => ({ args: null, environment: null });
   const broken = `${secret}\uFFFD`;
-  expect(inputEncodingProblem(['--access-token', broken], {}, raw)).toMatch(/^argument 2 is not UTF-8: "?…/);
-  expect(inputEncodingProblem([], { SKERRY_ACCESS_TOKEN: broken }, raw)).not.toContain(secret);
+  expect(inputEncodingProblem(['--access-token', broken], {})).not.toContain(secret);
+  expect(inputEncodingProblem([], { SKERRY_ACCESS_TOKEN: broken })).not.toContain(secret);
 });

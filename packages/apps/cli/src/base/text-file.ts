@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { fixedShapeProblem, isWellFormed, readProblem, readText } from '@skerry/base';
 import { parseJson } from './json.ts';
 
-/** Reads a text file in any encoding that `readText` accepts. Errors do not include the path. */
+/** Reads a text file in UTF-8. Errors do not include the path. */
 export function readTextFile(path: string, bytesMax?: number): string {
   return readText(readBinaryFile(path, bytesMax));
 }

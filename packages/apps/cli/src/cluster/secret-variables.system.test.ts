@@ -37,6 +37,8 @@ test.each([
   ['SKERRY_BOOTSTRAP_TOKEN_FILE', `${token}\n`, 0, /^bootstrapToken +… +SKERRY_BOOTSTRAP_TOKEN_FILE /m],
   ['SKERRY_NATS_SERVERS_FILE', 'nats://u:p@n:1\n', 0, /^natsServers +\["nats:..…@n:1"] +SKERRY_NATS_SERVERS_FILE /m],
   ['SKERRY_BOOTSTRAP_TOKEN_FILE', '\n', 78, /SKERRY_BOOTSTRAP_TOKEN_FILE: \S+ is empty/],
+  ['SKERRY_BOOTSTRAP_TOKEN_FILE', `\uFEFF${token}\r\n`, 0, /^bootstrapToken +… /m],
+  ['SKERRY_BOOTSTRAP_TOKEN_FILE', Buffer.from(token, 'utf16le').toString(), 78, /secret: line 1 is not UTF-8 text/],
 ])('a node reads %s that contains %j', async (variable, text, code, output) => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'secret');

@@ -343,7 +343,7 @@ describe('check history', () => {
     expect(await runOnce(['check', 'history', latin1])).toMatchObject({ code: 1 });
     const utf16 = join(folder.path, 'utf16');
     writeFileSync(utf16, `\uFEFF${text}`, 'utf16le');
-    expect((await runOnce(['check', 'history', utf16])).printed()).toBe(`${utf16} linearizable\n`);
+    expect(await runOnce(['check', 'history', utf16])).toMatchObject({ code: 1 });
     const asJson = await runOnce(['check', 'history', odd[1] as string, '-o', 'json']);
     expect(JSON.parse(asJson.printed())).toEqual({
       file: odd[1],
@@ -398,7 +398,7 @@ describe('server', () => {
     const config = join(folder.path, 'node.json');
     writeFileSync(config, Buffer.from('{"dataFolder": "/data/z\u00fcrich"}', 'latin1'));
     const run = await runOnce(['server', '--config', config]);
-    expect([run.code, run.errors()]).toEqual([78, expect.stringContaining('line 1 has the byte 0xFC') as string]);
+    expect([run.code, run.errors()]).toEqual([78, expect.stringContaining('line 1 is not UTF-8') as string]);
     writeFileSync(config, '\uFEFF{"region": true}');
     const marked = await runOnce(['server', '--config', config]);
     expect([marked.code, marked.errors()]).toEqual([78, expect.stringContaining('  region: Invalid input') as string]);

@@ -156,6 +156,7 @@ async function importFrom(
     const totalBytes = kind?.isFile() === true ? kind.size : null;
     const withLeased = flags.withLeased === true;
     return importFile(input, parts, {
+      name: kind === null ? 'standard input' : source,
       call,
       prefix,
       exactPrefix,

@@ -125,14 +125,14 @@ describe('a JSON Lines export', () => {
     expect([run.code, run.errors()]).toEqual([
       1,
       expect.stringMatching(
-        /^The import is incomplete\. It imported 3 keys: [^]*\nskerry: line 4: the export is truncated here: its end marker is missing\. Imported 3 keys/,
+        /^The import is incomplete\. It imported 3 keys: [^]*\nskerry: .+: line 4: the export is truncated here: its end marker is missing\. Imported 3 keys/,
       ),
     ]);
     const other = await kv(await startCli(), ['import', '-'], '{"key":"a","value":"1"}\nb = 2\n');
     expect((await kv(await startCli(), ['import', '-'], '')).errors()).toBe(
       'skerry: nothing to import: the input is empty. Check that the export succeeded\n',
     );
-    expect(other.errors()).toMatch(/ 1 key: a\nskerry: line 2: .*\. Imported 1 key before the error\n$/);
+    expect(other.errors()).toMatch(/ 1 key: a\nskerry: .+: line 2: .*\. Imported 1 key before the error\n$/);
   });
 });
 

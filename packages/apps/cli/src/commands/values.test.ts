@@ -212,6 +212,6 @@ describe('doc', () => {
   test('input that is not UTF-8 is rejected with its line number', async () => {
     const terminal = testTerminal({ input: Buffer.from('{"a":\n"caf\u00e9"}', 'latin1') });
     expect(await runCli(['doc', 'set', 'd', '-'], terminal, (await startCli()).connect)).toBe(1);
-    expect(terminal.errors()).toContain('standard input: line 2 has the byte 0xE9');
+    expect(terminal.errors()).toContain('standard input: line 2 is not UTF-8');
   });
 });

@@ -1,4 +1,4 @@
-import { forEachLimited } from '@skerry/base';
+import { forEachLimited, TextError } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
@@ -18,6 +18,8 @@ import { type TransferReport } from './report.ts';
 import { ValueWriter } from './value-writer.ts';
 
 export interface FileImport extends EntryOptions, PrefixOptions {
+  /** What errors call the input. */
+  readonly name: string;
   readonly call: ApplyOptions;
   readonly concurrency: number;
   readonly withLeased: boolean;
@@ -100,10 +102,10 @@ export async function importFile(
       spinner.show(`Importing: ${countOf(copy.keys, 'key')}${share}`);
     });
   } catch (error) {
-    const isBadInput = error instanceof LineError || error instanceof CorruptDataError;
+    const isBadInput = error instanceof LineError || error instanceof TextError || error instanceof CorruptDataError;
     if (!isBadInput) throw error;
     const before = copy.keys === 0 ? 'Nothing was imported' : `Imported ${countOf(copy.keys, 'key')} before the error`;
-    throw new CliError(`${error.message}. ${before}`);
+    throw new CliError(`${source.name}: ${error.message}. ${before}`);
   } finally {
     over.abort();
     spinner.end();

@@ -44,9 +44,8 @@ const formats: Readonly<Record<string, (pairs: Pairs) => string>> = {
 const savings: readonly ((text: string) => Uint8Array)[] = [
   (text) => Buffer.from(text),
   (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`),
-  (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  (text) => Buffer.from(text.trimEnd()),
   (text) => gzipSync(`\ufeff${text}`),
-  (text) => gzipSync(Buffer.from(`\ufeff${text}`, 'utf16le')),
 ];
 const port: Pairs = [['app/port', Buffer.from('8080')]];
 
@@ -70,7 +69,7 @@ async function imported(input: string | Uint8Array, ...flags: string[]): Promise
 }
 
 test.each(Object.entries(formats))(
-  'an import reads the output of %s exactly, also with a byte-order mark, CRLF, UTF-16 or gzip',
+  'an import reads the output of %s exactly, also with a byte-order mark, CRLF or gzip',
   async (_, format) => {
     const tricky = fc.constantFrom('flags', '"flags":', '}\n{', '{region}', '/é/😀');
     const pair = fc.tuple(fc.oneof(fc.string({ minLength: 1 }), tricky), fc.uint8Array());
@@ -105,7 +104,7 @@ test.each([consul, etcd])(
           () => 'read',
           (error: Error) => error.message,
         );
-        expect(outcome).toMatch(/^read$|^line \d+: |Nothing was imported$/);
+        expect(outcome).toMatch(/^read$|^line \d+(?::| is) |Nothing was imported$/);
       }),
       { numRuns: 300 },
     );
@@ -175,7 +174,14 @@ describe('kv import', () => {
     [`${consul(port)}[{"key":"b","flags":0,"value":"a b"}]`, 1, 'entry 2: "value" is not valid base64'],
     [consul(port) + consul(port).slice(0, -4), 1, 'in line 13'],
     ['app/port\n8080\n', 1, "etcdctl get --prefix '' -w json"],
-    ['PK\x03\x04', 1, 'unzip -p FILE'],
+    ['PK\x03\x04', 1, 'not in an archive'],
+    ...[consul(port), etcd(port), '{"key":"a","type":"register","value":"b"}\n'].flatMap((text) =>
+      [
+        Buffer.from(`\ufeff${text}`, 'utf16le'),
+        Buffer.from(text, 'utf16le'),
+        Buffer.from(text, 'utf16le').swap16(),
+      ].map((input): [Buffer, number, string] => [input, 1, 'as UTF-8']),
+    ),
     [gzipSync(consul(port)).subarray(0, -9), 1, 'the gzip data is truncated or corrupt'],
   ])('writes nothing for invalid input, and explains why (case %#)', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, [], expect.stringContaining(message)]);

@@ -6,12 +6,14 @@ import { lineOf, storedRegister, type ExportedKey } from '../types/records.ts';
 import { decompressed, peek } from './decompress.ts';
 import { decodeEntry, emptyValuesAdvice, EncodingEvidence, type Entry, type EntryOptions } from './entry-encoding.ts';
 import { isForeignExport, parseForeignExport, type ForeignExport, type ForeignKey } from './foreign-export.ts';
-import { asUtf8, LineError, linesOf, type Line } from './lines.ts';
+import { LineError, linesOf, type Line } from './lines.ts';
 import type { TransferReport } from './report.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
 export interface SourceOptions extends EntryOptions {
+  /** What errors call the input. */
+  readonly name: string;
   /** Receives the keys that are not imported, and warnings. */
   readonly copy: TransferReport;
   /** Includes keys that are attached to an etcd lease or a Consul session. */
@@ -23,34 +25,23 @@ const headBytes = 8_192;
 /** A Consul or etcd export is one JSON document, which is fully validated before the first write. */
 const foreignBytesMax = 256 * 1_024 * 1_024;
 
-/** Yields the keys of an export by Skerry, Consul or etcd. The content determines the format, compression and encoding. */
+/** Yields the keys of an export by Skerry, Consul or etcd. The content determines the format and the compression. */
 export async function* keysIn(input: Chunks, options: SourceOptions): AsyncGenerator<ExportedKey> {
   // One complete line is enough, so that the lines of a slow pipe are imported as they arrive.
   const isEnough = (head: Buffer): boolean => head.length >= headBytes || head.includes('}\n') || head.includes('}\r');
-  const { head, all } = await peek(asUtf8(decompressed(input)), isEnough);
-  rejectArchive(head);
+  const { head, all } = await peek(decompressed(input), isEnough);
   const start = head.toString('utf8', 0, headBytes);
   const [first = '{'] = start.trimStart();
-  // UTF-16 without a byte-order mark has a null byte next to the first character. Leave it to the line reader, which
-  // explains the problem.
-  const isLines = first === '{' || head.subarray(0, 2).includes(0);
   if (isForeignExport(start)) yield* foreignKeys(await readForeign(all, options), options);
-  else if (!isLines)
+  else if (first === '{') yield* keysInLines(all, options);
+  else
     throw new CliError(
-      `the input is not JSON: it starts with ${JSON.stringify(first)}. Import the output of skerry kv export --format jsonl, consul kv export, or ` +
-        "etcdctl get --prefix '' -w json. Nothing was imported",
+      `${options.name} is not JSON in UTF-8: it starts with ${JSON.stringify(first)}. Import the output of skerry kv export --format jsonl, ` +
+        "consul kv export, or etcdctl get --prefix '' -w json, saved as UTF-8 and not in an archive. Nothing was imported",
     );
-  else yield* keysInLines(all, options);
 }
 
-function rejectArchive(head: Buffer): void {
-  if (head.toString('latin1', 0, 4) === 'PK\x03\x04')
-    throw new CliError('the input is a zip archive; run: unzip -p FILE | skerry kv import -');
-  if (head.toString('latin1', 257, 262) === 'ustar' && head.includes(0))
-    throw new CliError('the input is a tar archive; extract it, then import the file or directory');
-}
-
-async function readForeign(input: Chunks, options: EntryOptions): Promise<ForeignExport> {
+async function readForeign(input: Chunks, options: SourceOptions): Promise<ForeignExport> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of input) {
@@ -62,7 +53,7 @@ async function readForeign(input: Chunks, options: EntryOptions): Promise<Foreig
   try {
     return parseForeignExport(readText(Buffer.concat(chunks)), options);
   } catch (error) {
-    throw new CliError(`${(error as Error).message}. Nothing was imported`);
+    throw new CliError(`${options.name}: ${(error as Error).message}. Nothing was imported`);
   }
 }
 

@@ -1,7 +1,5 @@
 import { constants } from 'node:buffer';
-import { TextDecoder } from 'node:util';
-import { utf8Decode, utf8Encode, withoutMark } from '@skerry/base';
-import { peek } from './decompress.ts';
+import { readText, TextError } from '@skerry/base';
 
 /** A line without its terminator, and its number, counted from 1. */
 export interface Line {
@@ -63,38 +61,11 @@ export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
   if (length > 0) yield* ended();
 }
 
+/** Each line may start with a byte-order mark, because files may have been concatenated. */
 function textOf(bytes: Uint8Array, number: number): string {
-  const text = utf8Decode(bytes);
-  if (text === null)
-    throw new LineError(number, 'not UTF-8 (possibly Latin-1 or Windows-1252); save the file as UTF-8');
-  if (text.includes('\0'))
-    throw new LineError(
-      number,
-      'contains null bytes (possibly UTF-16 without a byte order mark); save the file as UTF-8',
-    );
-  // A byte-order mark can also occur mid-file, where two files were concatenated.
-  return withoutMark(text);
-}
-
-/** Converts UTF-16 with a byte-order mark, which is what `>` writes in Windows PowerShell. */
-export async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const { head, all } = await peek(chunks, ({ length }) => length >= 2);
-  const decoder = utf16Decoder(head);
-  if (decoder === null) return yield* all;
-  for await (const chunk of all) yield utf8Encode(decode(decoder, chunk));
-  yield utf8Encode(decode(decoder));
-}
-
-function utf16Decoder([first, second]: Uint8Array): TextDecoder | null {
-  if (first === 0xff && second === 0xfe) return new TextDecoder('utf-16le', { fatal: true });
-  return first === 0xfe && second === 0xff ? new TextDecoder('utf-16be', { fatal: true }) : null;
-}
-
-/** Without a chunk, flushes the decoder. */
-function decode(decoder: TextDecoder, chunk?: Uint8Array): string {
   try {
-    return decoder.decode(chunk, { stream: chunk !== undefined });
+    return readText(bytes);
   } catch {
-    throw new Error('the input is truncated or invalid UTF-16; save it as UTF-8');
+    throw new TextError(number);
   }
 }

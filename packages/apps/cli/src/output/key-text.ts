@@ -15,10 +15,10 @@ const long: Readonly<Record<string, string>> = Object.fromEntries(
 
 /**
  * Matches line terminators, terminal control characters, and leading or trailing blanks, which the shell's `read`
- * drops.
+ * drops. It also matches U+FFFD, which the command line refuses unless it is escaped.
  */
 // eslint-disable-next-line no-control-regex -- control characters are what this is about
-const needsEscaping = /[\u0000-\u0008\u000a-\u001f\u007f-\u009f\u2028\u2029]|^[ \t]|[ \t]$/;
+const needsEscaping = /[\u0000-\u0008\u000a-\u001f\u007f-\u009f\u2028\u2029\ufffd]|^[ \t]|[ \t]$/;
 
 /** Formats a key as one line. {@link keyFromArgument} is the inverse. */
 export function keyLine(key: string): string {
@@ -47,7 +47,7 @@ function isEscaped(text: string): boolean {
 
 function escape(key: string): string {
   // eslint-disable-next-line no-control-regex -- as above
-  const inside = key.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\\']/g, (character) => {
+  const inside = key.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\ufffd\\']/g, (character) => {
     const name = short[character];
     return `\\${name ?? `u${character.charCodeAt(0).toString(16).padStart(4, '0')}`}`;
   });

@@ -148,7 +148,7 @@ describe('settings', () => {
     });
   });
 
-  test('a config file may have a byte-order mark, CRLF or UTF-16, and encoding and syntax errors name their line', () => {
+  test('a config file may have a byte-order mark and CRLF, and encoding and syntax errors name their line', () => {
     using folder = temporaryFolder();
     const config = join(folder.path, 'config.json');
     const endpointsOf = (content: Uint8Array): readonly string[] => {
@@ -157,8 +157,8 @@ describe('settings', () => {
     };
     const text = `\uFEFF{\r\n  "endpoints": ["${file}"]\r\n}\r\n`;
     expect(endpointsOf(Buffer.from(text))).toEqual([file]);
-    expect(endpointsOf(Buffer.from(text, 'utf16le'))).toEqual([file]);
-    expect(() => endpointsOf(Buffer.from('{\n"home": "z\u00fcrich"}', 'latin1'))).toThrow('line 2 has the byte 0xFC');
+    expect(() => endpointsOf(Buffer.from(text, 'utf16le'))).toThrow('line 1 is not UTF-8');
+    expect(() => endpointsOf(Buffer.from('{\n"home": "z\u00fcrich"}', 'latin1'))).toThrow('line 2 is not UTF-8');
     expect(() => endpointsOf(Buffer.from('{\n"home": "eu",\n}'))).toThrow('in line 3, column 1');
     expect(() => endpointsOf(Buffer.from('{"home": "\\ud83d"}'))).toThrow('home contains an unpaired surrogate');
   });

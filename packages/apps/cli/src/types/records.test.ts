@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseJson } from '../base/json.ts';
-import { asUtf8, linesOf } from '../files/lines.ts';
+import { linesOf } from '../files/lines.ts';
 import { formatLine, lineOf, type ExportLine, type ExportedValue } from './records.ts';
 
 const parseLine = (text: string): ReturnType<typeof lineOf> => lineOf(parseJson(text));
@@ -50,17 +50,13 @@ describe('an invalid line of an export is rejected with the reason', () => {
 
 describe('the lines of an import file', () => {
   const text = '{"key":"é"}\n\n{"key":"\u{1f600}"}\n';
-  const utf16 = (order: 'le' | 'be'): Buffer => {
-    const encoded = Buffer.from(`\ufeff${text}`, 'utf16le');
-    return order === 'le' ? encoded : encoded.swap16();
-  };
 
   async function read(all: Uint8Array, chunkBytes: number): Promise<[number, string][]> {
     const found: [number, string][] = [];
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for (let at = 0; at < all.length; at += chunkBytes) yield all.subarray(at, at + chunkBytes);
     }
-    for await (const line of linesOf(asUtf8(chunks()))) found.push([line.number, line.text]);
+    for await (const line of linesOf(chunks())) found.push([line.number, line.text]);
     return found;
   }
 
@@ -70,8 +66,6 @@ describe('the lines of an import file', () => {
     ['with a byte-order mark', Buffer.from(`\ufeff${text}`)],
     ['with CRLF', Buffer.from(text.replaceAll('\n', '\r\n'))],
     ['with CR alone as the line ending', Buffer.from(text.replaceAll('\n', '\r'))],
-    ['in UTF-16LE, as PowerShell writes it', utf16('le')],
-    ['in UTF-16BE', utf16('be')],
   ])('are read correctly from a file %s', async (name, all) => {
     for (const chunkBytes of [1, 2, 3, 7, 1_000]) {
       const lines = await read(all, chunkBytes);
@@ -81,6 +75,6 @@ describe('the lines of an import file', () => {
   });
 
   test('are rejected with the line number if the file is in Latin-1', async () => {
-    await expect(read(Buffer.from('{"key":"a"}\n{"key":"é"}', 'latin1'), 100)).rejects.toThrow('line 2: not UTF-8');
+    await expect(read(Buffer.from('{"key":"a"}\n{"key":"é"}', 'latin1'), 100)).rejects.toThrow('line 2 is not UTF-8');
   });
 });

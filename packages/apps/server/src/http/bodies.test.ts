@@ -73,14 +73,15 @@ describe('a JSON body', () => {
       : null;
   };
 
-  test.each(['utf8', 'utf16le'] as const)('is accepted with a byte-order mark, in %s', async (encoding) => {
-    expect((await add(Buffer.from('\uFEFF{"add": "é"}', encoding)))[0]).toBe(200);
+  test('is accepted with a byte-order mark', async () => {
+    expect((await add(Buffer.from('\uFEFF{"add": "é"}')))[0]).toBe(200);
     expect(element()).toBe('é');
   });
 
   test.each([
-    ['Windows-1252', Buffer.from('{"add": "caf\xe9"}', 'latin1'), '0xE9'],
-    ['UTF-16 without a byte-order mark', Buffer.from('{"add": "a"}', 'utf16le'), 'UTF-16'],
+    ['Windows-1252', Buffer.from('{"add": "caf\xe9"}', 'latin1'), 'not UTF-8'],
+    ['UTF-16', Buffer.from('\uFEFF{"add": "a"}', 'utf16le'), 'not UTF-8'],
+    ['UTF-16 without a byte-order mark', Buffer.from('{"add": "a"}', 'utf16le'), 'not UTF-8'],
     ['a lone surrogate', Buffer.from('{"add": "\\ud83d"}'), 'lone surrogate'],
   ])('is refused with the cause, instead of getting a replacement character: %s', async (_, payload, word) => {
     const [status, problem] = await add(payload);

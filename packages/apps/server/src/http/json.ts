@@ -1,4 +1,4 @@
-import { isWellFormed, readText, TextError, utf8Encode, utf8Length } from '@skerry/base';
+import { isWellFormed, readText, utf8Encode, utf8Length } from '@skerry/base';
 import { checkRequestJson, jsonProblem } from '@skerry/protocol';
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
@@ -67,15 +67,15 @@ export function isUtf8(charset: string): boolean {
 
 /** Throws {@link HttpError} unless the body is text. */
 export function bodyText(body: unknown, charset: string): string {
+  let text: string;
   try {
-    const text = readText(Buffer.isBuffer(body) ? body : Buffer.alloc(0));
-    if (!isUtf8(charset) && utf8Length(text) > text.length)
-      throw new TextError(`its Content-Type specifies ${charset}; send UTF-8`);
-    return text;
+    text = readText(Buffer.isBuffer(body) ? body : Buffer.alloc(0));
   } catch (error) {
-    if (error instanceof TextError) throw new HttpError('BAD_REQUEST', `the body: ${error.message}`);
-    throw error;
+    throw new HttpError('BAD_REQUEST', `the body: ${(error as Error).message}`);
   }
+  if (!isUtf8(charset) && utf8Length(text) > text.length)
+    throw new HttpError('BAD_REQUEST', `the body: its Content-Type specifies ${charset}; send UTF-8`);
+  return text;
 }
 
 /** Decodes the JSON field `name` to bytes. Throws {@link HttpError}. */

@@ -9,6 +9,7 @@ const sealed = ['db.enc.yaml', sopsYamlSample()] as const;
 
 test.each([
   ['holds a private key', 'tls.key', '-----BEGIN EC PRIVATE KEY-----\nhunter2\n'],
+  ['holds a private key', 'utf16.key', Buffer.from('AGE-SECRET-KEY-1hunter2', 'utf16le').toString()],
   ['holds a private key', 'account.json', '{"kty": "oct", "k": "hunter2"}'],
   ['may be the decrypted form of p/db.enc.yaml', 'db.yaml', 'password: hunter2'],
   ['is not encrypted with SOPS', 'mail.sops.yaml', 'password: hunter2'],

@@ -14,7 +14,7 @@ const derKeyBytesMin = 32;
 const siblingBytesMax = 1_024 * 1_024;
 
 function isPrivateKey(path: string, bytes: Uint8Array): boolean {
-  // Dropping the null bytes makes a file that was saved as UTF-16 readable.
+  // This decoding is lenient and drops null bytes, because a key in a UTF-16 or binary file would be stored, and leak, too.
   const text = new TextDecoder().decode(bytes).replaceAll('\0', '');
   if (textKeys.some((pattern) => pattern.test(text))) return true;
   const isJsonWebKey = /"kty"\s*:/.test(text) && /"[dk]"\s*:/.test(text);

@@ -64,8 +64,8 @@ function headerLength(bytes: Uint8Array): number {
 }
 
 function withoutArmor(bytes: Uint8Array): Uint8Array {
-  if (startsWith(bytes, '\xff\xfe')) throw new ParseError('is encoded as UTF-16; write it with "age --output"');
-  const text = utf8Decode(bytes) ?? '';
+  const text = utf8Decode(bytes);
+  if (text === null) throw new ParseError('has no age header, and is not UTF-8 text');
   const start = text.indexOf(armorBegin);
   if (start === -1) throw new ParseError('has no age header');
   const before = text.search(/[^ \t\r\n]/);

@@ -81,7 +81,12 @@ test.each<[string, string, Content, string]>([
   ['half a tag', 'a.age', ageSample({ payloadBytes: 31 }), '-: is truncated'],
   ['an empty last chunk', 'a.age', ageSample({ payloadBytes: 32 + 65_552 }), '-: is truncated'],
   ['converted line endings', 'a.age', crlf(ageSample().toString()), '-: was damaged by a conversion'],
-  ['the redirection of PowerShell', 'a.age', Buffer.from(`\uFEFF${armored}`, 'utf16le'), '-: is encoded as UTF-16'],
+  [
+    'the redirection of PowerShell',
+    'a.age',
+    Buffer.from(`\uFEFF${armored}`, 'utf16le'),
+    '-: has no age header, and is not UTF-8',
+  ],
   ['text before the armor', 'a.age', `\nhunter2\n${armored}`, '2: has text before'],
   ['text after the armor', 'a.age', `${armored}hunter2`, '8: has text after'],
   ['text inside the armor', 'a.age', armored.replace('-----END', 'hunter22\n$&'), '6: has damaged armor'],

@@ -73,7 +73,7 @@ const recipientFields = [
 
 /** Throws {@link ParseError} unless the bytes are a SOPS file of this type. */
 export function readSops(bytes: Uint8Array, type: SopsType): SopsDescription {
-  const text = decodeValue(bytes, 'json');
+  const text = decodeValue(bytes, 'text');
   if ((type === 'json' || type === 'binary') && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
     throw new ParseError('starts with a byte-order mark, which sops cannot read; save it without one');
   const conflict = text.search(/^<{7} /m);

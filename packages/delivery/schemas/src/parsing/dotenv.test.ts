@@ -81,8 +81,9 @@ test.each<[string, string | Uint8Array, RegExp]>([
   ['a merge conflict', '<<<<<<< HEAD\nA=hunter2\n', /^1: .*merge conflict/],
   ['carriage returns as newlines', '# note\rA=hunter2\r', /^1: .*carriage return only/],
   ['a NUL byte', 'A=1\nB=hunter2\0\n', /^2: .*NUL byte/],
-  ['Latin-1', Buffer.from('A=1\nB=hunter2é\n', 'latin1'), /^2: is not valid UTF-8/],
-  ['UTF-16', Buffer.from('\uFEFFA=hunter2\n', 'utf16le'), /is encoded as UTF-16/],
+  ['Latin-1', Buffer.from('A=1\nB=hunter2é\n', 'latin1'), /^2: is not UTF-8/],
+  ['UTF-16', Buffer.from('\uFEFFA=hunter2\n', 'utf16le'), /^1: is not UTF-8/],
+  ['UTF-16 without a byte-order mark', Buffer.from('A=hunter2\n', 'utf16le'), /^1: .*save the file as UTF-8/],
   ['a name twice', 'hunter2=1\nB=2\nexport hunter2=1\n', /^3: sets a variable that line 1 has already set/],
 ])('a file with %s is refused, and the error quotes nothing', (_, text, error) => {
   expect(errorOf(text)).toMatch(error);

@@ -102,7 +102,11 @@ function variableIn(
   let end = raw.length;
   while (raw.charAt(end - 1) === '\r') end--;
   const content = raw.slice(0, end);
-  if (content.includes('\0')) throw invalid('it has a NUL byte, which no variable can hold; use Base64', line);
+  if (content.includes('\0'))
+    throw invalid(
+      'it has a NUL byte, which no variable can hold; save the file as UTF-8, and use Base64 for binary values',
+      line,
+    );
   // `sops` writes a CRLF inside a value as a carriage return and `\n`.
   if (/\r(?!\\n)/.test(content))
     throw invalid('its lines end with a carriage return only; save it with LF or CRLF line endings', line);

@@ -28,6 +28,7 @@ test.each<[string, PlainFormat, string, unknown[]]>([
   ['CR line endings', 'yaml', 'a: 1\rb: x\r', [{ a: 1, b: 'x' }]],
   ['a byte-order mark and CRLF', 'toml', '\uFEFFa = 1\r\n', [{ a: 1 }]],
   ['a byte-order mark and CRLF', 'text', '\uFEFFa\r\n', ['a\r\n']],
+  ['a null byte', 'text', 'a\0b', ['a\0b']],
   [
     'one key in several objects',
     'json',
@@ -106,10 +107,10 @@ test.each<[PlainFormat, string | Uint8Array, string]>([
   ['yaml', 'a: !!int b', 'syntax 1: has a scalar that does not fit its tag'],
   ['yaml', 'a: 1\nb: \u001b', 'syntax 2: has a control character'],
   ['toml', 'a = 1\na = 2', 'syntax 2: is not valid TOML'],
-  ['text', Buffer.from('a\ncafé', 'latin1'), 'syntax 2: is not valid UTF-8; save it as UTF-8'],
-  ['text', Buffer.from('\uFEFFa', 'utf16le'), 'syntax null: is encoded as UTF-16; save it as UTF-8'],
-  ['yaml', Buffer.from('a: 1', 'utf16le'), 'syntax null: is encoded as UTF-16; save it as UTF-8'],
-  ['json', Buffer.from('{}', 'utf16le').swap16(), 'syntax null: is encoded as UTF-16; save it as UTF-8'],
+  ['text', Buffer.from('a\ncafé', 'latin1'), 'syntax 2: is not UTF-8 text; save it as UTF-8'],
+  ['text', Buffer.from('\uFEFFa', 'utf16le'), 'syntax 1: is not UTF-8 text; save it as UTF-8'],
+  ['yaml', Buffer.from('a: 1', 'utf16le'), 'syntax 1: is not UTF-8 text; save it as UTF-8'],
+  ['json', Buffer.from('{}', 'utf16le').swap16(), 'syntax 1: is not UTF-8 text; save it as UTF-8'],
 ])('%s %j is refused with "%s"', (format, value, error) => {
   expect(errorOf(format, value)).toBe(error);
 });

@@ -1,4 +1,4 @@
-import { utf8Decode, withoutMark } from '@skerry/base';
+import { readText, TextError, withoutMark } from '@skerry/base';
 import type { PlainFormat } from '@skerry/protocol';
 import { withCause, type Source } from './causes.ts';
 import { ParseError, type Note, type ParsedDocument } from './document.ts';
@@ -8,8 +8,6 @@ import { notesOf } from './notes.ts';
 import { parseToml } from './toml.ts';
 import { parseYaml } from './yaml.ts';
 import { withNewlines } from './yaml-tokens.ts';
-
-const newline = 0x0a;
 
 /** Returns at least one document, or throws {@link ParseError}. The key only helps to explain an error. */
 export function parseValue(bytes: Uint8Array, format: PlainFormat, key = ''): ParsedDocument[] {
@@ -25,7 +23,7 @@ export function parseValue(bytes: Uint8Array, format: PlainFormat, key = ''): Pa
 
 /** Text that starts like JSON is never read as YAML, in which a `//` comment would silently become part of the next keyword. */
 export function parseSchema(written: string): ParsedDocument {
-  const text = written.replace(/^\uFEFF/, '');
+  const text = withoutMark(written);
   if (/^\s*(?:\/[/*]|\{\s*["/])/.test(text))
     return explaining(text, { format: 'json', key: '.json' }, () => parseJson(text));
   const [document, ...others] = explaining(text, { format: 'yaml', key: '' }, () => parseYaml(text));
@@ -44,23 +42,11 @@ function explaining<Result>(text: string, source: Source, parse: () => Result): 
 
 /** Returns the text without a byte-order mark, or throws {@link ParseError}. */
 export function decodeValue(bytes: Uint8Array, format: PlainFormat): string {
-  const [first = 1, second = 1, third, fourth] = bytes;
-  const hasMark = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  // Without a mark, ASCII in UTF-16 is valid UTF-8 in which every other byte is zero. Only `text` may contain zeros.
-  const hasZeros = (first === 0) !== (second === 0) && (third === 0 || fourth === 0) && format !== 'text';
-  if (hasMark || hasZeros) {
-    const isUtf32 = third === 0 && fourth === 0;
-    throw new ParseError(`is encoded as ${isUtf32 ? 'UTF-32' : 'UTF-16'}; save it as UTF-8`);
-  }
-  const text = utf8Decode(bytes);
-  if (text === null) throw new ParseError('is not valid UTF-8; save it as UTF-8', { line: firstInvalidLine(bytes) });
-  return withoutMark(text);
-}
-
-function firstInvalidLine(bytes: Uint8Array): number {
-  for (let line = 1, start = 0; ; line++) {
-    const end = bytes.indexOf(newline, start);
-    if (end === -1 || utf8Decode(bytes.subarray(start, end)) === null) return line;
-    start = end + 1;
+  try {
+    // A text may contain null bytes, and the dotenv parser refuses them with a remedy of its own.
+    return readText(bytes, { allowsNull: format === 'text' || format === 'dotenv' });
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw new ParseError('is not UTF-8 text; save it as UTF-8', { line: error.line });
   }
 }
