@@ -347,9 +347,6 @@ importers:
       diff:
         specifier: 'catalog:'
         version: 10.0.1
-      lossless-json:
-        specifier: 'catalog:'
-        version: 4.3.4
       openid-client:
         specifier: 'catalog:'
         version: 6.9.1

@@ -6,7 +6,7 @@ export async function checkEditorWarnings(page: Page, address: string): Promise<
   await page.getByText('New key').click();
   await page.getByRole('textbox', { name: 'Name' }).fill('made/a.json');
   await page.getByRole('textbox', { name: 'Value' }).fill('{"a": 1,}');
-  await page.getByText('it has a trailing comma').waitFor();
+  await page.getByText('is not valid JSON in column 9').waitFor();
   await page.getByRole('textbox', { name: 'Name' }).fill('made/a.yaml');
   await page.getByRole('textbox', { name: 'Value' }).fill('a: 1\ncountry: NO');
   await page.getByRole('button', { name: 'Line 2:' }).waitFor();

@@ -136,12 +136,6 @@ describe.each(['a.json', 'a.yaml', 'a.toml'])('integers above 2^53 in %s:', (key
   ])('{%s} accepts %s and refuses %s', (...[rules, valid, invalid, message]) => {
     expect([check(rules, valid), check(rules, invalid)]).toEqual([[], [message]]);
   });
-
-  test('a violation message mentions the rounding of fractions if rounding may have caused the violation', () => {
-    expect(check('"uniqueItems": true', '[0.1, 0.10000000000000000001]')).toEqual([
-      expect.stringContaining('must be unique; a number with a fraction is compared as a 64-bit float'),
-    ]);
-  });
 });
 
 test('the meta-schema of draft 04 tells large integers in an enum apart', () => {
@@ -153,125 +147,23 @@ test('the meta-schema of draft 04 tells large integers in an enum apart', () => 
   expect([kindOf(3), kindOf(2)]).toEqual(['compiled', 'refused']);
 });
 
-describe('the likely cause in an error message:', () => {
-  const conflict = '\n<<<<<<< HEAD\na: 1\n=======\na: 2\n>>>>>>> main\n';
-
-  test.each<[key: string, text: string, line: number, cause: string]>([
-    ['a.json', '{\n"a": 1,\n}', 2, 'a trailing comma'],
-    ['a.json', '[1,\r\n\r\n]', 1, 'a trailing comma'],
-    ['a.json', '{},\n', 1, 'a trailing comma'],
-    ['a.json', '{\n"a": "//", // hunter2\n"b": 1}', 2, 'a comment'],
-    ['a.json', '/* hunter2 */ {}', 1, 'a comment'],
-    ['a.json', '# hunter2\n{}', 1, 'a comment'],
-    ['a.json', "{'a': 1}", 1, 'single quotes'],
-    ['a.json', '{“a”: 1}', 1, 'typographic quotes'],
-    ['a.json', '{"a": "hunter2”,\n"b": 1}', 1, 'typographic quotes'],
-    ['a.json', '{"a":\u00a01}', 1, 'a no-break space (U+00A0)'],
-    ['a.json', '\uFEFF\uFEFF{}', 1, 'a stray byte-order mark'],
-    ['a.json', '{a: 1}', 1, 'a key has no quotes'],
-    ['a.json', '{"a": True}', 1, 'true, false and null'],
-    ['a.json', '{"a": NaN}', 1, 'no NaN'],
-    ['a.json', '{"a": 0644}', 1, 'a leading zero'],
-    ['a.json', '{"a": "C:\\data"}', 1, 'two backslashes'],
-    ['a.json', '{"a": "x\ty"}', 1, 'a tab'],
-    ['a.json', '{"a": "x\ny"}', 1, 'closing quote'],
-    ['a.json', '{"a": 1}\n{"a": 2}', 2, 'a second value'],
-    ['a.json', '{"a": {{ port }}}', 1, 'a template'],
-    ['a.json', 'a: 1', 1, 'it looks like YAML; convert it'],
-    ['a.json', '```json\n{}\n```', 1, 'a code fence'],
-    ['a.json', 'version https://git-lfs.github.com/spec/v1\n', 1, 'git lfs pull'],
-    [
-      'shop/.env',
-      '# note\nA=hunter2',
-      1,
-      "a .env file is checked as JSON, the default format; set the schema's format to dotenv",
-    ],
-    ['shop/.env.prod', 'A=hunter2', 1, 'a .env file is checked as JSON'],
-    [
-      'app.properties',
-      'a.b: hunter2',
-      1,
-      "a .properties file is checked as JSON, the default format; set the schema's format to text",
-    ],
-    ['app.ini', '[db]\na=hunter2', 1, 'a .ini file is checked as JSON'],
-    ['app.xml', '<a>hunter2</a>', 1, 'a .xml file is checked as JSON'],
-    ['app.env', '', 1, 'a .env file is checked as JSON'],
-    [
-      'app',
-      'a: hunter2',
-      1,
-      "it looks like YAML, but is checked as JSON, the default format; set the schema's format to yaml",
-    ],
-    ['app', 'export A=hunter2', 1, 'it looks like a .env, .properties or TOML file'],
-    ['app.conf', '{"a": 1,}', 1, 'a trailing comma'],
-    ['a.yaml', 'a: 1\nb:\u00a0hunter2\nc: 3', 2, 'a no-break space (U+00A0) after a colon'],
-    ['a.yaml', 'a:\u00a01\r\nb: 2', 1, 'a no-break space (U+00A0) after a colon'],
-    ['a.yaml', '"a":\u202f1\nb: 2', 1, 'a no-break space (U+202F) after a colon'],
-    ['a.yaml', 'a:\n  - 1\n  -\u00a02', 3, 'after a dash'],
-    ['a.yaml', 'a: 1\nb\uff1a2', 2, 'a full-width colon'],
-    ['a.yaml', 'a:\n\tb: 1', 2, 'indented with a tab'],
-    ['a.yaml', "l:\n  - t: 'a\n    b'\n", 2, 'indent its following lines'],
-    ['a.yaml', 'a: "x\ny"\n', 1, 'indent its following lines'],
-    ['a.yaml', 'a: [\n1,\n2\n]\n', 2, 'indent its following lines'],
-    ['a.json', '{\n"a": 1\n"b": 2}', 2, 'a comma is missing'],
-    ['a.json', '[{}\n  {}]', 1, 'a comma is missing'],
-    ['a.json', '{"a": .5}', 1, 'a digit before'],
-    ['a.json', '{"a": +5}', 1, 'a digit before'],
-    ['a.yaml', 'a: 1\nb:2\nc: 3', 2, 'a colon has no space'],
-    ['a.yaml', 'a: 1\nb=2', 2, '"=" after a key'],
-    ['a.yaml', 'a: hunter2: x', 1, 'a colon and a space'],
-    ['a.yaml', 'a: “x: y”', 1, 'typographic quotes'],
-    ['a.yaml', 'a: @hunter2', 1, 'a reserved character'],
-    ['a.yaml', 'a: *.example.com', 1, 'a reserved character'],
-    ['a.yaml', 'a: {{ port }}', 1, 'a template'],
-    ['a.yaml', 'a: "C:\\data"', 1, 'two backslashes'],
-    ['a.toml', 'a = 1\nb =\u00a02', 2, 'a no-break space'],
-    ['a.toml', 'a = 1\u00a0', 1, 'a no-break space'],
-    ['a.toml', 'a = “hunter2”', 1, 'typographic quotes'],
-    ['a.toml', 'a = hunter2', 1, 'a string has no quotes'],
-    ['a.toml', '# note\ra = 1\r', 1, 'a carriage return only'],
-    ['a.toml', 'a = True', 1, 'true and false'],
-    ['a.toml', '; note\na = 1', 1, 'starts with #'],
-    ['a.toml', 'a: 1', 1, 'a colon after a key'],
-    ['a.toml', 'a = "C:\\data"', 1, 'two backslashes'],
-    ...['a.json', 'a.yaml', 'a.toml'].map((key): [string, string, number, string] => [
-      key,
-      conflict,
-      2,
-      'a merge conflict',
-    ]),
-  ])('the refusal of %s %j names its line and cause, also for a secret', (...[key, text, line, cause]) => {
-    const [message = ''] = messagesOf(key, text, { secret: true });
-    expect(message).toContain(cause);
-    expect(message).toMatch(new RegExp(`^${line}: (?!.*hunter2)`));
-    expect(messagesOf(key, text)).toEqual([message]);
+describe('a syntax error', () => {
+  test.each<[key: string, text: string, place: string, reason: string]>([
+    ['a.json', '{\n"a": 1,\n}', '3: the value is not valid JSON in column 1', 'Quoted object key expected'],
+    ['a.json', '\uFEFF{\r\n"a": hunter2}', '2: the value is not valid JSON in column 6', 'Object value expected'],
+    ['a.json', '{"a": "hunter2\n\n', '1: the value is not valid JSON in column 15', 'Invalid character'],
+    ['a.json', '{\n"a": 1\n\n', '2: the value is not valid JSON in column 7', 'Quoted object key or end of object'],
+    ['a.yaml', 'a:\r\n\tb: hunter2', '2: the value is not valid YAML in column 1', 'Tabs are not allowed'],
+    ['a.yaml', 'a: 1\rb: @hunter2', '2: the value is not valid YAML in column 4', 'Plain value cannot start'],
+    ['a.toml', 'a = 1\nb = hunter2', '2: the value is not valid TOML in column 5', 'invalid value'],
+  ])("in %s %j has the parser's place and reason, and for a secret only the place", (...[key, text, place, reason]) => {
+    expect(messagesOf(key, text)).toEqual([expect.stringContaining(`${place}: ${reason}`)]);
+    expect(messagesOf(key, text, { secret: true })).toEqual([place]);
   });
 
-  test.each([
-    ['port:\u00a01', '1: the value must be an object; line 1 has a no-break space (U+00A0) after a colon'],
-    ['db:\n  port:\u00a01', '1: /db must be an object; line 2 has a no-break space (U+00A0) after a colon'],
-    ['db:\n\u00a0\u00a0port: 1', '1: /db must be an object; line 2 has a no-break space (U+00A0) in its indentation'],
-    ['port: \u00a01', '1: /port must be an integer; line 1 has a no-break space (U+00A0) next to a key or value'],
-    ['port: 1\u200b', '1: /port must be an integer; line 1 has an invisible character (U+200B)'],
-    ['port: “1”', '1: /port must be an integer; line 1 has typographic quotes'],
-    ['A=1\nB=2', '1: the value must be an object; it looks like a .env, .properties or TOML file'],
-    ['port:1', '1: the value must be an object; line 1 has no space after its colon'],
-    ['db:\n  port:1', '1: /db must be an object; line 2 has no space after its colon'],
-  ])('the violation of the valid YAML %j names the cause', (text, message) => {
-    const schema = '{type: object, properties: {port: {type: integer}, db: {type: object}}}';
-    expect(messagesOf('a.yaml', text, { schema })).toEqual([expect.stringContaining(message)]);
-  });
-
-  test('a no-break space inside text, quotes or a comment is not named as the cause', () => {
-    const text = 'port: x\ntitle: Note:\u00a010\u00a0km\nb: "\u00a0" # a:\u00a0b';
-    expect(messagesOf('a.yaml', text, { schema: 'properties: {port: {type: integer}}' })).toEqual([
-      '1: /port must be an integer',
-    ]);
-  });
-
-  test('the error for a malformed schema names the cause too, such as a trailing comma', () => {
+  test('in a schema has its line and column', () => {
     expect(compileSchema('{"type": "string",\n}', { isNew: true })).toMatchObject({
-      problem: expect.stringContaining('line 1: the schema is not valid JSON: it has a trailing comma'),
+      problem: expect.stringContaining('line 2: the schema is not valid JSON in column 1: Quoted object key expected'),
     });
   });
 });

@@ -126,7 +126,7 @@ function parseFormats({ key, bytes, checks, secret }: JobValue): Parsed {
       continue;
     }
     try {
-      parsed.set(format, parseValue(bytes, format, key));
+      parsed.set(format, parseValue(bytes, format));
     } catch (error) {
       if (!(error instanceof ParseError)) throw error;
       parsed.set(format, parseViolation(error, { name, secret }));

@@ -2,7 +2,7 @@ import type { EncryptionFormat, Violation } from '@skerry/protocol';
 import type { EncryptionProblem } from './encrypted/index.ts';
 import type { Compilation } from './json-schema/compile.ts';
 import { findingsMax, findingsOf } from './json-schema/explain.ts';
-import type { Note, ParsedDocument, ParseError } from './parsing/document.ts';
+import type { ParsedDocument, ParseError } from './parsing/document.ts';
 import { pointerOf } from './wording.ts';
 
 interface Subject {
@@ -45,16 +45,17 @@ export function schemaViolations(
   const isShown = (step: string | number): boolean => !secret || typeof step === 'number' || propertyNames.has(step);
   const violations: Violation[] = [];
   try {
-    for (const { value, lineOf } of documents) {
+    for (const { value, lineOf, typeNote } of documents) {
       if (violations.length >= findingsMax) break;
       for (const { path, rule, text } of findingsOf(schema, value, secret)) {
         const pointer = pointerOf(path.map((step) => (isShown(step) ? step : '*')));
+        const note = rule === 'type' && typeNote !== undefined ? `; ${typeNote}` : '';
         violations.push({
           schema: name,
           path: pointer,
           line: lineOf(path),
           rule,
-          message: `${pointer || 'the value'} ${text}`,
+          message: `${pointer || 'the value'} ${text}${note}`,
         });
       }
     }
@@ -62,21 +63,5 @@ export function schemaViolations(
     if (!(error instanceof RangeError)) throw error;
     return [{ ...rootLocation, rule: 'limit', message: 'the value is too deeply nested or too large for this schema' }];
   }
-  violations.sort((a, b) => (a.line ?? 0) - (b.line ?? 0));
-  return violations.length === 0 ? violations : withNotes(violations, documents[0]?.notes?.() ?? []);
-}
-
-/**
- * Appends to each violation the note about its line. If the first violation has no such note, it may get a note from a
- * line without violations, provided that the note can explain other lines.
- */
-function withNotes(violations: readonly Violation[], notes: readonly Note[]): Violation[] {
-  const lines = new Set(violations.map(({ line }) => line));
-  return violations.map((violation, at) => {
-    const fitting = notes.filter(({ rules }) => rules?.includes(violation.rule) ?? true);
-    const note =
-      fitting.find(({ line }) => line === violation.line) ??
-      fitting.find(({ line, explainsOtherLines }) => at === 0 && explainsOtherLines && !lines.has(line));
-    return note === undefined ? violation : { ...violation, message: `${violation.message}; ${note.text}` };
-  });
+  return violations.sort((a, b) => (a.line ?? 0) - (b.line ?? 0));
 }

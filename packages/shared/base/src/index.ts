@@ -46,6 +46,7 @@ export {
   asciiText,
   compareText,
   isWellFormed,
+  placeAt,
   readText,
   TextError,
   utf8Decode,
@@ -67,8 +68,8 @@ export { durationText } from './duration-text.ts';
 export { Fifo } from './fifo.ts';
 export { crc32, hashText, mixHash } from './hash.ts';
 export { interruptible } from './interruptible.ts';
-export { endOfJsonString, fixedShapeProblem, shortened } from './json-text.ts';
 export { isRecord, isTextList, jsonOrNull } from './json-values.ts';
+export { endOfJsonString, fixedShapeProblem, locateJsonError, shortened } from './json-text.ts';
 export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';
 export { Latencies, Latency } from './latency.ts';
 export { LinkedList, type Linked } from './linked-list.ts';

@@ -1,3 +1,5 @@
+import { placeAt, type TextPlace } from './text.ts';
+
 /** No object of a fixed shape comes near these limits. They bound the work that one wrong object can cause. */
 const membersMax = 1_000;
 const depthMax = 100;
@@ -61,4 +63,13 @@ export function endOfJsonString(text: string, start: number): number {
   let at = start + 1;
   while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
   return at;
+}
+
+/**
+ * Splits an error of lossless-json into its reason, which may quote the text, and its place. Returns null if it has no place.
+ * `JSON.parse` cannot serve here: it omits the position of some errors, and its messages differ between versions of Node.js.
+ */
+export function locateJsonError(error: unknown, text: string): (TextPlace & { readonly reason: string }) | null {
+  const [, reason, offset] = /^(.*) at position (\d+)$/s.exec((error as Error).message) ?? [];
+  return reason === undefined ? null : { reason, ...placeAt(text, Number(offset)) };
 }

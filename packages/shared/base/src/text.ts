@@ -47,6 +47,23 @@ export function withoutMark(text: string): string {
   return text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
 }
 
+/** A place in a text. Both numbers start at 1. */
+export interface TextPlace {
+  readonly line: number;
+  readonly column: number;
+}
+
+/** The place of an offset. The end of the text, where a parser reports a missing part, counts as the end of its content. */
+export function placeAt(text: string, offset: number): TextPlace {
+  const end = offset < text.length ? offset : text.trimEnd().length;
+  let [line, start] = [1, 0];
+  for (let at = text.indexOf('\n'); at !== -1 && at < end; at = text.indexOf('\n', start)) {
+    line++;
+    start = at + 1;
+  }
+  return { line, column: end - start + 1 };
+}
+
 const asciiBytesMax = 64;
 /** A reusable array of code units for each length of short text. Each is filled and read within one call. */
 const unitsOfLength: readonly number[][] = Array.from({ length: asciiBytesMax + 1 }, (_, length) =>

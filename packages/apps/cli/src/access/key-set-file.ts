@@ -10,11 +10,9 @@ export function readKeySetFile(path: string): object {
   return parseKeySet(withRemedy(() => readTextFile(path, settingsBytesMax)));
 }
 
-/** Names the files that are often mistaken for a key set, and keeps a private key from being sent. The node checks the keys. */
+/** Checks the shape of a key set, and keeps a private key from being sent. The node checks the keys. */
 export function parseKeySet(text: string): object {
   return withRemedy(() => {
-    const textProblem = textProblemOf(text);
-    if (textProblem !== null) throw new Error(textProblem);
     const value = parseJson(text);
     if (Array.isArray(value)) throw new Error('it is a list: write it as {"keys": LIST}');
     const set = settingsIn(value, 'a JSON object');
@@ -30,17 +28,6 @@ function withRemedy<Result>(read: () => Result): Result {
   } catch (error) {
     throw new Error(`${(error as Error).message}. ${remedy}`, { cause: error });
   }
-}
-
-function textProblemOf(text: string): string | null {
-  if (text.trim() === '') return 'it is empty';
-  if (text.trimStart().startsWith('<')) return 'it is HTML or XML, such as a sign-in page or SAML metadata';
-  const [, label] = /^\s*-----BEGIN ([A-Z\d ]+)-----/m.exec(text) ?? [];
-  if (label === undefined) return null;
-  if (text.includes('PRIVATE KEY-----')) return 'it has a private key in PEM format, which must stay with the provider';
-  return label.includes('CERTIFICATE')
-    ? "it is a certificate in PEM format (the CA of the provider's HTTPS belongs in --ca-file)"
-    : 'it is a public key in PEM format';
 }
 
 function problemOf(set: Readonly<Record<string, unknown>>, text: string): string | null {

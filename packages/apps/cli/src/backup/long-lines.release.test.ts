@@ -23,7 +23,7 @@ test('the line of a merged value in an export may exceed 64 MiB', async () => {
   const lines = [{ skerry: 'export', format: 1 }, { key: 'k', type: 'set', elements }, { skerry: 'end' }];
   const input = chunksOf(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
   const keys: string[] = [];
-  for await (const { key } of keysIn(input, { copy: new TransferReport('imported'), withLeased: false }))
+  for await (const { key } of keysIn(input, { name: 'input', copy: new TransferReport('imported'), withLeased: false }))
     keys.push(key);
   expect(keys).toEqual(['k']);
 });

@@ -22,13 +22,15 @@ describe('lossless JSON', () => {
   });
 
   test.each([
-    ['{\n  "a": 1,\n}', 'in line 3, column 1; JSON does not allow a trailing comma'],
-    ['{"a": [1, ]}', "remove the comma before ']'"],
-    ['// mine\n{}', "got '/' in line 1, column 1; JSON does not allow comments"],
+    ['{\n  "a": 1,\n}', 'in line 3, column 1'],
+    ['{"a": [1, ]}', "got ']' in line 1, column 11"],
+    ['// mine\n{}', "got '/' in line 1, column 1"],
+    ['\uFEFF{\r\n"a" 1}', 'in line 2, column 5'],
+    ['{\n"a": 1\n\n', 'end of input in line 2, column 7'],
     ["{'a': 1}", 'in line 1, column 2'],
     ['{"a": 1e999}', 'the number 1e999 is too large'],
     ['['.repeat(100_000), 'nested too deep'],
-  ])('reports the cause of a syntax error (case %#)', (text, message) => {
+  ])('reports the reason and the place of a syntax error (case %#)', (text, message) => {
     expect(() => parseJson(text)).toThrow(message);
   });
 });

@@ -1,4 +1,4 @@
-import { withoutMark } from '@skerry/base';
+import { locateJsonError, withoutMark } from '@skerry/base';
 import { parse, stringify } from 'lossless-json';
 
 const minusZero = { test: (value: unknown): boolean => Object.is(value, -0), stringify: () => '-0' };
@@ -19,12 +19,9 @@ export function parseJson(text: string): unknown {
     return parse(bare, null, { parseNumber: exactNumber, onDuplicateKey: ({ newValue }) => newValue });
   } catch (error) {
     if (error instanceof RangeError) throw new Error('nested too deeply to parse', { cause: error });
-    const { message } = error as Error;
-    const said = `not valid JSON: ${message}`.replace(
-      / at position (\d+)$/,
-      (_, position) => ` ${placeIn(bare, Number(position))}`,
-    );
-    throw new Error(`${said}${hintFor(message, bare)}`, { cause: error });
+    const found = locateJsonError(error, bare);
+    const problem = found && `${found.reason} in line ${found.line}, column ${found.column}`;
+    throw new Error(`not valid JSON: ${problem ?? (error as Error).message}`, { cause: error });
   }
 }
 
@@ -38,13 +35,6 @@ export function parsePlainJson(text: string): unknown {
   }
 }
 
-function hintFor(message: string, text: string): string {
-  if (/ got '[/#]'/.test(message)) return '; JSON does not allow comments';
-  const [, bracket, position] = / got '([\]}])' at position (\d+)$/.exec(message) ?? [];
-  const followsComma = bracket !== undefined && text.slice(0, Number(position)).trimEnd().endsWith(',');
-  return followsComma ? `; JSON does not allow a trailing comma: remove the comma before '${bracket}'` : '';
-}
-
 function exactNumber(digits: string): number | bigint {
   const number = Number(digits);
   if (!Number.isFinite(number)) throw new Error(`the number ${digits} is too large`);
@@ -52,9 +42,4 @@ function exactNumber(digits: string): number | bigint {
   const exact = BigInt(digits);
   const fits = BigInt.asIntN(64, exact) === exact || BigInt.asUintN(64, exact) === exact;
   return fits || BigInt(number) !== exact ? exact : number;
-}
-
-function placeIn(text: string, position: number): string {
-  const lines = text.slice(0, position).split('\n');
-  return `in line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`;
 }

@@ -32,7 +32,7 @@ test('kv txn prints the results of the branch that ran, and names a share that i
 test.each([
   ['{"then":[{"counter":"a"}]}', 'then: 0: a step with "counter": key needs either "add"'],
   ['{"if":[{"key":"a","value":"1"}],"if":[],"then":[{"delete":"a"}]}', '"if" must occur only once'],
-  ['{"then":[],}', 'trailing comma'],
+  ['{"then":[],}', 'in line 1, column 12'],
   ['{"then":[{"set":"a","value":"!","encoding":"base64"}]}', 'not valid base64'],
 ])('kv txn rejects %s', async (json, message) => {
   const run = await runOnce(['kv', 'txn', json]);

@@ -111,7 +111,7 @@ function parseDocument(text: string, firstLine: number): unknown {
   try {
     return JSON.parse(text.trimStart().replace(longFlags, '$1"$2"'));
   } catch {
-    // This parser is slower, but it names the line and the likely cause.
+    // This parser is slower, but it names the line and the column.
     return parseJson('\n'.repeat(firstLine - 1) + text.replaceAll('\ufeff', ''));
   }
 }

@@ -54,7 +54,11 @@ async function read(file: Uint8Array, chunkBytes: number): Promise<Map<string, s
     for (let at = 0; at < file.length; at += chunkBytes) yield file.subarray(at, at + chunkBytes);
   }
   const found = new Map<string, string>();
-  for await (const { key, stored } of keysIn(chunks(), { copy: new TransferReport('imported'), withLeased: false }))
+  for await (const { key, stored } of keysIn(chunks(), {
+    name: 'input',
+    copy: new TransferReport('imported'),
+    withLeased: false,
+  }))
     found.set(key, stored.type === 'register' ? base64(stored.value) : stored.type);
   return found;
 }
@@ -116,7 +120,7 @@ test('an import from a pipe yields each line without waiting for the next line',
     yield Buffer.from('{"key":"a","value":"1"}\n');
     await new Promise(() => {});
   }
-  const keys = keysIn(slowPipe(), { copy: new TransferReport('imported'), withLeased: false });
+  const keys = keysIn(slowPipe(), { name: 'input', copy: new TransferReport('imported'), withLeased: false });
   expect((await keys.next()).value).toMatchObject({ key: 'a' });
 });
 
@@ -150,11 +154,7 @@ describe('kv import', () => {
   test.each([
     [etcdOf(etcdEntries(port), '"more":true,'), 4, 'run etcdctl without --limit'],
     [etcdOf([...etcdEntries(port), { key: '/w==', value: '' }]), 4, 'its key is not UTF-8'],
-    [
-      `{"key":"app/port","type":"register","value":"8080"}\n${etcd(port)}`,
-      1,
-      'line 2: a Consul or etcd export starts here',
-    ],
+    [`{"key":"app/port","type":"register","value":"8080"}\n${etcd(port)}`, 1, 'standard input: line 2: '],
   ])('reports the entries that it could not import from %s', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, ['app/port=8080'], expect.stringContaining(message)]);
   });
@@ -172,7 +172,7 @@ describe('kv import', () => {
     ['[{"key":"YXBw","value":null}]', 1, 'without --keys-only'],
     ['{\n  "key": "a",\n  "type": "flag",\n  "enabled": true\n}\n', 1, 'one object per line'],
     [`${consul(port)}[{"key":"b","flags":0,"value":"a b"}]`, 1, 'entry 2: "value" is not valid base64'],
-    [consul(port) + consul(port).slice(0, -4), 1, 'in line 13'],
+    [consul(port) + consul(port).slice(0, -4), 1, 'in line 12, column 22'],
     ['app/port\n8080\n', 1, "etcdctl get --prefix '' -w json"],
     ['PK\x03\x04', 1, 'not in an archive'],
     ...[consul(port), etcd(port), '{"key":"a","type":"register","value":"b"}\n'].flatMap((text) =>

@@ -6,7 +6,7 @@ import { lineOf, storedRegister, type ExportedKey } from '../types/records.ts';
 import { decompressed, peek } from './decompress.ts';
 import { decodeEntry, emptyValuesAdvice, EncodingEvidence, type Entry, type EntryOptions } from './entry-encoding.ts';
 import { isForeignExport, parseForeignExport, type ForeignExport, type ForeignKey } from './foreign-export.ts';
-import { LineError, linesOf, type Line } from './lines.ts';
+import { LineError, linesOf } from './lines.ts';
 import type { TransferReport } from './report.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
@@ -91,7 +91,7 @@ async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerat
   let last = 0;
   for await (const source of linesOf(input)) {
     last = source.number;
-    const parsed = inLine(source, () => parseLine(source.text));
+    const parsed = inLine(source.number, () => parseLine(source.text));
     const json = allowsEmpty && isBareEntry(parsed) ? { ...parsed, value: parsed.value ?? '' } : parsed;
     const isUnmarked = isBareEntry(json) && encoding === undefined;
     if (isUnmarked) evidence.add(json);
@@ -101,11 +101,11 @@ async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerat
         `"value" is missing. ${evidence.likely === 'plain' ? emptyValuesAdvice : `It may be empty, because ${evidence.advice}`}`,
       );
     if (isBareEntry(json) && encoding !== undefined) {
-      const decoded = inLine(source, () => decodeEntry(json, encoding));
+      const decoded = inLine(source.number, () => decodeEntry(json, encoding));
       yield* ifWanted({ ...decoded, isLeased: false, flags: '0' }, options);
       continue;
     }
-    const line = inLine(source, () => lineOf(json));
+    const line = inLine(source.number, () => lineOf(json));
     if (line.kind === 'key') {
       // A later line of the same key must win, so every line waits behind a held one.
       held.push(line);
@@ -140,13 +140,10 @@ function isBareEntry(json: unknown): json is Entry {
   return 'key' in json && Object.keys(json).every((name) => name === 'key' || name === 'value');
 }
 
-function inLine<Result>({ number, text }: Line, read: () => Result): Result {
+function inLine<Result>(number: number, read: () => Result): Result {
   try {
     return read();
   } catch (error) {
-    const problem = isForeignExport(text)
-      ? 'a Consul or etcd export starts here; import it from a separate file'
-      : (error as Error).message.replace(/ in line 1, column/, ' in column');
-    throw new LineError(number, problem);
+    throw new LineError(number, (error as Error).message.replace(/ in line 1, column/, ' in column'));
   }
 }

@@ -26,13 +26,13 @@ test('the commands set, remove and print fields, and other commands name the typ
   expect((await cli.line('map get k')).out).toBe(`${json}\n`);
 });
 
-test('wrong JSON is explained with its line and cause, and a space around a name is refused', async () => {
+test('wrong JSON is explained with its place, and a space around a name is refused', async () => {
   const cli = await startCli();
   const errorOf = async (argument: string, input = ''): Promise<string> =>
     (await cli.run(['map', 'update', 'k', argument], { input })).errors();
-  expect(await errorOf('-', '{\n  "a": 1,\n}')).toMatch(/standard input is not valid JSON.* line 3.*trailing comma/);
-  expect(await errorOf('{"a": 1 // one\n}')).toMatch(/line 1.*comments/);
-  expect(await errorOf('tags:=[1,]')).toMatch(/tags is not valid JSON.*trailing comma/);
+  expect(await errorOf('-', '{\n  "a": 1,\n}')).toMatch(/standard input is not valid JSON.* line 3, column 1/);
+  expect(await errorOf('{"a": 1 // one\n}')).toMatch(/line 1, column 9/);
+  expect(await errorOf('tags:=[1,]')).toMatch(/tags is not valid JSON.*column 4/);
   for (const argument of ['name = Ana', 'visits := 3', ' name=Ana', '=Ana'])
     expect(await errorOf(argument)).toContain('without spaces');
   expect((await cli.run(['doc', 'edit', 'k', 'user.name = Ana'])).errors()).toContain('without spaces');

@@ -1,19 +1,25 @@
 import { expect, test } from 'vitest';
-import { jsonExpectation, jsonProblem } from './json-syntax.ts';
+import { isJson, jsonExpectation } from './json-syntax.ts';
+import { jsonMistake } from './value-warnings.ts';
 
 test.each([
   ['{"timeoutMs": 2000,, ', 1],
   ['{\n  "a": fast\n}', 2],
   ['{\r\n  "a": 1,\r\n}', 3],
   ['{\n  "a": 1\n\n', 2],
-  ['', 1],
+  ['', null],
   ['['.repeat(60_000), null],
 ])('invalid JSON %# is reported with the line of its error', (text, line) => {
-  expect(jsonProblem(text)).toEqual({ line, message: expect.any(String) });
+  expect([isJson(text), jsonMistake(text, false)]).toEqual([false, { line, message: expect.any(String) }]);
+});
+
+test('the error for a secret has its place, but not the reason, which quotes the value', () => {
+  expect(jsonMistake('[1 x]', false)?.message).toMatch(/^The value is not valid JSON in column 4: .*'x'/);
+  expect(jsonMistake('[1 x]', true)?.message).toBe('The value is not valid JSON in column 4');
 });
 
 test.each(['\ufeff{"a": 1}', '12', ' null\n'])('%j is valid JSON', (text) => {
-  expect(jsonProblem(text)).toBeNull();
+  expect([isJson(text), jsonMistake(text, false)]).toEqual([true, null]);
 });
 
 test.each([

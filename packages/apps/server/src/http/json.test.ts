@@ -12,11 +12,10 @@ test.each<[string, z.ZodType, RegExp]>([
 });
 
 test.each([
-  ['{"add":5,}', true],
-  ['[1, 2,\n]', true],
-  ['{"add":",}"', false],
-  ['{"add":}', false],
-])('the error for %j names a trailing comma: %s', (body, isNamed) => {
+  ['{"add":5,}', 'line 1, column 10'],
+  ['\uFEFF[1, 2,\r\n]', 'line 2, column 1'],
+  ['{"add":hunter2}', 'line 1, column 8'],
+])('the error for %j names the place, and quotes nothing', (body, place) => {
   const read = (): unknown => readJson('application/json', Buffer.from(body), z.unknown());
-  expect(read).toThrow(isNamed ? 'trailing comma' : /is not valid JSON$/);
+  expect(read).toThrow(new RegExp(`the body is not valid JSON in ${place}$`));
 });

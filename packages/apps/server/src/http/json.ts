@@ -1,6 +1,7 @@
-import { isWellFormed, readText, utf8Encode, utf8Length } from '@skerry/base';
+import { isWellFormed, locateJsonError, readText, utf8Encode, utf8Length } from '@skerry/base';
 import { checkRequestJson, jsonProblem } from '@skerry/protocol';
 import type { FastifyRequest } from 'fastify';
+import { parse } from 'lossless-json';
 import type { z } from 'zod';
 import { expiryNames } from './expiry.ts';
 import { HttpError } from './problem.ts';
@@ -43,7 +44,7 @@ export function parseJsonBody(contentType: string | undefined, body: unknown): J
   try {
     return { text, json: JSON.parse(text) };
   } catch {
-    throw new HttpError('BAD_REQUEST', `the body is not valid JSON${commaHint(text)}`);
+    throw new HttpError('BAD_REQUEST', `the body is not valid JSON${placeOfError(text)}`);
   }
 }
 
@@ -93,14 +94,15 @@ export function bytesOf(name: string, value: string, encoding: 'base64' | 'text'
   return bytes;
 }
 
-/** Names the most common mistake in handwritten JSON, if the text is valid without it. */
-function commaHint(text: string): string {
+/** Omits the parser's reason, which quotes the body. */
+function placeOfError(text: string): string {
   try {
-    JSON.parse(text.replaceAll(/,(?=\s*[\]}])/g, ''));
-    return '; remove the trailing comma';
-  } catch {
-    return '';
+    parse(text, null, { parseNumber: Number, onDuplicateKey: () => undefined });
+  } catch (error) {
+    const found = locateJsonError(error, text);
+    if (found !== null) return ` in line ${found.line}, column ${found.column}`;
   }
+  return '';
 }
 
 /**

@@ -1,6 +1,6 @@
 import { sopsTypeOf } from '@skerry/delivery-records';
 import type { ValueFormat, Violation } from '@skerry/protocol';
-import { tellingExtensionOf, JobRunner, runWithin, type JobValue, type TimeLimits } from '@skerry/schemas';
+import { JobRunner, runWithin, type JobValue, type TimeLimits } from '@skerry/schemas';
 import { nodeCrypto } from '../node-modules.ts';
 
 /** A node's default limits, but with a higher `workMs`, because a CI machine may be slower than a node. */
@@ -59,9 +59,8 @@ export class LocalValidator {
     const key = [
       hash,
       value.secret,
-      // The key selects the syntax of a SOPS file, and the advice about a value that is not JSON.
+      // The key selects the syntax of a SOPS file.
       sopsTypeOf(value.key),
-      tellingExtensionOf(value.key),
       ...checks.map(({ format, schema }) => `${format}:${schema?.id}`),
     ].join(' ');
     const verdict = this.#verdicts.get(key) ?? this.#run(value, checks);

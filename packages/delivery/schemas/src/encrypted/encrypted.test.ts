@@ -73,7 +73,6 @@ test.each(encrypted)('an encrypted file passes: %s, as %s', (_, key, content) =>
 
 test.each<[string, string, Content, string]>([
   ['nothing', 'a.age', '', '-: is empty'],
-  ['a Git LFS pointer', 'a.sops.yaml', 'version https://git-lfs.github.com/spec/v1\n', '-: is a Git LFS pointer'],
   ['plaintext', 'a.age', 'hunter2', '-: has no age header'],
   ['plaintext after the version', 'a.age', 'age-encryption.org/v1\nhunter2\n', '-: has a damaged'],
   ['no recipient', 'a.age', ageSample({ stanzas: '' }), '-: has a damaged'],
@@ -150,8 +149,8 @@ test.each<[string, string, Content, string]>([
   ],
   ['only unencrypted keys', 'a.sops.env', dotenv('A_unencrypted=hunter2\n'), '-: has only plain values'],
   ['a key appended under a rule', 'a.sops.ini', `${ini()}encrypted_regex = db\na = hunter2`, '10: has a plain value'],
-  ['a merge conflict', 'a.sops.yaml', conflict(yaml()), '1: has an unresolved merge conflict'],
-  ['a merge conflict', 'a.sops.env', conflict(dotenv()), '1: has an unresolved merge conflict'],
+  ['a merge conflict', 'a.sops.yaml', conflict(yaml()), '1: is not valid YAML'],
+  ['a merge conflict', 'a.sops.env', conflict(dotenv()), '1: is not a valid dotenv file'],
   ['both sides of a conflict', 'a.sops.env', dotenv().repeat(2), '8: has a duplicate key in its metadata'],
   ['a duplicate key', 'a.sops.json', json().replace('{', '{"data":"hunter2",'), '1: has a plain value'],
   ['a boolean', 'a.sops.json', json({ a: false }), '2: has a plain value'],

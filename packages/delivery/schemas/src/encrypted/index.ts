@@ -29,14 +29,9 @@ const subjects: Readonly<Record<EncryptionFormat, string>> = {
   sops: 'is not encrypted with SOPS',
 };
 
-const lfsPointer = 'version https://git-lfs.github.com/spec/';
-
 /** Returns why the bytes are not an encrypted file of this format, or null. The key's extension gives the syntax of a SOPS file. */
 export function encryptionProblem(bytes: Uint8Array, format: EncryptionFormat, key: string): EncryptionProblem | null {
-  const subject = subjects[format];
-  if (bytes.length === 0) return { message: `${subject}: it is empty`, line: null };
-  if (String.fromCharCode(...bytes.subarray(0, lfsPointer.length)) === lfsPointer)
-    return { message: `${subject}: it is a Git LFS pointer; run "git lfs pull"`, line: null };
+  if (bytes.length === 0) return { message: `${subjects[format]}: it is empty`, line: null };
   try {
     if (format === 'age') checkAge(bytes);
     else readSops(bytes, sopsTypeOf(key));

@@ -76,16 +76,10 @@ export function readSops(bytes: Uint8Array, type: SopsType): SopsDescription {
   const text = decodeValue(bytes, 'text');
   if ((type === 'json' || type === 'binary') && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
     throw new ParseError('starts with a byte-order mark, which sops cannot read; save it without one');
-  const conflict = text.search(/^<{7} /m);
   const reader = new SopsReader(text, type);
-  try {
-    const trees = treesOf(text, type);
-    if (trees.length === 0) throw new ParseError('has no SOPS metadata');
-    for (const tree of trees) reader.read(tree);
-  } catch (error) {
-    if (!(error instanceof ParseError) || conflict === -1) throw error;
-    throw new ParseError('has an unresolved merge conflict', { line: lineAt(text, conflict) });
-  }
+  const trees = treesOf(text, type);
+  if (trees.length === 0) throw new ParseError('has no SOPS metadata');
+  for (const tree of trees) reader.read(tree);
   return reader.finish();
 }
 

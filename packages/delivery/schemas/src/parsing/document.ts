@@ -1,3 +1,4 @@
+import { placeAt } from '@skerry/base';
 import { printable, quoted, type Path } from '../wording.ts';
 
 /** Deeper values could overflow the stack during validation. */
@@ -8,24 +9,14 @@ export interface ParsedDocument {
   readonly value: unknown;
   /** The 1-based line of a location in the value. For a property, it is the line of the name. */
   readonly lineOf: (path: Path) => number | null;
-  /** The notes about the whole text, which all of its documents share. */
-  readonly notes?: () => readonly Note[];
-}
-
-/** Something in a text that is hard to see, and that may be why the value violates a schema. */
-export interface Note {
-  readonly line: number;
-  /** A clause that never quotes the text. */
-  readonly text: string;
-  readonly explainsOtherLines: boolean;
-  /** The keywords whose violations it can explain. By default, all. */
-  readonly rules?: readonly string[];
+  /** What the format implies for a violation of the keyword `type`. */
+  readonly typeNote?: string;
 }
 
 interface ParseErrorOptions {
   readonly rule?: 'syntax' | 'limit';
   readonly line?: number | null;
-  readonly offset?: number;
+  readonly column?: number;
   readonly detail?: string;
   readonly hint?: string;
 }
@@ -35,18 +26,17 @@ export class ParseError extends Error {
   override readonly name = 'ParseError';
   readonly rule: 'syntax' | 'limit';
   readonly line: number | null;
-  /** Where the parser stopped, if its message may not name the cause. */
-  readonly offset: number | null;
-  /** May quote the text. */
+  readonly column: number | null;
+  /** The parser's own message, or the text at fault. It may quote the text. */
   readonly detail: string | null;
   /** The cause and its remedy. It never quotes the text. */
   readonly hint: string | null;
 
-  constructor(message: string, { rule, line, offset, detail, hint }: ParseErrorOptions = {}) {
+  constructor(message: string, { rule, line, column, detail, hint }: ParseErrorOptions = {}) {
     super(message);
     this.rule = rule ?? 'syntax';
     this.line = line ?? null;
-    this.offset = offset ?? null;
+    this.column = column ?? null;
     this.detail = detail ?? null;
     this.hint = hint ?? null;
   }
@@ -54,7 +44,8 @@ export class ParseError extends Error {
   /** The message with the best explanation that may be shown. */
   explained(secret: boolean): string {
     const explanation = this.hint ?? (this.detail === null || secret ? null : printable(this.detail, 160));
-    return explanation === null ? this.message : `${this.message}: ${explanation}`;
+    const message = this.column === null ? this.message : `${this.message} in column ${this.column}`;
+    return explanation === null ? message : `${message}: ${explanation}`;
   }
 }
 
@@ -67,9 +58,7 @@ export function duplicateKey(key: string, line: number): ParseError {
 }
 
 export function lineAt(text: string, offset: number): number {
-  let line = 1;
-  for (let at = text.indexOf('\n'); at !== -1 && at < offset; at = text.indexOf('\n', at + 1)) line++;
-  return line;
+  return placeAt(text, offset).line;
 }
 
 /** Like {@link lineAt}, for many offsets in one text. */
@@ -85,11 +74,6 @@ export function lineFinder(text: string): (offset: number) => number {
     }
     return low + 1;
   };
-}
-
-/** An error at the end of the text belongs to the last line that has content. */
-export function errorLineAt(text: string, offset: number): number {
-  return lineAt(text, Math.min(offset, text.trimEnd().length));
 }
 
 export function isRecord(value: unknown): value is Record<string, unknown> {

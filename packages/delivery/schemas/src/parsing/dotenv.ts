@@ -1,10 +1,12 @@
 /*
- * Skerry's one dotenv dialect, for the schema format and for the environment of the agent's command. It reads what `sops` writes.
+ * Skerry's one dotenv dialect, for the schema format and for the environment of the agent's command. The parser is our own because it
+ * must read the dialect of SOPS, which writes values without quotes: `#`, `$` and spaces are part of a value, and `\n` is a newline. The
+ * dotenv libraries would cut or expand such a secret, and they skip a malformed line without an error.
  * An error quotes no value and no malformed line, because the text may be a decrypted secret.
  */
 import { utf8Length } from '@skerry/base';
 import { quoted } from '../wording.ts';
-import { ParseError, type Note, type ParsedDocument } from './document.ts';
+import { ParseError, type ParsedDocument } from './document.ts';
 
 export interface Variable {
   readonly name: string;
@@ -26,36 +28,19 @@ export const environmentBytesMax: number = 1_024 * 1_024;
 
 const assignment = /^[ \t]*(?:export[ \t]+)?(\w[\w.-]*)=/;
 
-/** The causes of a line that is no assignment. The first match applies. */
-const mistakes: readonly (readonly [RegExp, string])[] = [
-  [/^(?:<{7}|>{7})(?: |$)/, 'it has the markers of a merge conflict; resolve the conflict'],
-  [/^version https:\/\/git-lfs\.github\.com\//, 'it is a Git LFS pointer; run "git lfs pull"'],
-  [/^[ \t]*(?:;|\/\/)/, 'a comment must start with #'],
-  [
-    /^[^=]*[\p{Cf}\u00A0\u2000-\u200A\u202F\u3000]/u,
-    'the line has an invisible character or an unusual space; remove it',
-  ],
-  [
-    /^[ \t]*(?:export[ \t]+)?\w[\w.-]*[ \t]+=/,
-    'a name is followed by a space; write NAME=VALUE without spaces around "="',
-  ],
-  [/^[ \t]*\w[\w.-]*:(?: |$)/, 'a name is followed by a colon; write NAME=VALUE'],
-  [/=/, 'a name must consist of ASCII letters, digits and "_", and may contain "." and "-"'],
-];
+const notAssignment =
+  'the line is neither a # comment nor NAME=VALUE, with a name of ASCII letters, digits, "_", "." or "-" directly before "="; ' +
+  'write each value on one line, with \\n for a newline';
 
-const onlyStrings: Note = {
-  line: 0,
-  text: 'every variable of a dotenv file is a string, so the schema needs "type": "string" with a "pattern" or an "enum"',
-  explainsOtherLines: true,
-  rules: ['type'],
-};
+const onlyStrings =
+  'every variable of a dotenv file is a string, so the schema needs "type": "string" with a "pattern" or an "enum"';
 
 /** Returns the variables in the order of the text, or throws {@link ParseError}. */
 export function dotenvVariables(text: string, isLiteral?: IsLiteral): Variable[] {
   const variables = new Map<string, Variable>();
   let [line, offset, bytes] = [0, 0, 0];
   for (const raw of text.split('\n')) {
-    const variable = variableIn(raw, { line: ++line, offset, isLiteral }, variables);
+    const variable = variableIn(raw, { line: ++line, offset, isLiteral });
     offset += raw.length + 1;
     if (variable === null) continue;
     const earlier = variables.get(variable.name);
@@ -78,7 +63,7 @@ export function parseDotenv(text: string): ParsedDocument {
   return {
     value: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
     lineOf: ([name]) => lines.get(name) ?? null,
-    notes: () => [onlyStrings],
+    typeNote: onlyStrings,
   };
 }
 
@@ -97,7 +82,6 @@ export function enclosingQuote(written: string): '"' | "'" | null {
 function variableIn(
   raw: string,
   { line, offset, isLiteral }: Pick<Variable, 'line' | 'offset'> & { readonly isLiteral: IsLiteral | undefined },
-  earlier: ReadonlyMap<string, Variable>,
 ): Variable | null {
   let end = raw.length;
   while (raw.charAt(end - 1) === '\r') end--;
@@ -112,7 +96,7 @@ function variableIn(
     throw invalid('its lines end with a carriage return only; save it with LF or CRLF line endings', line);
   if (/^[ \t]*(?:#|$)/.test(content)) return null;
   const [start, name] = assignment.exec(content) ?? [];
-  if (start === undefined || name === undefined) throw invalid(causeOf(content, [...earlier.values()]), line);
+  if (start === undefined || name === undefined) throw invalid(notAssignment, line);
   const written = content.slice(start.length);
   const quote = enclosingQuote(written);
   const inner = quote === null ? written : written.slice(1, -1);
@@ -122,16 +106,6 @@ function variableIn(
   if (name.length + 1 + utf8Length(value) > variableBytesMax)
     throw tooLarge('has a variable of 128 KiB or more, which is too large for the environment of a process', line);
   return { name, value, written, line, offset };
-}
-
-function causeOf(content: string, earlier: readonly Variable[]): string {
-  const open = earlier.findLast(({ written }) => /^["']/.test(written) && !written.includes(written.charAt(0), 1));
-  if (open !== undefined)
-    return `the quote on line ${open.line} is not closed there; write the value on one line, with \\n for each newline`;
-  return (
-    mistakes.find(([pattern]) => pattern.test(content))?.[1] ??
-    'the line has no "="; write NAME=VALUE on one line, with \\n for each newline, or start a comment with #'
-  );
 }
 
 function invalid(hint: string, line: number): ParseError {

@@ -1,16 +1,7 @@
-import { endOfJsonString } from '@skerry/base';
+import { endOfJsonString, locateJsonError } from '@skerry/base';
 import { parse } from 'lossless-json';
 import type { Path } from '../wording.ts';
-import {
-  childOf,
-  depthMax,
-  duplicateKey,
-  errorLineAt,
-  lineAt,
-  ParseError,
-  tooDeep,
-  type ParsedDocument,
-} from './document.ts';
+import { childOf, depthMax, duplicateKey, lineAt, ParseError, tooDeep, type ParsedDocument } from './document.ts';
 import { exactNumber, type Numeric } from './numbers.ts';
 
 type OnNumber = (source: string, path: Path, offset: number) => void;
@@ -51,18 +42,13 @@ export function parseJsonSyntax(text: string): unknown {
 
 /** `JSON.parse` omits the position of some errors, so another parser finds it. */
 function syntaxError(text: string): ParseError {
-  if (text.trim() === '') return new ParseError('is empty, which is not valid JSON', { offset: 0 });
+  if (text.trim() === '') return new ParseError('is empty, which is not valid JSON');
   try {
     parse(text, null, { parseNumber: Number, onDuplicateKey: () => undefined });
   } catch (error) {
     if (error instanceof RangeError) return tooDeep(null);
-    const [, detail, offset] = /^(.*) at position (\d+)$/s.exec((error as Error).message) ?? [];
-    if (detail !== undefined)
-      return new ParseError('is not valid JSON', {
-        line: errorLineAt(text, Number(offset)),
-        offset: Number(offset),
-        detail,
-      });
+    const found = locateJsonError(error, text);
+    if (found !== null) return new ParseError('is not valid JSON', { ...found, detail: found.reason });
   }
   return new ParseError('is not valid JSON');
 }

@@ -3,10 +3,10 @@ import { yamlTokens } from './yaml-tokens.ts';
 
 /* Characters that look like syntax but are not. They come with text that is pasted from documents, chats and web pages. */
 
-export const oddSpace: RegExp = /[\u00A0\u1680\u2000-\u200D\u202F\u205F\u2060\u3000\uFEFF]/;
-export const smartQuote: RegExp = /[\u2018-\u201F]/;
+const oddSpace = /[\u00A0\u1680\u2000-\u200D\u202F\u205F\u2060\u3000\uFEFF]/;
+const smartQuote = /[\u2018-\u201F]/;
 
-export function oddSpaceName(character: string): string {
+function oddSpaceName(character: string): string {
   const kinds = [
     ['\u00A0\u2007\u202F', 'a no-break space'],
     ['\u200B\u200C\u200D\u2060', 'an invisible character'],
@@ -20,8 +20,6 @@ export interface Lookalike {
   readonly offset: number;
   /** Names the character and the remedy, and continues a sentence such as "the line has …". It never quotes the text. */
   readonly text: string;
-  /** True if the character changes the keys or the nesting, and not just one scalar. */
-  readonly isStructural: boolean;
 }
 
 const space = oddSpace.source;
@@ -50,10 +48,10 @@ function lookalikeIn(line: string, isValue: boolean): Lookalike | null {
     const offset = isValue && isStructural ? -1 : line.search(pattern);
     if (offset === -1) continue;
     const name = oddSpaceName(line.charAt(offset));
-    return { offset, isStructural, text: `${name} ${where}, which YAML reads as text; use ordinary spaces` };
+    return { offset, text: `${name} ${where}, which YAML reads as text; use ordinary spaces` };
   }
   if (!isValue && /^[\w.-]+\uFF1A/.test(line))
-    return { offset: 0, isStructural: true, text: 'a full-width colon (U+FF1A); use ":" and a space' };
+    return { offset: 0, text: 'a full-width colon (U+FF1A); use ":" and a space' };
   if (!smartQuote.test(line.charAt(0))) return null;
-  return { offset: 0, isStructural: false, text: 'typographic quotes, which YAML reads as text; use straight quotes' };
+  return { offset: 0, text: 'typographic quotes, which YAML reads as text; use straight quotes' };
 }

@@ -1,43 +1,27 @@
 import { readText, TextError, withoutMark } from '@skerry/base';
 import type { PlainFormat } from '@skerry/protocol';
-import { withCause, type Source } from './causes.ts';
-import { ParseError, type Note, type ParsedDocument } from './document.ts';
+import { ParseError, type ParsedDocument } from './document.ts';
 import { parseDotenv } from './dotenv.ts';
 import { parseJson } from './json.ts';
-import { notesOf } from './notes.ts';
 import { parseToml } from './toml.ts';
 import { parseYaml } from './yaml.ts';
-import { withNewlines } from './yaml-tokens.ts';
 
-/** Returns at least one document, or throws {@link ParseError}. The key only helps to explain an error. */
-export function parseValue(bytes: Uint8Array, format: PlainFormat, key = ''): ParsedDocument[] {
+/** Returns at least one document, or throws {@link ParseError}. */
+export function parseValue(bytes: Uint8Array, format: PlainFormat): ParsedDocument[] {
   const text = decodeValue(bytes, format);
   if (format === 'text') return [{ value: text, lineOf: () => null }];
   if (format === 'dotenv') return [parseDotenv(text)];
-  let notes: readonly Note[] | undefined;
-  return explaining(text, { format, key }, () => {
-    if (format === 'yaml') return parseYaml(text, { isValue: true });
-    return [format === 'json' ? parseJson(text, { isValue: true }) : parseToml(text)];
-  }).map((document) => ({ ...document, notes: () => (notes ??= notesOf(text, format)) }));
+  if (format === 'yaml') return parseYaml(text, { isValue: true });
+  return [format === 'json' ? parseJson(text, { isValue: true }) : parseToml(text)];
 }
 
 /** Text that starts like JSON is never read as YAML, in which a `//` comment would silently become part of the next keyword. */
 export function parseSchema(written: string): ParsedDocument {
   const text = withoutMark(written);
-  if (/^\s*(?:\/[/*]|\{\s*["/])/.test(text))
-    return explaining(text, { format: 'json', key: '.json' }, () => parseJson(text));
-  const [document, ...others] = explaining(text, { format: 'yaml', key: '' }, () => parseYaml(text));
+  if (/^\s*(?:\/[/*]|\{\s*["/])/.test(text)) return parseJson(text);
+  const [document, ...others] = parseYaml(text);
   if (document === undefined || others.length > 0) throw new ParseError('must be one YAML document');
   return document;
-}
-
-function explaining<Result>(text: string, source: Source, parse: () => Result): Result {
-  try {
-    return parse();
-  } catch (error) {
-    if (!(error instanceof ParseError)) throw error;
-    throw withCause(error, source.format === 'yaml' ? withNewlines(text) : text, source);
-  }
 }
 
 /** Returns the text without a byte-order mark, or throws {@link ParseError}. */

@@ -11,15 +11,15 @@ const dateOrTime = new RegExp(String.raw`^(?:\d{4}-\d\d-\d\d(?:[T ]${time}(?:Z|[
 /** The parser reports lines only for syntax errors. */
 export function parseToml(text: string): ParsedDocument {
   // The caller has removed one byte-order mark, and the library would skip another.
-  if (text.startsWith('\uFEFF')) throw new ParseError('is not valid TOML', { line: 1, offset: 0 });
+  if (text.startsWith('\uFEFF'))
+    throw new ParseError('is not valid TOML', { line: 1, hint: 'it has two byte-order marks' });
   let table: unknown;
   try {
     table = parse(text, { integersAsBigInt: 'asNeeded' });
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const [detail = ''] = error.message.replace('Invalid TOML document: ', '').split('\n');
-    const offset = text.split('\n', error.line - 1).reduce((sum, { length }) => sum + length + 1, error.column - 1);
-    throw new ParseError('is not valid TOML', { line: error.line, offset, detail });
+    throw new ParseError('is not valid TOML', { line: error.line, column: error.column, detail });
   }
   for (const { type, source, offset } of tomlTokens(text)) {
     const problem = type === 'bare' ? problemOf(source) : null;

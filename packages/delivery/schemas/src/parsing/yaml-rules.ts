@@ -22,15 +22,9 @@ const shapeOfTag = new Map<unknown, (node: unknown) => boolean>([
 export function checkCharacters(text: string): void {
   const offset = text.search(/[^\P{Cc}\t\n\r\x85]|[\uFFFE\uFFFF]/u);
   if (offset === -1) return;
-  const character = text.charAt(offset);
-  const remedy =
-    character >= '\x80' && character <= '\x9f'
-      ? 'it usually is a quote or dash from Windows-1252 that was converted wrongly, so type it again'
-      : 'remove it, or write it as an escape between double quotes';
-  throw new ParseError('has a control character', {
-    line: lineAt(text, offset),
-    hint: `YAML does not allow ${codePointName(character)}; ${remedy}`,
-  });
+  const name = codePointName(text.charAt(offset));
+  const hint = `YAML does not allow ${name}; remove it, or write it as an escape between double quotes`;
+  throw new ParseError('has a control character', { line: lineAt(text, offset), hint });
 }
 
 /** Checks a node and its children, but does not follow aliases. */

@@ -1,17 +1,8 @@
+import { placeAt } from '@skerry/base';
 import { Composer, CST, isAlias, isMap, isPair, isScalar, Lexer, Parser } from 'yaml';
 import type { Alias, Pair, ParsedNode, Scalar } from 'yaml';
 import { codePointName, quoted, type Path } from '../wording.ts';
-import {
-  childOf,
-  depthMax,
-  duplicateKey,
-  errorLineAt,
-  isRecord,
-  lineAt,
-  lineFinder,
-  ParseError,
-  tooDeep,
-} from './document.ts';
+import { childOf, depthMax, duplicateKey, isRecord, lineAt, lineFinder, ParseError, tooDeep } from './document.ts';
 import type { ParsedDocument } from './document.ts';
 import { exactNumber } from './numbers.ts';
 import { checkCharacters, checkDirectives, checkNode, standardTag } from './yaml-rules.ts';
@@ -87,11 +78,7 @@ export function* composeYaml(text: string, onComment?: OnComment): Generator<Com
   for (const { contents, errors, directives } of composer.compose(tokensOf(text, onComment), true, text.length)) {
     const [error] = errors;
     if (error !== undefined)
-      throw new ParseError('is not valid YAML', {
-        line: errorLineAt(text, error.pos[0]),
-        offset: error.pos[0],
-        detail: error.message,
-      });
+      throw new ParseError('is not valid YAML', { ...placeAt(text, error.pos[0]), detail: error.message });
     if (contents !== null && !isEmpty(contents)) yield { root: contents, isYaml11: directives.yaml.version === '1.1' };
   }
 }
@@ -177,7 +164,7 @@ class Converter {
     const converted = this.#anchors.get(node.source)?.converted;
     if (converted === undefined || converted === null) {
       const message = converted === null ? 'has a cyclic alias' : 'has an alias without an anchor';
-      throw new ParseError(message, { line: this.#line(node), offset: node.range[0], detail: quoted(node.source) });
+      throw new ParseError(message, { line: this.#line(node), detail: quoted(node.source) });
     }
     this.#aliasedValues += converted.size;
     if (this.#aliasedValues <= aliasedValuesMax) return converted;
@@ -262,11 +249,7 @@ class Converter {
   /** A key such as `404` or `1.10` is the string that was written. */
   #key(node: ParsedNode | null): string {
     const { value, height } = this.#convert(node);
-    if (height > 0)
-      throw new ParseError('has a mapping or a sequence as a key', {
-        line: this.#line(node),
-        offset: node?.range[0] ?? 0,
-      });
+    if (height > 0) throw new ParseError('has a mapping or a sequence as a key', { line: this.#line(node) });
     return isScalar(node) ? node.source : String(value);
   }
 

@@ -4,7 +4,6 @@
  */
 import { utf8Decode, withoutMark } from '@skerry/base';
 import type { PlainFormat } from '@skerry/protocol';
-import { apparentFormat, withCause } from '../parsing/causes.ts';
 import { lineAt, ParseError } from '../parsing/document.ts';
 import { parseJsonSyntax } from '../parsing/json.ts';
 import { parseToml } from '../parsing/toml.ts';
@@ -62,34 +61,32 @@ function searchesOf(text: string, format: PlainFormat): Iterable<Iterable<Hazard
   return format === 'toml' ? [tomlHazards(text)] : [];
 }
 
-/** Names the mistake in a text that is not JSON, without quoting it. Returns null if the text is JSON or the mistake is unknown. */
-export function jsonMistake(written: string): { readonly line: number | null; readonly message: string } | null {
-  const text = withoutMark(written);
-  try {
-    parseJsonSyntax(text);
-    return null;
-  } catch (error) {
-    if (!(error instanceof ParseError)) throw error;
-    const { line, hint } = withCause(error, text, { format: 'json', key: '.json' });
-    return hint === null ? null : { line, message: hint };
-  }
+/** The line and the message of the syntax error in a text, or null if it is JSON. The message does not quote a secret. */
+export function jsonMistake(
+  text: string,
+  secret: boolean,
+): { readonly line: number | null; readonly message: string } | null {
+  const error = errorOf(() => parseJsonSyntax(withoutMark(text)));
+  return error && { line: error.line, message: `The value ${error.explained(secret)}` };
 }
 
 /** The format of a value whose key has no telling extension, or null if the value does not look like a document. */
 export function formatOfContent(bytes: Uint8Array): PlainFormat | null {
   const text = withoutMark(utf8Decode(bytes) ?? '');
-  if (parses(() => parseJsonSyntax(text))) return 'json';
-  const apparent = apparentFormat(text);
-  if (apparent === 'YAML') return 'yaml';
-  return apparent !== null && parses(() => parseToml(text)) ? 'toml' : null;
+  if (errorOf(() => parseJsonSyntax(text)) === null) return 'json';
+  // Almost any text is valid YAML, so the first line that is not a comment decides.
+  const first = /^[ \t]*([^\s#;!].{0,200})/m.exec(text)?.[1];
+  if (first === undefined) return null;
+  if (/^(?:---(?!--BEGIN )|%YAML|- |[A-Za-z_][\w.-]*:(?:\s|$))/.test(first)) return 'yaml';
+  return errorOf(() => parseToml(text)) === null ? 'toml' : null;
 }
 
-function parses(parse: () => unknown): boolean {
+function errorOf(parse: () => unknown): ParseError | null {
   try {
     parse();
-    return true;
+    return null;
   } catch (error) {
-    if (error instanceof ParseError) return false;
+    if (error instanceof ParseError) return error;
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import type { Client, Validation } from '@skerry/client';
 import { encryptionOfValues } from '@skerry/delivery';
 import { validate } from '../../../io/validation.ts';
-import { jsonExpectation, jsonProblem, type SyntaxProblem } from '../../../model/json-syntax.ts';
+import { isJson, jsonExpectation, type SyntaxProblem } from '../../../model/json-syntax.ts';
 import { useAsked, whyOf } from '../../../parts/asked.ts';
 import { useDebounced } from '../../../parts/debounced.ts';
 import { type Draft, valueOf } from './draft.ts';
@@ -46,12 +46,12 @@ async function check(database: () => Promise<Client>, draft: Draft): Promise<Che
       ([validation]) => ({ ...unchecked, ...validation }),
       (error: unknown) => ({ ...unchecked, failure: whyOf(error) }),
     );
-  const notJson = result.violations.length > 0 ? null : notJsonOf(draft, result.secret);
+  const notJson = result.violations.length > 0 ? null : notJsonOf(draft);
   return withAdvice({ ...result, notJson });
 }
 
 /**
- * Adds the likely cause of a JSON error, or the warnings. Neither prevents saving, so the check is returned unchanged
+ * Adds the place and the reason of a JSON error, or the warnings. Neither prevents saving, so the check is returned unchanged
  * if the parsers cannot be loaded.
  */
 async function withAdvice(found: Check): Promise<Check> {
@@ -61,18 +61,15 @@ async function withAdvice(found: Check): Promise<Check> {
   if (!isParsed || violations.some(({ rule }) => ['syntax', 'limit', 'encryption'].includes(rule))) return found;
   const parsers = await import('../../../model/value-warnings.ts').catch(() => null);
   if (parsers === null) return found;
-  if (notJson !== null) return { ...found, notJson: { ...notJson, ...parsers.jsonMistake(value) } };
+  if (notJson !== null) return { ...found, notJson: { ...notJson, ...parsers.jsonMistake(value, secret) } };
   return {
     ...found,
     warnings: parsers.valueWarnings({ key, value: new TextEncoder().encode(value), secret, hasSchema }),
   };
 }
 
-function notJsonOf({ key, base, text }: Draft, isSecret: boolean): Check['notJson'] {
+function notJsonOf({ key, base, text }: Draft): Check['notJson'] {
   const expectation = jsonExpectation(key, base?.value == null ? null : new TextDecoder().decode(base.value));
-  const problem = expectation === null ? null : jsonProblem(text);
-  if (problem === null) return null;
-  // Hide the parser's message for a secret, because it quotes the value.
-  const message = isSecret ? 'The value is not valid JSON' : problem.message;
-  return { line: problem.line, message, replacesJson: expectation === 'replaces' };
+  if (expectation === null || isJson(text)) return null;
+  return { line: null, message: 'The value is not valid JSON', replacesJson: expectation === 'replaces' };
 }
