@@ -161,6 +161,12 @@ describe('a syntax error', () => {
     expect(messagesOf(key, text, { secret: true })).toEqual([place]);
   });
 
+  test('does not quote a value that begins with *, which may be a password that no schema marks as secret', () => {
+    expect(messagesOf('a.yaml', 'a: *!hunter2')).toEqual([
+      '1: the value has an alias without an anchor: put quotes around a value that begins with *',
+    ]);
+  });
+
   test('in a schema has its line and column', () => {
     expect(compileSchema('{"type": "string",\n}', { isNew: true })).toMatchObject({
       problem: expect.stringContaining('line 2: the schema is not valid JSON in column 1: Quoted object key expected'),

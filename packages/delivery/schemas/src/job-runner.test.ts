@@ -78,7 +78,7 @@ describe('messages:', () => {
 describe('secret values:', () => {
   test.each<[string, ValueFormat, string]>([
     ['true', 'json', '{"hunter2": 1, "hunter2": 1}'],
-    ['true', 'yaml', 'a: *hunter2'],
+    ['true', 'yaml', 'a: &hunter2 [*hunter2]'],
     ['true', 'yaml', 'a: |hunter2\n b'],
     ['true', 'yaml', 'a: !!int hunter2'],
     ['additionalProperties: false', 'toml', 'hunter2 = 1'],

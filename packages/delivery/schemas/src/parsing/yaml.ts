@@ -162,9 +162,11 @@ class Converter {
 
   #alias(node: Alias.Parsed): Converted {
     const converted = this.#anchors.get(node.source)?.converted;
-    if (converted === undefined || converted === null) {
-      const message = converted === null ? 'has a cyclic alias' : 'has an alias without an anchor';
-      throw new ParseError(message, { line: this.#line(node), detail: quoted(node.source) });
+    if (converted === null)
+      throw new ParseError('has a cyclic alias', { line: this.#line(node), detail: quoted(node.source) });
+    if (converted === undefined) {
+      const hint = 'put quotes around a value that begins with *';
+      throw new ParseError('has an alias without an anchor', { line: this.#line(node), hint });
     }
     this.#aliasedValues += converted.size;
     if (this.#aliasedValues <= aliasedValuesMax) return converted;
