@@ -46,13 +46,6 @@ export const compatPrograms = [
     package: './cmd/kubernetes-storage',
   },
   { name: 'coredns', version: '1.14.7', source: 'Go', module: 'test/compat/clients/coredns', package: '.' },
-  {
-    name: 'h2spec',
-    version: '2.2.1',
-    source: 'Go',
-    module: 'test/compat/clients/h2spec',
-    package: 'github.com/summerwind/h2spec/cmd/h2spec',
-  },
   { name: 'viper', version: '1.21.0', source: 'Go', module: 'test/compat/clients/viper', package: '.' },
   { name: 'consul-template', version: '0.41.1', source: 'Go', package: 'github.com/hashicorp/consul-template' },
   // Later versions of the Consul server are not open source.

@@ -5,7 +5,6 @@ import { ofBytes, type Target } from './lib/target.ts';
 import { consulTargets } from './targets-consul.ts';
 import { edgeTargets } from './targets-edges.ts';
 import { etcdTargets } from './targets-etcd.ts';
-import { http2Targets } from './targets-http2.ts';
 import { replicaTargets } from './targets-replica.ts';
 
 // `npm run fuzz -- --time 60s --seed N --only NAME` sets these; without them it is a short run of fixed cases.
@@ -14,13 +13,9 @@ const seed = Number(process.env['FUZZ_SEED'] ?? 1);
 const only = process.env['FUZZ_ONLY'];
 const casesMax = Number(process.env['FUZZ_CASES'] ?? 400);
 
-const targets = [
-  ...replicaTargets(harvest()),
-  ...edgeTargets(),
-  ...consulTargets(),
-  ...etcdTargets(),
-  ...http2Targets(),
-].filter(({ name }) => only === undefined || name === only);
+const targets = [...replicaTargets(harvest()), ...edgeTargets(), ...consulTargets(), ...etcdTargets()].filter(
+  ({ name }) => only === undefined || name === only,
+);
 const msEach = (seconds * 1_000) / targets.length;
 
 describe(`a decoder that receives malformed input (seed ${seed})`, () => {

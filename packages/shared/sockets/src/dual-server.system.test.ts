@@ -1,13 +1,19 @@
 import { once } from 'node:events';
-import { connect as connectHttp2 } from 'node:http2';
+import { connect as connectHttp2, constants } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { DualServer, type DualServerOptions } from './dual-server.ts';
-import { echo } from './testing/http2-echo.ts';
+import type { Http2StreamListener } from './http2-session.ts';
 
 let server: DualServer;
+
+/** Responds with the request's body and its header `echo`. */
+const echo: Http2StreamListener = (stream, headers) => {
+  stream.respond({ echo: headers['echo'] });
+  stream.pipe(stream);
+};
 
 function start(options: Partial<DualServerOptions> = {}): Promise<number> {
   server = new DualServer({
@@ -17,13 +23,15 @@ function start(options: Partial<DualServerOptions> = {}): Promise<number> {
     handshakeMs: 600_000,
     onRequest: (request, response) => void request.pipe(response),
     onHttp2: () => echo,
-    onDefect: (error) => expect.unreachable(String(error)),
     ...options,
   });
   return server.listen({ host: '127.0.0.1', port: 0 });
 }
 
-afterEach(() => server.terminate());
+afterEach(() => {
+  server.terminate();
+  vi.useRealTimers();
+});
 
 async function open(port: number): Promise<Socket> {
   const socket = connect({ host: '127.0.0.1', port, noDelay: true });
@@ -94,17 +102,19 @@ test('an HTTP/2 connection closes when its client ends it without a GOAWAY', asy
   await server.close();
 });
 
-test("concurrent bodies larger than the flow-control windows are echoed to Node's HTTP/2 client, with large headers and no header table", async () => {
-  const session = connectHttp2(`http://127.0.0.1:${await start()}`, { settings: { headerTableSize: 0 } });
+test('concurrent bodies larger than the flow-control windows are echoed', async () => {
+  const session = connectHttp2(`http://127.0.0.1:${await start()}`);
   const bodies = [0, 1, 70_000, 9_000_000].map((length) => 'abcdefg'.repeat(length).slice(0, length));
-  const every = String.fromCharCode(...Array.from({ length: 223 }, (_, index) => (index === 94 ? 65 : 33 + index)));
-  const headers = { ':method': 'POST', echo: every + 'e'.repeat(12_000) };
-  const streams = bodies.map((body) => session.request(headers).end(body));
-  const responses = Promise.all(streams.map((stream) => once(stream, 'response')));
+  const streams = bodies.map((body) => session.request({ ':method': 'POST' }).end(body));
   expect((await Promise.all(streams.map(text))).map((body, index) => body === bodies[index])).not.toContain(false);
-  expect(await responses).toMatchObject(
-    bodies.map(() => [{ echo: headers.echo, again: headers.echo }, expect.anything(), expect.anything()]),
-  );
+  expect(session.state.remoteWindowSize).toBeGreaterThan(1_000_000);
+  session.close();
+});
+
+test('a request can have hundreds of headers, and the last value of a repeated header wins', async () => {
+  const session = connectHttp2(`http://127.0.0.1:${await start()}`);
+  const stream = session.request({ echo: Array.from({ length: 500 }, (_, index) => String(index)) }).resume();
+  expect((await once(stream, 'response'))[0]).toMatchObject({ echo: '499' });
   session.close();
 });
 
@@ -126,4 +136,108 @@ test('a drain serves the next request of an HTTP/1.1 connection, and then closes
   server.drain();
   socket.write(request);
   expect(await text(socket)).toMatch(/200 OK.*Connection: close/s);
+});
+
+describe('a client that sends raw frames', () => {
+  const type = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, continuation: 9 };
+  const endHeaders = 4;
+  /** `POST http://a/` in HPACK. */
+  const request = Buffer.of(0x83, 0x86, 0x84, 1, 1, 0x61);
+
+  function frame(kind: number, streamId: number, payload = Buffer.alloc(0)): Buffer {
+    const header = Buffer.of(0, 0, 0, kind, kind === type.headers ? endHeaders : 0, 0, 0, 0, 0);
+    header.writeUIntBE(payload.length, 0, 3);
+    header.writeUInt32BE(streamId, 5);
+    return Buffer.concat([header, payload]);
+  }
+
+  const opening = (streamId: number): Buffer => frame(type.headers, streamId, request);
+  const reset = (streamId: number, code: number): Buffer => frame(type.reset, streamId, Buffer.of(0, 0, 0, code));
+  const ping = frame(type.ping, 0, Buffer.alloc(8));
+  const times = (count: number, make: (index: number) => Buffer[]): Buffer[] =>
+    Array.from({ length: count }, (_, index) => make(index)).flat();
+
+  /** Sends the preface and `frames`. The client acknowledges nothing. */
+  function send(socket: Socket, frames: readonly Buffer[]): Socket {
+    socket.write(Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), frame(type.settings, 0), ...frames]));
+    return socket.on('error', () => {});
+  }
+
+  /** Resolves once the server has sent these bytes. */
+  async function received(socket: Socket, expected: Buffer): Promise<void> {
+    let bytes = Buffer.alloc(0);
+    while (!bytes.includes(expected)) bytes = Buffer.concat([bytes, ...((await once(socket, 'data')) as [Buffer])]);
+  }
+
+  const goAway = (lastStreamId: number, code: number): Buffer =>
+    frame(type.goAway, 0, Buffer.of(0, 0, 0, lastStreamId, 0, 0, 0, code));
+
+  test('is refused a stream beyond the limit', async () => {
+    const socket = send(await open(await start({ streamsMax: 1 })), [opening(1), opening(3)]);
+    await received(socket, reset(3, constants.NGHTTP2_REFUSED_STREAM));
+  });
+
+  test('is refused headers beyond the limit, although it has not acknowledged that limit', async () => {
+    const onStream = vi.fn<Http2StreamListener>();
+    // A header of 3,967 bytes enters the dynamic table, and one byte then repeats it.
+    const large = Buffer.concat([Buffer.of(0x40, 1, 0x61, 0x7f, 0x80, 30), Buffer.alloc(3_967, 'b')]);
+    const block = Buffer.concat([request, large, Buffer.alloc(20, 0x80 + 62)]);
+    const socket = send(await open(await start({ onHttp2: () => onStream })), [frame(type.headers, 1, block)]);
+    await received(socket, reset(1, constants.NGHTTP2_ENHANCE_YOUR_CALM));
+    expect(onStream).not.toHaveBeenCalled();
+  });
+
+  test.each<[string, Buffer[]]>([
+    [
+      'resets',
+      times(20_000, (index) => [opening(2 * index + 3), reset(2 * index + 3, constants.NGHTTP2_INTERNAL_ERROR)]),
+    ],
+    ['PING frames', times(20_000, () => [ping])],
+    ['SETTINGS frames', times(20_000, () => [frame(type.settings, 0)])],
+    ['CONTINUATION frames', [opening(3).fill(0, 4, 5), ...times(100, () => [frame(type.continuation, 3)])]],
+    ['invalid header blocks', [frame(type.headers, 3, Buffer.of(0x80))]],
+    ['frames of a wrong size', [frame(type.ping, 0)]],
+  ])('loses its connection and its streams after excessive or invalid %s', async (_, frames) => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    const closings: Promise<unknown>[] = [];
+    const onHttp2 = (socket: Socket): Http2StreamListener => {
+      closings.push(new Promise((resolve) => socket.once('close', resolve)));
+      return (stream) => void closings.push(new Promise((resolve) => stream.once('close', resolve)));
+    };
+    const socket = send(await open(await start({ onHttp2 })), [opening(1)]);
+    await once(socket, 'data');
+    socket.write(Buffer.concat(frames));
+    await Promise.any([
+      received(socket, goAway(0, 0).subarray(3, 9)),
+      new Promise((resolve) => socket.once('close', resolve)),
+    ]);
+    vi.advanceTimersByTime(180_000);
+    await Promise.all(closings);
+  });
+
+  test('learns from GOAWAY which of its streams a draining server serves, even if it starts during the drain', async () => {
+    const port = await start();
+    const [early, late] = [send(await open(port), [opening(1)]), await open(port)];
+    await echoOverHttp2(port, '');
+    server.drain();
+    await received(early, goAway(1, constants.NGHTTP2_NO_ERROR));
+    await received(send(late, []), goAway(0, constants.NGHTTP2_NO_ERROR));
+    expect(server.isDrained).toBe(true);
+  });
+});
+
+test('an idle HTTP/2 connection stays open while its client acknowledges PING frames', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const session = connectHttp2(`http://127.0.0.1:${await start()}`);
+  const roundTrip = (): Promise<string> => text(session.request({ ':method': 'POST' }).end('open'));
+  await roundTrip();
+  let pingCount = 0;
+  session.on('ping', () => pingCount++);
+  for (let minute = 0; minute < 10; minute++) {
+    vi.advanceTimersByTime(60_000);
+    // Each direction takes an iteration of the event loop to write and one to read.
+    for (let turn = 0; turn < 10; turn++) await setImmediate();
+  }
+  expect([await roundTrip(), pingCount > 0]).toEqual(['open', true]);
+  session.close();
 });

@@ -1,11 +1,11 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { setupStepsPerTurn, TurnQueue } from '@skerry/base';
 import { explainHeaderLimit } from './header-limit.ts';
 import { Http1Shutdown } from './http1-shutdown.ts';
-import { Http2Connection } from './http2/connection.ts';
-import type { Http2Stream } from './http2/stream.ts';
+import { closeHttp2Session, startHttp2Session, type Http2StreamListener } from './http2-session.ts';
 import { listen, makeServer, type ListenAddress, type ServerTls } from './listen.ts';
 
 /** The start of the HTTP/2 connection preface (RFC 9113, section 3.4). No HTTP/1.1 request begins like this. */
@@ -23,16 +23,14 @@ export interface DualServerOptions {
   /** Receives each HTTP/1.1 request. A request body may stream without a time limit. */
   readonly onRequest: (request: IncomingMessage, response: ServerResponse) => void;
   /** Receives each HTTP/2 connection, and returns the listener for its streams. It must bound the bytes that it queues. */
-  readonly onHttp2: (socket: Socket) => (stream: Http2Stream) => void;
-  /** Receives an exception of an HTTP/2 listener. Its connection then closes. */
-  readonly onDefect: (error: unknown) => void;
+  readonly onHttp2: (socket: Socket) => Http2StreamListener;
 }
 
 /** Serves HTTP/2 and HTTP/1.1 on one port. With TLS, ALPN selects the protocol; without it, the client's first bytes do. */
 export class DualServer {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  readonly #connections = new Set<Http2Connection>();
+  readonly #sessions = new Set<ServerHttp2Session>();
   readonly #http1: Http1Shutdown;
   readonly #setups = new TurnQueue(setupStepsPerTurn, (run) => void setImmediate(run));
   #isDraining = false;
@@ -51,8 +49,8 @@ export class DualServer {
     const event = tls === null ? 'connection' : 'secureConnection';
     const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
     const serve: Serve = (socket, isHttp2, head) => {
-      if (isHttp2) return this.#admitHttp2(socket, options, head);
       if (head !== undefined) socket.pause().unshift(head);
+      if (isHttp2) return this.#admitHttp2(socket.pause(), options);
       for (const listener of http1Listeners) listener.call(server, socket);
       if (head !== undefined) socket.resume();
     };
@@ -79,12 +77,12 @@ export class DualServer {
     if (this.#isDraining) return;
     this.#isDraining = true;
     this.#http1.begin();
-    for (const connection of this.#connections) connection.close();
+    for (const session of this.#sessions) closeHttp2Session(session);
   }
 
   /** True once no further request is expected after {@link drain}. */
   get isDrained(): boolean {
-    return this.#http1.isDrained && ![...this.#connections].some(({ acceptsStreams }) => acceptsStreams);
+    return this.#http1.isDrained && [...this.#sessions].every(({ closed, destroyed }) => closed || destroyed);
   }
 
   /** Closes the port, and each connection once it is idle. Resolves when all are closed. */
@@ -99,22 +97,21 @@ export class DualServer {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #admitHttp2(socket: Socket, options: DualServerOptions, head?: Buffer): void {
-    if (this.#setups.admit()) return this.#serveHttp2(socket, options, head);
+  #admitHttp2(socket: Socket, options: DualServerOptions): void {
+    if (this.#setups.admit()) return this.#serveHttp2(socket, options);
     // While the connection waits, its bytes stay in the socket, and the client may disconnect.
-    socket.pause().on('error', () => socket.destroy());
-    if (head !== undefined) socket.unshift(head);
+    socket.on('error', () => socket.destroy());
     this.#setups.defer(() => {
       if (socket.readable) this.#serveHttp2(socket, options);
       else socket.destroy();
     });
   }
 
-  #serveHttp2(socket: Socket, { streamsMax, onHttp2, onDefect }: DualServerOptions, head?: Buffer): void {
-    const connection = new Http2Connection(socket, { streamsMax, head, onStream: onHttp2(socket), onDefect });
-    this.#connections.add(connection);
-    socket.once('close', () => this.#connections.delete(connection));
-    if (this.#isDraining) connection.close();
+  #serveHttp2(socket: Socket, { streamsMax, onHttp2 }: DualServerOptions): void {
+    const session = startHttp2Session(socket, streamsMax, onHttp2(socket));
+    this.#sessions.add(session);
+    socket.once('close', () => this.#sessions.delete(session));
+    if (this.#isDraining) closeHttp2Session(session);
   }
 }
 

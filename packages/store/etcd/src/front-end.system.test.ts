@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { request, type ClientRequest, type IncomingMessage } from 'node:http';
 import { constants } from 'node:http2';
 import { text } from 'node:stream/consumers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { FrontEndLimits, RunningFrontEnd } from '@skerry/api';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { startEtcd } from './front-end.ts';
 import { methods } from './generated/rpc.ts';
 import { routes } from './services/routes.ts';
@@ -111,6 +112,51 @@ describe('a gRPC call', () => {
     await node.until(() => node.calls.filter(({ isCanceled }) => isCanceled).length === 1);
     client.close();
     await node.until(() => node.calls.every(({ isCanceled }) => isCanceled));
+  });
+
+  test.each(['NGHTTP2_NO_ERROR', 'NGHTTP2_INTERNAL_ERROR'] as const)(
+    'is canceled by a reset with %s while its responses are unread, which frees its stream',
+    async (code) => {
+      await start({ requestsOpenMax: 1 });
+      const watch = client.open('Watch').send({ create_request: { key } });
+      watch.stream.pause();
+      const changes = await node.call(0);
+      changes.answer(pageOf(2, stateOf('k', 2, mebibyte)));
+      await client.ping();
+      await nextTurn();
+      watch.stream.destroy(code === 'NGHTTP2_NO_ERROR' ? undefined : new Error('failed'));
+      await node.until(() => changes.isCanceled);
+      await client.ping();
+      expect(await client.call('HealthCheck', {})).toMatchObject({ code: 0 });
+    },
+  );
+
+  test('that is refused gets one block of headers, and frees its stream although the client has not ended it', async () => {
+    await start({ requestsOpenMax: 1 });
+    await client.ping();
+    const { stream } = client.open('Hash');
+    const [headers, flags] = (await once(stream, 'response')) as [object, number];
+    expect([headers, flags & constants.NGHTTP2_FLAG_END_STREAM]).toMatchObject([{ 'grpc-status': '12' }, 1]);
+    // These calls do not end their requests either.
+    for (let count = 0; count < 2; count++)
+      expect(await client.open('HealthCheck').send({}).ended).toMatchObject({ code: 0 });
+  });
+
+  test('is reset if the node throws an exception while it opens or closes the call, and the connection continues', async () => {
+    await start();
+    const defect = new Error('a defect');
+    const fail = (): never => {
+      throw defect;
+    };
+    vi.spyOn(node.host, 'callerOf').mockImplementationOnce(fail);
+    expect(await client.call('Range', { key })).toMatchObject({ code: -1 });
+    const canceled = client.open('Range').send({ key });
+    (await node.call(0)).cancel = fail;
+    await nextTurn();
+    canceled.stream.close(constants.NGHTTP2_CANCEL);
+    await client.ping();
+    expect(await client.call('HealthCheck', {})).toMatchObject({ code: 0 });
+    expect(node.defects.splice(0)).toEqual([defect, defect]);
   });
 
   test('survives any number of keepalive pings', async () => {
@@ -255,6 +301,14 @@ describe('a client that stops reading', () => {
     expect(await watch.received(2)).toMatchObject([{ created: true }, { events: [{ kv: { mod_revision: '2' } }] }]);
   });
 
+  test("can open further calls while its watch holds more than Node's default memory limit of a session", async () => {
+    await start();
+    client.open('Watch').send({ create_request: { key } }).stream.pause();
+    (await node.call(0)).answer(pageOf(2, stateOf('k', 2, 11 * mebibyte)));
+    await client.ping();
+    expect(await client.call('HealthCheck', {})).toMatchObject({ code: 0 });
+  });
+
   test('starts no further unary call until it has read, while other connections continue', async () => {
     await start({ unreadBytesPause: 1_000 });
     const unread = client.open('Range').send({ key });
@@ -324,6 +378,13 @@ describe('one connection', () => {
     expect((await node.call(2)).operation.kind).toBe('changes');
   });
 
+  test('serves a client that keeps as many calls open as the limit allows', async () => {
+    await start({ requestsOpenMax: 50 });
+    await client.ping();
+    const endings = await Promise.all(Array.from({ length: 2_000 }, () => client.call('HealthCheck', {})));
+    expect(endings.filter(({ code }) => code !== 0)).toEqual([]);
+  });
+
   test('renews 256 leases at a time on a stream, and responds in the order of the requests', async () => {
     await start();
     const stream = client.open('LeaseKeepAlive');
@@ -341,7 +402,45 @@ describe('one connection', () => {
   });
 });
 
+test.each([
+  { layout: 'as streams of one connection', connectionCount: 1 },
+  { layout: 'with a connection each', connectionCount: 2_000 },
+])('2,000 watchers $layout get every event, and are canceled when they disconnect', async ({ connectionCount }) => {
+  await start({ connectionsMax: 2_001, requestsOpenMax: 2_000 });
+  const clients = Array.from({ length: connectionCount }, () => new GrpcClient(url));
+  onTestFinished(() => clients.forEach((each) => each.close()));
+  const watches = clients.flatMap((each) =>
+    Array.from({ length: 2_000 / connectionCount }, () => each.open('Watch').send({ create_request: { key } })),
+  );
+  await node.call(1_999);
+  for (const page of [pageOf(1), pageOf(2, stateOf('k', 2)), pageOf(3, stateOf('k', 3))])
+    for (const call of node.calls) call.answer(page);
+  const expected = [
+    { created: true },
+    ...['2', '3'].map((revision) => ({ events: [{ kv: { mod_revision: revision } }] })),
+  ];
+  for (const watch of watches) expect(await watch.received(3)).toMatchObject(expected);
+  for (const each of clients) each.close();
+  await node.until(() => node.calls.every(({ isCanceled }) => isCanceled));
+});
+
 describe('the JSON gateway', () => {
+  test('responds to HEAD over HTTP/2 without a body', async () => {
+    await start();
+    const stream = client.session.request({ ':method': 'HEAD', ':path': '/health' });
+    expect([(await once(stream, 'response'))[0], await text(stream)]).toMatchObject([{ ':status': 200 }, '']);
+  });
+
+  test('does not take a reset for the end of an empty request', async () => {
+    await start();
+    const stream = client.session.request({ ':method': 'POST', ':path': '/v3/lease/grant' });
+    await client.ping();
+    await nextTurn();
+    stream.destroy();
+    await client.ping();
+    expect(node.calls).toEqual([]);
+  });
+
   test('serves HTTP/1.1 and HTTP/2, under /v3 and /v3beta', async () => {
     await start();
     const first = resultOf(post('/v3/kv/range', { authorization: 'secret' }).end(JSON.stringify({ key })));

@@ -1,12 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FrontEndHost, RunningFrontEnd } from '@skerry/api';
-import { DualServer, Pipelines, type Http2Stream, type ListenAddress, type ServerTls } from '@skerry/sockets';
+import { DualServer, Pipelines, type Http2StreamListener, type ListenAddress, type ServerTls } from '@skerry/sockets';
 import { knownError, refusal } from './errors.ts';
 import { Member } from './member.ts';
 import type { Call, CallOptions } from './transport/call.ts';
 import { Connection } from './transport/connection.ts';
-import { http1Exchange, http2Exchange } from './transport/exchange.ts';
+import { http1Exchange, Http2Exchange } from './transport/exchange.ts';
 import { serveHttp } from './transport/gateway.ts';
 import { isGrpc, refuseGrpc, serveGrpc } from './transport/grpc.ts';
 import { OpenCalls } from './transport/open-calls.ts';
@@ -29,7 +29,6 @@ export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promi
     handshakeMs,
     onRequest: http1Listener(member, calls),
     onHttp2: (socket) => http2Listener({ connection: new Connection(member, waves), calls }, socket),
-    onDefect: (error) => host.logError(error),
   });
   const port = await server.listen(address);
   return {
@@ -72,17 +71,20 @@ function http1Listener(
   };
 }
 
-function http2Listener(
-  shared: Pick<CallOptions, 'connection' | 'calls'>,
-  socket: Socket,
-): (stream: Http2Stream) => void {
-  const { member } = shared.connection;
-  return (stream) => {
-    if (!isGrpc(stream)) return serveHttp(http2Exchange(stream, socket), shared);
-    // A browser sends its origin with every POST.
-    const foreign = stream.headers.has('origin') ? member.host.foreignOrigin(http2Exchange(stream, socket)) : null;
-    if (foreign === null) serveGrpc(stream, shared);
-    else refuseGrpc(stream, refusal('PERMISSION_DENIED', foreign));
+function http2Listener(shared: Pick<CallOptions, 'connection' | 'calls'>, socket: Socket): Http2StreamListener {
+  const { host } = shared.connection.member;
+  const client = { socket, onDefect: (error: unknown) => host.logError(error) };
+  return (stream, headers) => {
+    const exchange = new Http2Exchange(stream, headers, client);
+    try {
+      if (!isGrpc(exchange)) return serveHttp(exchange, shared);
+      // A browser sends its origin with every POST.
+      const foreign = headers.origin === undefined ? null : host.foreignOrigin(exchange);
+      if (foreign === null) serveGrpc(exchange, shared);
+      else refuseGrpc(exchange, refusal('PERMISSION_DENIED', foreign));
+    } catch (error) {
+      exchange.fail(error);
+    }
   };
 }
 

@@ -64,6 +64,7 @@ class EtcdInstance implements Instance {
       const isEnd = type === frameType.reset || (type === frameType.headers && (flags & flag.endStream) !== 0);
       if (type === frameType.data) (stream === streams.range ? readRange : readWatch)(payload);
       else if (type === frameType.settings && (flags & flag.ack) === 0) socket.write(settingsAck);
+      else if (type === frameType.ping) socket.write(encodeFrame({ type, flags: flag.ack, stream, payload }));
       else if (isEnd && (stream === streams.watch || this.#revision === null))
         this.#fail(`a call failed: ${payload.toString('latin1').replaceAll(/[^ -~]+/g, ' ')}`);
     });

@@ -1,6 +1,6 @@
 /* Just enough HTTP/2 and protobuf for two calls. Ten thousand sessions of `node:http2` would take more CPU than the nodes do. */
 
-export const frameType = { data: 0, headers: 1, reset: 3, settings: 4, windowUpdate: 8 } as const;
+export const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, windowUpdate: 8 } as const;
 export const flag = { endStream: 1, ack: 1, endHeaders: 4 } as const;
 const frameHeaderBytes = 9;
 const messageHeaderBytes = 5;

@@ -4,6 +4,7 @@ import { errorOf, knownError, refusal, type EtcdError } from '../errors.ts';
 import type { Member } from '../member.ts';
 import type { Operation, Route, StreamCall, StreamHandler, UnaryCall } from '../services/service.ts';
 import type { Connection } from './connection.ts';
+import type { Exchange, ExchangeListener } from './exchange.ts';
 import type { OpenCalls } from './open-calls.ts';
 
 /** A stream with `hasleader` outlasts an ordinary election. etcd waits as long. */
@@ -47,9 +48,11 @@ export interface CallOptions {
 
 /**
  * One call, from its headers until the client has its last byte. It passes requests to the service and applies backpressure in both
- * directions. A subclass supplies the encoding and the I/O, and reports events through the `on` methods.
+ * directions. A subclass supplies the encoding.
  */
-export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<unknown>, FrontEndReceiver {
+export abstract class Call<Transport extends Exchange = Exchange>
+  implements UnaryCall<unknown, unknown>, StreamCall<unknown>, FrontEndReceiver, ExchangeListener
+{
   readonly route: Route;
   readonly connection: Connection;
   readonly member: Member;
@@ -58,6 +61,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   hasToken: boolean;
   /** The request of a unary call, once it has arrived. */
   request: unknown = null;
+  protected readonly exchange: Transport;
   readonly #id = ++lastId;
   readonly #reader: RequestReader;
   readonly #calls: OpenCalls<Call>;
@@ -83,7 +87,8 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   #stalledMs = 0;
   #leaderlessMs = 0;
 
-  constructor(options: CallOptions, reader: RequestReader) {
+  constructor(exchange: Transport, options: CallOptions, reader: RequestReader) {
+    this.exchange = exchange;
     this.route = options.route;
     this.connection = options.connection;
     this.member = options.connection.member;
@@ -102,9 +107,6 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   /** Sends a piece of a stream's response, and calls `onWritten` when it has gone to the socket. */
   protected abstract write(bytes: Buffer, onWritten: () => void): void;
   protected abstract writeEnd(error: EtcdError | null): void;
-  protected abstract setPaused(isPaused: boolean): void;
-  /** Drops the call and what it has not sent. */
-  protected abstract abort(): void;
   /** The request of a unary call whose client sent none. */
   protected abstract missingRequest(): unknown;
 
@@ -117,6 +119,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   }
 
   start(): void {
+    this.exchange.listen(this);
     this.#calls.set(this.#id, this);
     const silenceMs = this.#requiresLeader ? this.member.leaderSilenceMs() : null;
     this.#leaderlessMs = silenceMs ?? 0;
@@ -165,7 +168,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     const waitsForClient = this.#phase === 'ended' || this.#unreadBytes > 0 || isReceiving;
     this.#stalledMs = waitsForClient ? this.#stalledMs + elapsedMs : 0;
     if (this.#stalledMs > this.member.host.limits().httpUnreadMs) {
-      this.abort();
+      this.exchange.abort();
       this.onClose();
     } else if (this.#requiresLeader && this.#handler !== null) {
       this.#leaderlessMs = this.member.raft().leader === null ? this.#leaderlessMs + elapsedMs : 0;
@@ -284,7 +287,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   }
 
   #pause(isPaused: boolean): void {
-    if (isPaused !== this.#isPaused) this.setPaused((this.#isPaused = isPaused));
+    if (isPaused !== this.#isPaused) this.exchange.setPaused((this.#isPaused = isPaused));
   }
 
   #onWritten(byteCount: number): void {

@@ -84,14 +84,11 @@ function writeHead(exchange: Exchange, status: number, headers: ResponseHeaders)
 
 /** A stream sends one line for each response, as `{"result": ...}`, and a last line `{"error": ...}` if it fails. */
 class JsonCall extends Call {
-  readonly #exchange: Exchange;
   #isStreaming = false;
 
   constructor(exchange: Exchange, options: CallOptions) {
     const { frameBytesMax } = options.connection.member.host.limits();
-    super(options, new JsonRequestReader(options.route.method.request, frameBytesMax));
-    this.#exchange = exchange;
-    exchange.listen(this);
+    super(exchange, options, new JsonRequestReader(options.route.method.request, frameBytesMax));
   }
 
   protected encode(response: unknown): readonly Buffer[] {
@@ -100,31 +97,23 @@ class JsonCall extends Call {
   }
 
   protected writeOnly(pieces: readonly Buffer[], byteCount: number): void {
-    writeHead(this.#exchange, 200, { 'content-length': byteCount });
-    for (const bytes of pieces.slice(0, -1)) this.#exchange.write(bytes);
-    this.#exchange.end(pieces.at(-1) ?? Buffer.alloc(0));
+    writeHead(this.exchange, 200, { 'content-length': byteCount });
+    for (const bytes of pieces.slice(0, -1)) this.exchange.write(bytes);
+    this.exchange.end(pieces.at(-1) ?? Buffer.alloc(0));
   }
 
   protected write(bytes: Buffer, onWritten: () => void): void {
-    if (!this.#isStreaming) writeHead(this.#exchange, 200, {});
+    if (!this.#isStreaming) writeHead(this.exchange, 200, {});
     this.#isStreaming = true;
-    this.#exchange.write(bytes, onWritten);
+    this.exchange.write(bytes, onWritten);
   }
 
   protected writeEnd(error: EtcdError | null): void {
-    const exchange = this.#exchange;
+    const { exchange } = this;
     const last = error && { error: jsonOfStreamError(error) };
     if (this.#isStreaming) exchange.end(Buffer.from(last === null ? '' : `${JSON.stringify(last)}\n`));
     else if (error === null) this.writeOnly([], 0);
     else fail(exchange, error, this.route.kind === 'stream' ? (last as object) : jsonOfError(error));
-  }
-
-  protected setPaused(isPaused: boolean): void {
-    this.#exchange.setPaused(isPaused);
-  }
-
-  protected abort(): void {
-    this.#exchange.abort();
   }
 
   /** An empty body stands for an empty object. */

@@ -1,53 +1,48 @@
-import { encodeHeaders, type Http2Stream } from '@skerry/sockets';
 import { refusal, type EtcdError } from '../errors.ts';
 import { grpcRoutes, refusalOf } from '../services/routes.ts';
 import { Call, type CallOptions } from './call.ts';
+import type { Http2Exchange, ResponseHeaders } from './exchange.ts';
 import { grpcFrame, GrpcRequestReader } from './grpc-frames.ts';
 import { detailHeaders, headerText, timeoutMsOf, tokenOf } from './headers.ts';
 
-const responseHeaders = encodeHeaders({ ':status': 200, 'content-type': 'application/grpc' });
-const successTrailers = encodeHeaders({ 'grpc-status': 0 });
+const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' };
+const successTrailers = { 'grpc-status': '0' };
 
-export function isGrpc({ headers }: Http2Stream): boolean {
-  const type = headers.get('content-type') ?? '';
+export function isGrpc({ headers }: Http2Exchange): boolean {
+  const type = headers['content-type'] ?? '';
   return type === 'application/grpc' || /^application\/grpc(\+proto)?(;|$)/.test(type);
 }
 
-export function serveGrpc(stream: Http2Stream, { connection, calls }: Pick<CallOptions, 'connection' | 'calls'>): void {
-  const { headers } = stream;
-  const path = headers.get(':path') ?? '';
-  const route = headers.get(':method') === 'POST' ? grpcRoutes.get(path) : undefined;
+export function serveGrpc(
+  exchange: Http2Exchange,
+  { connection, calls }: Pick<CallOptions, 'connection' | 'calls'>,
+): void {
+  const { method, url, headers } = exchange;
+  const route = method === 'POST' ? grpcRoutes.get(url) : undefined;
   if (route === undefined)
-    return refuseGrpc(stream, refusalOf(path) ?? refusal('UNIMPLEMENTED', `unknown method ${path}`));
-  const token = tokenOf(headers.get('token') ?? headers.get('authorization'));
-  const timeoutMs = timeoutMsOf(headers.get('grpc-timeout'));
-  const requiresLeader = headers.get('hasleader') === 'true';
-  new GrpcCall(stream, { route, connection, calls, token, timeoutMs, requiresLeader }).start();
+    return refuseGrpc(exchange, refusalOf(url) ?? refusal('UNIMPLEMENTED', `unknown method ${url}`));
+  const token = tokenOf(headers['token'] ?? headers.authorization);
+  const timeoutMs = timeoutMsOf(headers['grpc-timeout']);
+  const requiresLeader = headers['hasleader'] === 'true';
+  new GrpcCall(exchange, { route, connection, calls, token, timeoutMs, requiresLeader }).start();
 }
 
 /** Ends a call that has sent no response. Its headers and trailers are one block then. */
-export function refuseGrpc(stream: Http2Stream, error: EtcdError | null): void {
-  stream.respond(Buffer.concat([responseHeaders, trailersOf(error)]));
-  stream.end();
+export function refuseGrpc(exchange: Http2Exchange, error: EtcdError | null): void {
+  exchange.endWithHeaders({ ...responseHeaders, ...trailersOf(error) });
 }
 
-function trailersOf(error: EtcdError | null): Buffer {
+function trailersOf(error: EtcdError | null): ResponseHeaders {
   if (error === null) return successTrailers;
-  return encodeHeaders({
-    'grpc-status': error.code,
-    'grpc-message': headerText(error.message),
-    ...detailHeaders(error),
-  });
+  return { 'grpc-status': error.code, 'grpc-message': headerText(error.message), ...detailHeaders(error) };
 }
 
-class GrpcCall extends Call {
-  readonly #stream: Http2Stream;
+class GrpcCall extends Call<Http2Exchange> {
   #isStreaming = false;
 
-  constructor(stream: Http2Stream, options: CallOptions) {
-    super(options, new GrpcRequestReader(options.route.method, options.connection.member.host.limits().frameBytesMax));
-    this.#stream = stream;
-    stream.listener = this;
+  constructor(exchange: Http2Exchange, options: CallOptions) {
+    const { frameBytesMax } = options.connection.member.host.limits();
+    super(exchange, options, new GrpcRequestReader(options.route.method, frameBytesMax));
   }
 
   protected encode(response: unknown): readonly Buffer[] {
@@ -55,29 +50,20 @@ class GrpcCall extends Call {
   }
 
   protected writeOnly(pieces: readonly Buffer[]): void {
-    this.#stream.respond(responseHeaders);
-    for (const bytes of pieces) this.#stream.write(bytes);
-    this.#stream.end(successTrailers);
+    this.exchange.writeHeadForTrailers(responseHeaders);
+    for (const bytes of pieces) this.exchange.write(bytes);
+    this.exchange.endWithTrailers(successTrailers);
   }
 
   protected write(bytes: Buffer, onWritten: () => void): void {
-    if (!this.#isStreaming) this.#stream.respond(responseHeaders);
+    if (!this.#isStreaming) this.exchange.writeHeadForTrailers(responseHeaders);
     this.#isStreaming = true;
-    this.#stream.write(bytes, onWritten);
+    this.exchange.write(bytes, onWritten);
   }
 
   protected writeEnd(error: EtcdError | null): void {
-    if (this.#isStreaming) this.#stream.end(trailersOf(error));
-    else refuseGrpc(this.#stream, error);
-  }
-
-  protected setPaused(isPaused: boolean): void {
-    this.#stream.setPaused(isPaused);
-  }
-
-  /** Clients treat a reset as a passing failure, and resume their watches. */
-  protected abort(): void {
-    this.#stream.reset();
+    if (this.#isStreaming) this.exchange.endWithTrailers(trailersOf(error));
+    else refuseGrpc(this.exchange, error);
   }
 
   protected missingRequest(): never {
