@@ -177,6 +177,16 @@ describe('a client that sends raw frames', () => {
     await received(socket, reset(3, constants.NGHTTP2_REFUSED_STREAM));
   });
 
+  test('keeps its connection if it cancels all its streams and opens as many at once', async () => {
+    const socket = send(await open(await start({ streamsMax: 200 })), []);
+    await once(socket, 'data');
+    const settingsAck = frame(type.settings, 0).fill(1, 4, 5);
+    const cancels = times(200, (index) => [reset(2 * index + 1, constants.NGHTTP2_CANCEL)]);
+    const openings = times(400, (index) => [opening(2 * index + 1)]);
+    socket.write(Buffer.concat([settingsAck, ...openings.slice(0, 200), ...cancels, ...openings.slice(200), ping]));
+    await received(socket, Buffer.from(ping).fill(1, 4, 5));
+  });
+
   test('is refused headers beyond the limit, although it has not acknowledged that limit', async () => {
     const onStream = vi.fn<Http2StreamListener>();
     // A header of 3,967 bytes enters the dynamic table, and one byte then repeats it.

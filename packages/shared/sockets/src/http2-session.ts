@@ -36,7 +36,10 @@ export function startHttp2Session(
   onStream: Http2StreamListener,
 ): ServerHttp2Session {
   const settings = { maxConcurrentStreams: streamsMax, maxHeaderListSize: headerBytesMax };
-  const session = performServerHandshake(socket, { settings, ...sessionOptions });
+  // Node 26 counts a canceled stream until it has handled the whole read, so it can reject the streams that a client opens in their
+  // place. By default, 100 rejections in a row would also end the connection.
+  const maxSessionRejectedStreams = streamsMax + 100;
+  const session = performServerHandshake(socket, { settings, maxSessionRejectedStreams, ...sessionOptions });
   session.setLocalWindowSize(receiveWindowBytes);
   // Node reports a client's resets and protocol violations as errors. A `close` event follows each.
   session.on('error', ignore);

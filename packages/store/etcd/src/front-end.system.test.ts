@@ -137,9 +137,16 @@ describe('a gRPC call', () => {
     const { stream } = client.open('Hash');
     const [headers, flags] = (await once(stream, 'response')) as [object, number];
     expect([headers, flags & constants.NGHTTP2_FLAG_END_STREAM]).toMatchObject([{ 'grpc-status': '12' }, 1]);
-    // These calls do not end their requests either.
-    for (let count = 0; count < 2; count++)
-      expect(await client.open('HealthCheck').send({}).ended).toMatchObject({ code: 0 });
+    expect(await client.call('HealthCheck', {})).toMatchObject({ code: 0 });
+  });
+
+  test('is not reset if its request ends just after the response, which would make nginx fail its next call', async () => {
+    await start();
+    const call = client.open('HealthCheck').send({});
+    await call.ended;
+    await client.ping();
+    expect(call.stream.closed).toBe(false);
+    await once(call.stream.end(), 'close');
   });
 
   test('is reset if the node throws an exception while it opens or closes the call, and the connection continues', async () => {

@@ -54,6 +54,12 @@ interface Http2Client extends Pick<OriginRequest, 'socket'> {
   readonly onDefect: (error: unknown) => void;
 }
 
+/**
+ * How long a client may take to end its request after the response. The end is often in flight already, and nginx fails the next call of
+ * a connection if a reset arrives for a stream that it has finished.
+ */
+const requestEndMsMax = 1_000;
+
 const withBody = { sendDate: false };
 const withTrailers = { sendDate: false, waitForTrailers: true };
 const withoutBody = { sendDate: false, endStream: true };
@@ -145,9 +151,10 @@ export class Http2Exchange implements Exchange {
   /** Tells a client that is still sending that the response is final (RFC 9113, section 8.1), which frees the stream. */
   #stopRequest(): void {
     const stream = this.#stream;
-    if (stream.readableEnded) return;
+    if (stream.readableEnded || stream.closed) return;
     stream.resume();
-    setImmediate(() => stream.readableEnded || stream.close());
+    const timer = setTimeout(() => setImmediate(() => stream.close()), requestEndMsMax).unref();
+    stream.once('close', () => clearTimeout(timer));
   }
 
   #guard(run: () => void): void {
