@@ -205,8 +205,8 @@ describe('a client that sends raw frames', () => {
     ['PING frames', times(20_000, () => [ping])],
     ['SETTINGS frames', times(20_000, () => [frame(type.settings, 0)])],
     ['CONTINUATION frames', [opening(3).fill(0, 4, 5), ...times(100, () => [frame(type.continuation, 3)])]],
-    ['invalid header blocks', [frame(type.headers, 3, Buffer.of(0x80))]],
-    ['frames of a wrong size', [frame(type.ping, 0)]],
+    ['header blocks', [frame(type.headers, 3, Buffer.of(0x80))]],
+    ['frame sizes', [frame(type.ping, 0)]],
   ])('loses its connection and its streams after excessive or invalid %s', async (_, frames) => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const closings: Promise<unknown>[] = [];
