@@ -87,7 +87,7 @@ const system: Options = {
 const sharing = [
   'packages/apps/{node,server}/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
-  'packages/apps/cli/src/{{backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
+  'packages/apps/cli/src/{commands/*,shared/!(waiting),startup}/*.system.test.ts',
   'test/integration/{agent,chart,cli,deploy,errors,expiry,fleet,http,link-nats,merged,monitoring,region,rules,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',
   'test/integration/console/overview.system.test.ts',
   'test/compat/consul/*.system.test.ts',

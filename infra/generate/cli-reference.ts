@@ -1,6 +1,10 @@
 import { describeConfig } from '../../packages/apps/server/src/config/config.ts';
-import { withConnection, withDeadline, withWaitRegions } from '../../packages/apps/cli/src/session/command.ts';
-import { sharedGroups } from '../../packages/apps/cli/src/session/help.ts';
+import {
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+} from '../../packages/apps/cli/src/shared/invocation/command.ts';
+import { sharedGroups } from '../../packages/apps/cli/src/shared/invocation/help.ts';
 import { buildProgram } from '../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../packages/apps/cli/src/testing/test-terminal.ts';
 import { inline } from './markdown.ts';

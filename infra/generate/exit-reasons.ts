@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@skerry/api';
-import type { CommandReason } from '../../packages/apps/cli/src/delivery/rollout/run.ts';
+import type { CommandReason } from '../../packages/apps/cli/src/delivery/shared/rollout/run.ts';
 import { exitCodes as serverExitCodes } from '../../packages/apps/node/src/runtime/fatal.ts';
 import type { ErrorReason } from '../../packages/delivery/delivery/src/errors.ts';
 import type { ProblemReason } from '../../packages/delivery/delivery/src/plan-types.ts';

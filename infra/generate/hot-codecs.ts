@@ -1,7 +1,7 @@
-import { hotLayouts, shapeOf, type HotLayout } from '../../packages/store/protocol/src/hot-layouts.ts';
+import { hotLayouts, shapeOf, type HotLayout } from '../../packages/store/protocol/src/wire/hot-layouts.ts';
 
 /**
- * The source of `packages/store/protocol/src/hot-codecs.ts`. It is generated ahead of time, because a browser's content security policy
+ * The source of `packages/store/protocol/src/wire/hot-codecs.ts`. It is generated ahead of time, because a browser's content security policy
  * may forbid `eval`. The fields of the layouts still convert and check each value.
  */
 export function writeHotCodecs(): string {

@@ -1,4 +1,4 @@
-import { settingsBytesMax } from '../../packages/apps/cli/src/base/text-file.ts';
+import { settingsBytesMax } from '../../packages/apps/cli/src/shared/base/text-file.ts';
 import { patternsMax, schemasMax } from '../../packages/apps/server/src/delivery/services/http/schema-routes.ts';
 import { heapBytesPerKey, rollbackHeapShare } from '../../packages/apps/server/src/runtime/heap.ts';
 import { filterBytesMax } from '../../packages/delivery/agent/src/hooks.ts';
@@ -22,7 +22,7 @@ import { programLimits } from '../../packages/store/api/src/program.ts';
 import { restoreLimits } from '../../packages/store/api/src/restore.ts';
 import { differenceBytesMax } from '../../packages/store/api/src/rollback.ts';
 import { operationsMax as consulOperationsMax } from '../../packages/store/consul/src/txn-body.ts';
-import { documentDepthMax } from '../../packages/store/crdt/src/document-content.ts';
+import { documentDepthMax } from '../../packages/store/crdt/src/types/document/content.ts';
 import { defaultLimits as valueLimits } from '../../packages/store/crdt/src/limits.ts';
 import { operationsMax as etcdOperationsMax } from '../../packages/store/etcd/src/services/txn.ts';
 import { defaultLimits } from '../../packages/store/replica/src/node/core-api.ts';

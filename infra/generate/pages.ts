@@ -16,7 +16,7 @@ export async function pagesOf(files: Files): Promise<Page[]> {
   return [
     ...(await referencePages()),
     { path: 'manifest.schema.json', render: () => `${JSON.stringify(manifestJsonSchema(), null, 2)}\n` },
-    { path: 'packages/store/protocol/src/hot-codecs.ts', render: writeHotCodecs },
+    { path: 'packages/store/protocol/src/wire/hot-codecs.ts', render: writeHotCodecs },
     sectionOf('packages/store/protocol/README.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),
     sectionOf('docs/performance.md', () => performanceSections(files)),

@@ -1,6 +1,6 @@
 import type { Operation } from '@skerry/api';
-import { isWrite } from '../../packages/store/protocol/src/codec.ts';
-import type { UnionField } from '../../packages/store/protocol/src/layout.ts';
+import { isWrite } from '../../packages/store/protocol/src/wire/codec.ts';
+import type { UnionField } from '../../packages/store/protocol/src/wire/layout.ts';
 import {
   answerLayout,
   clientControlLayout,
@@ -12,8 +12,8 @@ import {
   txnOperationLayout,
   valueChangeLayout,
   valueViewLayout,
-} from '../../packages/store/protocol/src/layouts.ts';
-import { operandLayout, stepLayout, stepResultLayout } from '../../packages/store/protocol/src/program-layouts.ts';
+} from '../../packages/store/protocol/src/wire/layouts.ts';
+import { operandLayout, stepLayout, stepResultLayout } from '../../packages/store/protocol/src/wire/program-layouts.ts';
 
 /** The message layouts in `packages/store/protocol/README.md`. */
 export function describeLayouts(): string {

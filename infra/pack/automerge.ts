@@ -41,7 +41,7 @@ export function loadAutomerge(platform: 'node' | 'browser'): Plugin {
   return {
     name: 'load-automerge',
     transform: (code, id) => {
-      if (!id.endsWith('/crdt/dist/document-engine.js')) return null;
+      if (!id.endsWith('/crdt/dist/types/document/engine.js')) return null;
       if (!code.includes(load)) throw new Error(`${id} loads Automerge in another way than this knows`);
       return code.replace(load, `await (async () => {${loaders[platform]}})()`);
     },

@@ -71,7 +71,7 @@ export async function bundleProgram(repository: string, folder: string, bundled:
 const serverApart: Plugin = {
   name: 'server-apart',
   resolveId: (source, importer, { kind }) => {
-    const isServer = source === './commands/server.js' || source === '@skerry/server';
+    const isServer = source === './commands/server/server.js' || source === '@skerry/server';
     return isServer && kind === 'dynamic-import' && importer?.endsWith('/cli/dist/program.js') === true
       ? { id: './server.cjs', external: true }
       : null;

@@ -9,12 +9,12 @@ import {
 } from '../../packages/store/link-direct/src/hello.ts';
 import { checkMessage, encodeMessage, framesOf } from '../../packages/store/link-direct/src/framing.ts';
 import { parsePong } from '../../packages/store/link-nats/src/frames/contact.ts';
-import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../../packages/store/protocol/src/codec.ts';
-import { ProtocolError } from '../../packages/store/protocol/src/protocol-error.ts';
+import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../../packages/store/protocol/src/wire/codec.ts';
+import { ProtocolError } from '../../packages/store/protocol/src/wire/protocol-error.ts';
 import { parseReceipt } from '../../packages/store/api/src/receipt.ts';
 import { clientMessages, serverMessages } from '../../packages/store/protocol/src/testing/arbitraries.ts';
 import { parseTicket } from '../../packages/store/api/src/ticket.ts';
-import { packWire, type Wire } from '../../packages/store/protocol/src/wire.ts';
+import { packWire, type Wire } from '../../packages/store/protocol/src/wire/message-pack.ts';
 import { decodePosition } from '../../packages/store/recipes/src/position.ts';
 import { ConfigError, loadConfig } from '../../packages/apps/server/src/config/config.ts';
 import { CausalToken } from '../../packages/apps/server/src/http/causal-token.ts';

@@ -2,7 +2,7 @@ import { test, type PlantedBug } from './lib/bug.ts';
 
 const cli = 'packages/apps/cli/src';
 const restoreTests = 'packages/store/replica/src/scenes/restore.test.ts';
-const tests = `${cli}/backup/expiry.test.ts`;
+const tests = `${cli}/commands/backup/expiry.test.ts`;
 
 /** Restores that mishandle deadlines (I34) and merged values (I33). */
 export const backupBugs: readonly PlantedBug[] = [
@@ -11,7 +11,7 @@ export const backupBugs: readonly PlantedBug[] = [
     what: 'A restore writes values whose deadline has passed.',
     edits: [
       {
-        file: `${cli}/backup/restore.ts`,
+        file: `${cli}/commands/backup/restore.ts`,
         find: 'clock.hasPassed(expiresAtMs)',
         replace: 'clock.hasPassed(expiresAtMs && Infinity)',
       },
@@ -21,13 +21,15 @@ export const backupBugs: readonly PlantedBug[] = [
   {
     name: 'restore-makes-keys-permanent',
     what: 'A restore writes values without their deadlines.',
-    edits: [{ file: `${cli}/cluster/deadline-writes.ts`, find: '{ ...options, expiresAtMs }', replace: 'options' }],
+    edits: [
+      { file: `${cli}/commands/types/deadline-writes.ts`, find: '{ ...options, expiresAtMs }', replace: 'options' },
+    ],
     caughtBy: test(tests, 'a restore with %o gives every value its saved deadline'),
   },
   {
     name: 'rewind-keeps-hidden-values',
     what: 'A rewind leaves hidden values, which an extension can bring back.',
-    edits: [{ file: `${cli}/backup/restore.ts`, find: 'withExpired: true', replace: 'withExpired: false' }],
+    edits: [{ file: `${cli}/commands/backup/restore.ts`, find: 'withExpired: true', replace: 'withExpired: false' }],
     caughtBy: test(tests, 'a rewind removes hidden values, and keys whose saved value has expired'),
   },
   {

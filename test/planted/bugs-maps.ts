@@ -10,7 +10,10 @@ export const mapBugs: readonly PlantedBug[] = [
     name: 'map-forgets-an-early-removal',
     what: 'A field that was replaced before its write arrived comes back with that write.',
     edits: [{ file: `${map}/fields.ts`, find: ' && !a.removedEarly.has(entryName(entry))', replace: '' }],
-    caughtBy: test(`${crdt}/map.test.ts`, 'operations give the same state in any order, even one that is not causal'),
+    caughtBy: test(
+      `${crdt}/types/map/map.test.ts`,
+      'operations give the same state in any order, even one that is not causal',
+    ),
   },
   {
     name: 'map-keeps-its-removals',
@@ -28,7 +31,7 @@ export const mapBugs: readonly PlantedBug[] = [
     name: 'map-digest-ignores-fields',
     what: 'The digest of a map covers only its writes, so anti-entropy misses which of their fields remain.',
     edits: [{ file: `${crdt}/digest-hash.ts`, find: 'words.push(field.charCodeAt(at))', replace: 'words.at(0)' }],
-    caughtBy: test(`${crdt}/map.test.ts`, 'the digest shows which fields of a write remain'),
+    caughtBy: test(`${crdt}/types/map/map.test.ts`, 'the digest shows which fields of a write remain'),
   },
   {
     name: 'map-duplicate-replaces-all-fields',

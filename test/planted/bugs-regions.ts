@@ -265,7 +265,10 @@ export const regionBugs: readonly PlantedBug[] = [
           '  const entries = seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
       },
     ],
-    caughtBy: test('packages/store/crdt/src/set.test.ts', 'merging an old state does not restore a removed element'),
+    caughtBy: test(
+      'packages/store/crdt/src/types/set/set.test.ts',
+      'merging an old state does not restore a removed element',
+    ),
   },
   {
     name: 'remote-entry-applied-twice',

@@ -201,7 +201,9 @@ export const sharedFateBugs: readonly PlantedBug[] = [
   {
     name: 'backup-merge-mixes-prefixes',
     what: 'A merge accepts backups of different prefixes, so the keys that one of them omits look deleted.',
-    edits: [{ file: 'packages/apps/cli/src/backup/merge.ts', find: 'head.prefix !== first.prefix || ', replace: '' }],
+    edits: [
+      { file: 'packages/apps/cli/src/commands/backup/merge.ts', find: 'head.prefix !== first.prefix || ', replace: '' },
+    ],
     caughtBy: test(
       'test/integration/bad-writes/merge.test.ts',
       'a merge refuses backups that would lose data together',

@@ -5,10 +5,10 @@ const harness = /^test\/support\/harness\/|^packages\/apps\/server\/src\/testing
 
 /** The files that start a node, an agent or a dev cluster without the harness, and why. */
 const exceptions: Readonly<Record<string, string>> = {
-  'packages/apps/cli/src/arguments/secret-arguments.test.ts': 'tests command lines that are refused',
-  'packages/apps/cli/src/delivery/agent/restart-flags.test.ts': 'tests the starts that `skerry agent` refuses',
+  'packages/apps/cli/src/shared/invocation/secret-arguments.test.ts': 'tests command lines that are refused',
+  'packages/apps/cli/src/delivery/commands/agent/restart-flags.test.ts': 'tests the starts that `skerry agent` refuses',
   'packages/apps/cli/src/commands/commands.system.test.ts': 'tests the starts that `skerry server` refuses',
-  'packages/apps/cli/src/dev/dev.system.test.ts': 'tests the starts that `skerry dev` refuses',
+  'packages/apps/cli/src/commands/dev/run-dev.system.test.ts': 'tests the starts that `skerry dev` refuses',
   'packages/apps/server/src/lifecycle/owner.system.test.ts': 'tests `startServer` itself',
   'packages/apps/server/src/node/certificate-checks.system.test.ts': 'tests `startServer` itself',
   'packages/apps/server/src/node/certificates.system.test.ts': 'tests `startServer` itself',

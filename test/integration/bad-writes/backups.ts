@@ -1,8 +1,8 @@
 /* Saves, merges and restores the backups of a cluster in virtual time, whose nodes have no admin port. */
 import type { VirtualCluster } from '@skerry/testing/internal';
-import { mergeBackups } from '../../../packages/apps/cli/src/backup/merge.ts';
-import type { BackupInput } from '../../../packages/apps/cli/src/backup/read.ts';
-import { restore, type RestoreOptions } from '../../../packages/apps/cli/src/backup/restore.ts';
+import { mergeBackups } from '../../../packages/apps/cli/src/commands/backup/merge.ts';
+import type { BackupInput } from '../../../packages/apps/cli/src/commands/backup/read.ts';
+import { restore, type RestoreOptions } from '../../../packages/apps/cli/src/commands/backup/restore.ts';
 import type { TestCli } from '../../../packages/apps/cli/src/testing/test-cli.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { BackupSnapshot } from '../../../packages/apps/server/src/admin/backup-snapshot.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readBackup } from '../../../packages/apps/cli/src/backup/read.ts';
+import { readBackup } from '../../../packages/apps/cli/src/commands/backup/read.ts';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectClient } from '../../../packages/apps/cli/src/client/connect.ts';
+import { connectClient } from '../../../packages/apps/cli/src/commands/dev/connect.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectClient } from '../../../packages/apps/cli/src/client/connect.ts';
+import { connectClient } from '../../../packages/apps/cli/src/commands/dev/connect.ts';
 import { runCli } from '../../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
-import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
+import { filesOf } from '../../../packages/apps/cli/src/commands/certs/files.ts';
+import { makeCertificates } from '../../../packages/apps/cli/src/commands/certs/folder.ts';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { outputOf, Program } from '../../support/harness/program.ts';
 import { singleNode } from '../../support/harness/settings.ts';

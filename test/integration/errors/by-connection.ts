@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { handshakeFeatures } from '@skerry/replica';
 import { WebSocket } from 'ws';
 import { encodeFrame, protocolVersion, type ErrorCode } from '../../../packages/store/protocol/src/index.ts';
-import { packWire } from '../../../packages/store/protocol/src/wire.ts';
+import { packWire } from '../../../packages/store/protocol/src/wire/message-pack.ts';
 import { peerProtocolVersion } from '../../../packages/apps/server/src/peers/handshake.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import type { ErrorNode } from './node.ts';

@@ -1,8 +1,8 @@
 // The samples of `infra/nats` that are meant for several machines, as real servers.
 import { readFileSync } from 'node:fs';
 import { onTestFinished } from 'vitest';
-import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
-import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
+import { filesOf } from '../../../packages/apps/cli/src/commands/certs/files.ts';
+import { makeCertificates } from '../../../packages/apps/cli/src/commands/certs/folder.ts';
 import type { NatsTls } from '../../../packages/store/link-nats/src/server-address.ts';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { freePorts } from '../../support/ports.ts';

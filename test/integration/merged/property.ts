@@ -1,7 +1,11 @@
 import { storedPartitions } from '@skerry/replica';
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { restore, type RestoreCounts, type RestoreMode } from '../../../packages/apps/cli/src/backup/restore.ts';
+import {
+  restore,
+  type RestoreCounts,
+  type RestoreMode,
+} from '../../../packages/apps/cli/src/commands/backup/restore.ts';
 import { startCli, type TestCli } from '../../../packages/apps/cli/src/testing/test-cli.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { backupPieces } from '../../../packages/apps/server/src/admin/backup-lines.ts';

@@ -2,7 +2,7 @@ import { followPrefix, type FollowPrefixOptions } from '@skerry/config';
 import { plan, promoteRollout, readOverview, rolloutStatus, startRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
-import { prefixesText } from '../../../packages/apps/cli/src/delivery/rollout/delivery-status.ts';
+import { prefixesText } from '../../../packages/apps/cli/src/delivery/shared/rollout/delivery-status.ts';
 import { startCli } from '../../../packages/apps/cli/src/testing/test-cli.ts';
 
 const prefix = 'shop/';

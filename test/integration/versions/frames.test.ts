@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { thisBuild } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
-import type { Wire } from '../../../packages/store/protocol/src/wire.ts';
+import type { Wire } from '../../../packages/store/protocol/src/wire/message-pack.ts';
 import { previousRelease } from '../../support/harness/builds.ts';
 import { alterations, decode, outcomeOf, readFrames, replaceAt, valueAt, type RecordedFrame } from './frames.ts';
 import { unpackWire } from '../../../packages/store/protocol/src/testing/unpack.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import type { Build } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
 import type { Sender } from '../../../packages/store/protocol/src/testing/shapes.ts';
-import { packWire, type Wire } from '../../../packages/store/protocol/src/wire.ts';
+import { packWire, type Wire } from '../../../packages/store/protocol/src/wire/message-pack.ts';
 import type { Release } from '../../support/harness/builds.ts';
 
 /** One line of a fixture: a frame that a release has encoded, and how that release decoded it and its altered copies. */

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mergeBackups } from '../../../packages/apps/cli/src/backup/merge.ts';
+import { mergeBackups } from '../../../packages/apps/cli/src/commands/backup/merge.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { fixturePath } from './folders.ts';
 

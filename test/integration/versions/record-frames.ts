@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import { messagesOf, type Build } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
 import { casesIn, casesOf, partsOf, type Part } from '../../../packages/store/protocol/src/testing/coverage.ts';
 import { messageShape, senders, type Sender } from '../../../packages/store/protocol/src/testing/shapes.ts';
-import type { Wire } from '../../../packages/store/protocol/src/wire.ts';
+import type { Wire } from '../../../packages/store/protocol/src/wire/message-pack.ts';
 import { checkoutOf, importOf, type Release } from '../../support/harness/builds.ts';
 import { alterations, decode, fixtureOf, lineOf, outcomeOf, replaceAt, type RecordedFrame } from './frames.ts';
 import { unpackWire } from '../../../packages/store/protocol/src/testing/unpack.ts';

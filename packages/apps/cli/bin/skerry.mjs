@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Runs the CLI from the compiled packages, with one file per module. The published program is a bundle; see infra/pack.
-import { holdHangUp } from '../dist/server/hang-up.js';
+import { holdHangUp } from '../dist/commands/server/hang-up.js';
 import { setServerFlags } from '../dist/startup/server-flags.js';
 
 if (process.argv[2] === 'server') {

@@ -1,9 +1,9 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { commandNamed } from './arguments/command-named.ts';
+import { commandNamed } from './startup/command-named.ts';
 import type * as Program from './index.ts';
-import { holdHangUp } from './server/hang-up.ts';
+import { holdHangUp } from './commands/server/hang-up.ts';
 import { CompiledCode } from './startup/compiled-code.ts';
 import { collectAtFirstRest } from './startup/first-collection.ts';
 import { fitHeapToMemoryLimit } from './startup/heap-size.ts';

@@ -3,20 +3,20 @@ import { nearest } from '@skerry/base';
 import type { SkerryError } from '@skerry/client';
 import { Command, CommanderError } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
-import { commandNamed, splitSettings } from './arguments/command-named.ts';
-import { inputEncodingProblem } from './arguments/input-encoding.ts';
-import { shownArguments, shownOption, withoutSecretArguments } from './arguments/secret-arguments.ts';
-import { expandShortcut } from './arguments/shortcuts.ts';
-import { suggestionLine, setMistake, wrongTypeHint } from './arguments/suggestions.ts';
-import { cloneRunner } from './base/clone.ts';
-import { isTypedError } from './base/typed-error.ts';
-import { hasTerminal, watchCtrlC } from './base/ctrl-c.ts';
-import { processTerminal, type Terminal } from './base/terminal.ts';
-import { visible } from './output/format.ts';
-import type { CliContext } from './session/command.ts';
-import { layOutHelp } from './session/help.ts';
-import { cliTypes } from './types/registry.ts';
-import { WaitMonitor } from './waiting/wait-monitor.ts';
+import { commandNamed, splitSettings } from './startup/command-named.ts';
+import { inputEncodingProblem } from './startup/input-encoding.ts';
+import { shownArguments, shownOption, withoutSecretArguments } from './shared/invocation/secret-arguments.ts';
+import { expandShortcut } from './startup/shortcuts.ts';
+import { suggestionLine, setMistake, wrongTypeHint } from './commands/kv/suggestions.ts';
+import { cloneRunner } from './shared/base/clone.ts';
+import { isTypedError } from './shared/base/typed-error.ts';
+import { hasTerminal, watchCtrlC } from './shared/base/ctrl-c.ts';
+import { processTerminal, type Terminal } from './shared/base/terminal.ts';
+import { visible } from './shared/output/format.ts';
+import type { CliContext } from './shared/invocation/command.ts';
+import { layOutHelp } from './shared/invocation/help.ts';
+import { cliTypes } from './commands/types/registry.ts';
+import { WaitMonitor } from './shared/waiting/wait-monitor.ts';
 
 interface CommandEntry {
   readonly about: string;
@@ -33,57 +33,57 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
   'Deliver configuration:': {
     plan: {
       about: 'compare a repository or a directory with the store, and show what apply would change',
-      load: async () => (await import('./delivery/commands/plan.ts')).planCommand,
+      load: async () => (await import('./delivery/commands/plan/plan.ts')).planCommand,
     },
     apply: {
       about: 'write the changes of a repository or a directory to the store, directly or in stages',
-      load: async () => (await import('./delivery/commands/apply.ts')).applyCommand,
+      load: async () => (await import('./delivery/commands/apply/apply.ts')).applyCommand,
     },
     rollout: {
       about: 'show, resume, promote, abort and undo staged rollouts',
-      load: async () => (await import('./delivery/commands/rollout.ts')).rolloutCommand,
+      load: async () => (await import('./delivery/commands/rollout/rollout.ts')).rolloutCommand,
     },
     protect: {
       about: 'protect keys, so that they change only through a rollout or by global calls',
-      load: async () => (await import('./delivery/commands/protect.ts')).protectCommand,
+      load: async () => (await import('./delivery/commands/protect/protect.ts')).protectCommand,
     },
     freeze: {
       about: 'stop all changes of some keys for a time',
-      load: async () => (await import('./delivery/commands/freeze.ts')).freezeCommand,
+      load: async () => (await import('./delivery/commands/freeze/freeze.ts')).freezeCommand,
     },
     agent: {
       about: 'keep a prefix as files, reload or run an application, and take part in staged rollouts',
-      load: async () => (await import('./delivery/commands/agent.ts')).agentCommand,
+      load: async () => (await import('./delivery/commands/agent/agent.ts')).agentCommand,
     },
     schema: {
       about: 'manage the schemas that values must satisfy, and check stored values',
-      load: async () => (await import('./delivery/commands/schema.ts')).schemaCommand,
+      load: async () => (await import('./delivery/commands/schema/schema.ts')).schemaCommand,
     },
   },
   'Read and write keys:': {
     kv: {
       about: 'read and write keys',
-      load: async () => (await import('./commands/kv.ts')).kvCommand,
+      load: async () => (await import('./commands/kv/kv.ts')).kvCommand,
     },
     changes: {
       about: 'list or follow the changes and rollouts under a prefix, with their authors',
-      load: async () => (await import('./delivery/commands/changes.ts')).changesCommand,
+      load: async () => (await import('./delivery/commands/changes/changes.ts')).changesCommand,
     },
     history: {
       about: 'enable, disable and inspect the recording of history; for a key, see kv history',
-      load: async () => (await import('./commands/history.ts')).historyCommand,
+      load: async () => (await import('./commands/history/history.ts')).historyCommand,
     },
     conflicts: {
       about: 'inspect and restore writes that were discarded in conflicts',
-      load: async () => (await import('./commands/conflicts.ts')).conflictsCommand,
+      load: async () => (await import('./commands/conflicts/conflicts.ts')).conflictsCommand,
     },
     receipt: {
       about: 'check the state of a quorum-less write (kv set --local)',
-      load: async () => (await import('./commands/writes.ts')).receiptCommand,
+      load: async () => (await import('./commands/receipt/receipt.ts')).receiptCommand,
     },
     resolve: {
       about: 'wait for the outcome of an undecided write and print it',
-      load: async () => (await import('./commands/writes.ts')).resolveCommand,
+      load: async () => (await import('./commands/receipt/receipt.ts')).resolveCommand,
     },
   },
   'Use data types and locks:': {
@@ -92,88 +92,88 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
     ),
     lock: {
       about: 'run a command while holding a lock (within one region, or with --global across all)',
-      load: async () => (await import('./commands/lock.ts')).lockCommand,
+      load: async () => (await import('./commands/lock/lock.ts')).lockCommand,
     },
     log: {
       about: 'print new records of a log file, each record only once',
-      load: async () => (await import('./commands/log.ts')).logCommand,
+      load: async () => (await import('./commands/log/log.ts')).logCommand,
     },
   },
   'Run a cluster:': {
     dev: {
       about: 'run a local development cluster, one process per node, until interrupted',
-      load: async () => (await import('./commands/dev.ts')).devCommand,
+      load: async () => (await import('./commands/dev/dev.ts')).devCommand,
     },
     cluster: {
       about: 'create the certificates, settings and systemd units of a new, secured cluster',
-      load: async () => (await import('./commands/cluster.ts')).clusterCommand,
+      load: async () => (await import('./commands/cluster/cluster.ts')).clusterCommand,
     },
     server: {
       about: 'run a node until it receives SIGTERM',
-      load: async () => (await import('./commands/server.ts')).serverCommand,
+      load: async () => (await import('./commands/server/server.ts')).serverCommand,
     },
   },
   'Operate a cluster:': {
     status: {
       about: 'show the status of each node in the region; exit code 2 if a partition has no quorum',
-      load: async () => (await import('./commands/status.ts')).statusCommand,
+      load: async () => (await import('./commands/status/status.ts')).statusCommand,
     },
     member: {
       about: 'list, add, remove and replace the nodes of a region',
-      load: async () => (await import('./commands/member.ts')).memberCommand,
+      load: async () => (await import('./commands/member/member.ts')).memberCommand,
     },
     partitions: {
       about: 'list and split the partitions of a region',
-      load: async () => (await import('./commands/partitions.ts')).partitionsCommand,
+      load: async () => (await import('./commands/partitions/partitions.ts')).partitionsCommand,
     },
     region: {
       about: 'list, add, evict and remove regions, and show replication lag',
-      load: async () => (await import('./commands/region.ts')).regionCommand,
+      load: async () => (await import('./commands/region/region.ts')).regionCommand,
     },
     'lock-region': {
       about: 'choose the region in which the etcd and Consul APIs grant the locks under a prefix',
-      load: async () => (await import('./commands/lock-region.ts')).lockRegionCommand,
+      load: async () => (await import('./commands/lock-region/lock-region.ts')).lockRegionCommand,
     },
     backup: {
       about: 'save, verify and restore backups of a region',
-      load: async () => (await import('./commands/backup.ts')).backupCommand,
+      load: async () => (await import('./commands/backup/backup.ts')).backupCommand,
     },
     upgrade: {
       about: 'show the cluster version and the release of every node, and finalize an upgrade',
-      load: async () => (await import('./commands/upgrade.ts')).upgradeCommand,
+      load: async () => (await import('./commands/upgrade/upgrade.ts')).upgradeCommand,
     },
   },
   'Control access:': {
     login: {
       about: "sign in with the cluster's identity provider",
-      load: async () => (await import('./commands/login.ts')).loginCommand,
+      load: async () => (await import('./commands/login/login.ts')).loginCommand,
     },
     logout: {
       about: 'delete the stored login, and revoke its refresh token',
-      load: async () => (await import('./commands/login.ts')).logoutCommand,
+      load: async () => (await import('./commands/login/login.ts')).logoutCommand,
     },
     access: {
       about: 'manage roles, access tokens, and the issuers and identity rules of JWTs',
-      load: async () => (await import('./commands/access.ts')).accessCommand,
+      load: async () => (await import('./commands/access/access.ts')).accessCommand,
     },
     certs: {
       about: 'create, renew and inspect TLS certificates',
-      load: async () => (await import('./commands/certs.ts')).certsCommand,
+      load: async () => (await import('./commands/certs/certs.ts')).certsCommand,
     },
   },
   'Test a cluster:': {
     chaos: {
       about: 'inject faults into a running dev cluster',
-      load: async () => (await import('./commands/chaos.ts')).chaosCommand,
+      load: async () => (await import('./commands/chaos/chaos.ts')).chaosCommand,
     },
     check: {
       about: 'check linearizability and convergence',
-      load: async () => (await import('./commands/check.ts')).checkCommand,
+      load: async () => (await import('./commands/check/check.ts')).checkCommand,
     },
     bench: {
       about: 'benchmark Skerry against etcd, NATS KV and Redis on this machine',
       needsFile: cloneRunner,
-      load: async () => (await import('./commands/bench.ts')).benchCommand,
+      load: async () => (await import('./commands/bench/bench.ts')).benchCommand,
     },
   },
 };
@@ -310,7 +310,7 @@ function insertFlagsAfterCommand(program: Command, words: readonly string[], set
 }
 
 const connectToNodes: CliContext['connect'] = async (endpoints, signal, options) => {
-  const { connectClient } = await import('./client/connect.ts');
+  const { connectClient } = await import('./commands/dev/connect.ts');
   return connectClient(endpoints, signal, options);
 };
 

@@ -3,5 +3,5 @@
  * of the other commands.
  */
 export { exitCodes } from '@skerry/server';
-export { serverCommand } from './commands/server.ts';
+export { serverCommand } from './commands/server/server.ts';
 export { main } from './program.ts';

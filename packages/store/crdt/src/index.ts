@@ -77,7 +77,7 @@ export {
   type OperationBody,
 } from './operation.ts';
 export { liftedLimits, prepareSequence } from './prepare-sequence.ts';
-export { applySetWrites, isSetWrite } from './set-writes.ts';
+export { applySetWrites, isSetWrite } from './types/set/set-writes.ts';
 export { DotAliases } from './dot-aliases.ts';
 export {
   decodeRequest,
@@ -92,12 +92,16 @@ export {
   type WriteRequest,
 } from './prepare.ts';
 export { documentValue, partView, registerFlags, registerValue } from './views.ts';
-export { editsCollectedDocument, editsMissingDocument, withoutCollectedEdits } from './ended-documents.ts';
-export { documentHistory, isCompactable, type DocumentHistory } from './document-history.ts';
-export type { DocumentConflict } from './document-conflicts.ts';
-export type { DocumentBytes, LoadedDocument } from './loaded-document.ts';
-export { documentDepthMax, documentPathText, type TextEdits } from './document-content.ts';
-export { loadDocumentEngine, type DocumentEdit, type DocumentEngine } from './document-engine.ts';
+export {
+  editsCollectedDocument,
+  editsMissingDocument,
+  withoutCollectedEdits,
+} from './types/document/ended-documents.ts';
+export { documentHistory, isCompactable, type DocumentHistory } from './types/document/history.ts';
+export type { DocumentConflict } from './types/document/conflicts.ts';
+export type { DocumentBytes, LoadedDocument } from './types/document/loaded-document.ts';
+export { documentDepthMax, documentPathText, type TextEdits } from './types/document/content.ts';
+export { loadDocumentEngine, type DocumentEdit, type DocumentEngine } from './types/document/engine.ts';
 export { digestAccumulator, valueDigest } from './digest.ts';
 export { payloadHash } from './payload-hash.ts';
 export type { Digest } from './digest-hash.ts';

@@ -1,7 +1,7 @@
 import { ByteWriter, crc32, hashText, mixHash } from '@skerry/base';
 import type { DotEntry } from './dot-entries.ts';
 import { encodeAccount, type Account } from './types/bounded/accounts.ts';
-import type { DocumentChunk } from './types/document.ts';
+import type { DocumentChunk } from './types/document/document.ts';
 import type { FieldValue } from './types/map/fields.ts';
 import type { Sibling } from './types/multi-register.ts';
 import type { Value } from './value.ts';

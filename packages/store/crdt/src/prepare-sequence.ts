@@ -3,9 +3,9 @@ import { unsetMs } from './expiry/deadlines.ts';
 import { checkLimit, LimitError, noLimits, type ValueLimits } from './limits.ts';
 import { applyOperation, type Operation } from './operation.ts';
 import { isRefused, prepareOperation, type WriteIdentity, type WriteRequest } from './prepare.ts';
-import { applySetWrites } from './set-writes.ts';
+import { applySetWrites } from './types/set/set-writes.ts';
 import { stampAfter } from './stamp.ts';
-import { setBytes } from './types/set.ts';
+import { setBytes } from './types/set/set.ts';
 import { partOf, valueWeight, type Value } from './value.ts';
 
 /**

@@ -8,7 +8,7 @@ import { stampAfter, stampZero, type Stamp } from './stamp.ts';
 import type { CounterState } from './types/counter/counter.ts';
 import { isReset, type IncrementSet } from './types/counter/increments.ts';
 import type { ObservedIncrements } from './types/counter/observed.ts';
-import type { DocumentState } from './types/document.ts';
+import type { DocumentState } from './types/document/document.ts';
 import { valuesOfFields } from './types/map/map.ts';
 import { replacing } from './types/map/replaced.ts';
 import { crdtOf, type DeletedPart, type Part } from './types/registry.ts';

@@ -6,7 +6,7 @@ import type { Dot } from './dot.ts';
 import { latestStamp } from './lifetime.ts';
 import { compareStamps } from './stamp.ts';
 import type { CounterState } from './types/counter/counter.ts';
-import type { DocumentState } from './types/document.ts';
+import type { DocumentState } from './types/document/document.ts';
 import { withoutArrived } from './types/map/fields.ts';
 import type { Part } from './types/registry.ts';
 import { partOf, type Discarded, type Value } from './value.ts';

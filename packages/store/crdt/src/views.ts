@@ -1,5 +1,5 @@
 import type { CausalContext } from './context.ts';
-import { documentChunks } from './types/document.ts';
+import { documentChunks } from './types/document/document.ts';
 import { crdtOf, type Part, type PartView, type ValueType } from './types/registry.ts';
 import { isLiving, visiblePart, type Value } from './value.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { decodeServerFrame, encodeFrame } from './codec.ts';
+import { decodeServerFrame, encodeFrame } from './wire/codec.ts';
 import { errorCodes, errorEntry, isErrorCode } from '@skerry/api';
-import { ProtocolError } from './protocol-error.ts';
+import { ProtocolError } from './wire/protocol-error.ts';
 
 describe('the error table', () => {
   it('has only codes that round-trip through the codec', () => {

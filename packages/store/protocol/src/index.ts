@@ -7,8 +7,8 @@ export {
   pacingFeature,
   smallPieceBytes,
   smallPiecesFeature,
-} from './pacing.ts';
-export { ProtocolError } from './protocol-error.ts';
+} from './flow/pacing.ts';
+export { ProtocolError } from './wire/protocol-error.ts';
 export {
   frameBytesMaxDefault,
   protocolVersion,
@@ -33,7 +33,7 @@ export {
   type SeenMessage,
   type ServerMessage,
   type WelcomeMessage,
-} from './messages.ts';
+} from './wire/messages.ts';
 export {
   clientFeatures,
   globalFeature,
@@ -45,7 +45,7 @@ export {
   regionRemovedFeature,
   renewalField,
   renewalTimeIn,
-} from './features.ts';
+} from './wire/features.ts';
 export {
   isProtectedUrl,
   loginPath,
@@ -54,7 +54,7 @@ export {
   type LoginIssuer,
   type LoginOptions,
   type LoginTokens,
-} from './login.ts';
+} from './http/login.ts';
 export {
   authorizationParameters,
   loginScopes,
@@ -62,11 +62,11 @@ export {
   refusesConsentPrompt,
   sendsSecretInHeader,
   standardResponse,
-} from './login-providers.ts';
-export { lifeField, lifeIn } from './announced-life.ts';
-export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
-export { creditDefault, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
-export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';
+} from './http/login-providers.ts';
+export { lifeField, lifeIn } from './wire/announced-life.ts';
+export { votersField, votersIn, type AnnouncedVoters } from './wire/announced-voters.ts';
+export { creditDefault, partitionOfQueue, queueOf, ShedPolicy } from './flow/admission.ts';
+export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './wire/codec.ts';
 export {
   httpDeletedResponseSchema,
   httpDocumentResponseSchema,
@@ -84,7 +84,7 @@ export {
   type HttpReceiptResponse,
   type HttpSwapBody,
   type HttpWatchEvent,
-} from './http.ts';
+} from './http/http.ts';
 export {
   httpBodySchema,
   httpConflictsResponseSchema,
@@ -93,7 +93,7 @@ export {
   type HttpConflictsResponse,
   type HttpRegionsResponse,
   type HttpView,
-} from './http-values.ts';
+} from './http/values.ts';
 export {
   httpLeaseBodySchema,
   httpTxnBodySchema,
@@ -106,9 +106,9 @@ export {
   type HttpTxnOperation,
   type HttpTxnResponse,
   type HttpTxnResult,
-} from './http-transactions.ts';
-export { updatedTypes, type Expiring } from './http-txn-steps.ts';
-export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './http-history.ts';
+} from './http/transactions.ts';
+export { updatedTypes, type Expiring } from './http/txn-steps.ts';
+export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './http/history.ts';
 export {
   httpSchemaBodySchema,
   type HttpSchemaBody,
@@ -118,15 +118,15 @@ export {
   type HttpValidationResponse,
   type HttpViolation,
   type HttpViolationsResponse,
-} from './http-schemas.ts';
+} from './http/schemas.ts';
 export {
   httpFreezeBodySchema,
   httpGlobalProtectionBodySchema,
   httpProtectionBodySchema,
   type HttpRulesResponse,
-} from './http-rules.ts';
-export { checkRequestJson } from './request-json.ts';
-export { httpValueRoutes, openApiDocument } from './openapi.ts';
-export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
+} from './http/rules.ts';
+export { checkRequestJson } from './http/request-json.ts';
+export { httpValueRoutes, openApiDocument } from './openapi/openapi.ts';
+export { consistentCut, type CutPoint, type PartitionHistory } from './wire/backup-cut.ts';
 export { isFlags, noKey } from '@skerry/api';
-export { isLagKnown, withLagKnown } from './region-lag.ts';
+export { isLagKnown, withLagKnown } from './http/region-lag.ts';

@@ -1,5 +1,5 @@
-import { nodeMemory } from '../server/memory-limit.ts';
-import { heapOptions, type NodeMemory } from '../server/memory-shares.ts';
+import { nodeMemory } from '../commands/server/memory-limit.ts';
+import { heapOptions, type NodeMemory } from '../commands/server/memory-shares.ts';
 
 const heapOption = /--max[-_](?:old[-_]space|heap)[-_]size/;
 /** Node.js marks the inherited descriptors 3 to 16 close-on-exec. It stops at the next gap, so the 63 of bash's `<(…)` survives. */

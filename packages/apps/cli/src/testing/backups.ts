@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { restore, type RestoreCounts, type RestoreMode } from '../backup/restore.ts';
+import { restore, type RestoreCounts, type RestoreMode } from '../commands/backup/restore.ts';
 import type { TestCli } from './test-cli.ts';
 import { testTerminal } from './test-terminal.ts';
 

@@ -1,5 +1,5 @@
 import { KeyObject, randomBytes, webcrypto } from 'node:crypto';
-import type { CertificateAndKey } from '../certs/authority.ts';
+import type { CertificateAndKey } from '../commands/certs/authority.ts';
 
 export interface ForeignCertificateRequest {
   /** A distinguished name such as `CN=a`; may be empty. */

@@ -6,8 +6,8 @@ import {
   type VirtualClusterOptions,
 } from '@skerry/testing/internal';
 import { runCli } from '../program.ts';
-import type { CliContext, ConnectOptions, Session } from '../session/command.ts';
-import { originWarnings } from '../session/origin-warnings.ts';
+import type { CliContext, ConnectOptions, Session } from '../shared/invocation/command.ts';
+import { originWarnings } from '../shared/invocation/origin-warnings.ts';
 import { CallLog } from './call-log.ts';
 import { until } from './fake-node.ts';
 import { testTerminal, type TestTerminal, type TestTerminalOptions } from './test-terminal.ts';

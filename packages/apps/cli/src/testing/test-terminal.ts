@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import type { Terminal } from '../base/terminal.ts';
+import type { Terminal } from '../shared/base/terminal.ts';
 
 /** A terminal that records its output. */
 export interface TestTerminal extends Terminal {

@@ -11,7 +11,7 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { operationLayout } from '../../../../store/protocol/src/layouts.ts';
+import { operationLayout } from '../../../../store/protocol/src/wire/layouts.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
-import { filesOf } from '../../../cli/src/certs/files.ts';
-import { makeCertificates } from '../../../cli/src/certs/folder.ts';
+import { filesOf } from '../../../cli/src/commands/certs/files.ts';
+import { makeCertificates } from '../../../cli/src/commands/certs/folder.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
 import { TestRegion } from '../testing/region.ts';
 import { bootstrapToken, SecureRegion } from '../testing/secure-region.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { LiveCertificates, nodeUri } from '@skerry/sockets';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
-import { issue, makeAuthority, type CertificateAndKey } from '../../../cli/src/certs/authority.ts';
+import { issue, makeAuthority, type CertificateAndKey } from '../../../cli/src/commands/certs/authority.ts';
 import { introduce, startMeshNode, type TestNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 

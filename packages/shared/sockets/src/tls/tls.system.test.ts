@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
-import { issue, makeAuthority, type CertificateAndKey } from '../../../../apps/cli/src/certs/authority.ts';
+import { issue, makeAuthority, type CertificateAndKey } from '../../../../apps/cli/src/commands/certs/authority.ts';
 import {
   dial,
   dialNode,

@@ -2,7 +2,7 @@ import type { CausalContext } from '../context.ts';
 import { counterSum } from '../types/counter/counter.ts';
 import { multiRegisterView, type Sibling } from '../types/multi-register.ts';
 import { crdtOf, type PartView, type ValueType } from '../types/registry.ts';
-import { setHasElement } from '../types/set.ts';
+import { setHasElement } from '../types/set/set.ts';
 import type { Value } from '../value.ts';
 import { visibleAs } from '../views.ts';
 

@@ -12,7 +12,7 @@ import { checkLimit } from '../limits.ts';
 import { mixDot, mixNumber, mixStamp } from '../digest-hash.ts';
 import { compareStamps, decodeStamp, encodeStamp, equalStamps, stampZero, type Stamp } from '../stamp.ts';
 import type { DotRenamer, RemovedWrites, TypeDescription } from '../type-description.ts';
-import { readUnsigned, writeUnsigned } from '../wide-integers.ts';
+import { readUnsigned, writeUnsigned } from './document/wide-integers.ts';
 import {
   decodeDeadlines,
   encodeDeadlines,

@@ -2,12 +2,12 @@ import { DecodeError } from '@skerry/base';
 import type { TypeDescription } from '../type-description.ts';
 import { boundedCounter } from './bounded/bounded-counter.ts';
 import { counter } from './counter/counter.ts';
-import { document } from './document.ts';
+import { document } from './document/document.ts';
 import { flag } from './flag.ts';
 import { map } from './map/map.ts';
 import { multiRegister } from './multi-register.ts';
 import { register } from './register.ts';
-import { set } from './set.ts';
+import { set } from './set/set.ts';
 
 /** All value types. Their order determines the encoding and breaks ties, so only append to it. */
 type RegisteredTypes = readonly [

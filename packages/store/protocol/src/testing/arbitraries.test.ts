@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../codec.ts';
-import type { Wire } from '../wire.ts';
+import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../wire/codec.ts';
+import type { Wire } from '../wire/message-pack.ts';
 import { messagesOf, thisBuild } from './arbitraries.ts';
 import { casesIn, casesOf, partsOf } from './coverage.ts';
 import { messageShape, senders, unionsOf } from './shapes.ts';

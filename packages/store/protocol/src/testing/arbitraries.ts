@@ -1,10 +1,10 @@
 import { errorCodes, errorDetailTypes } from '@skerry/api';
 import fc from 'fast-check';
-import * as codec from '../codec.ts';
-import * as layouts from '../layouts.ts';
-import type { ClientMessage, RequestMessage, ServerMessage } from '../messages.ts';
-import * as programLayouts from '../program-layouts.ts';
-import type { Wire } from '../wire.ts';
+import * as codec from '../wire/codec.ts';
+import * as layouts from '../wire/layouts.ts';
+import type { ClientMessage, RequestMessage, ServerMessage } from '../wire/messages.ts';
+import * as programLayouts from '../wire/program-layouts.ts';
+import type { Wire } from '../wire/message-pack.ts';
 import { casesOf } from './coverage.ts';
 import { messageShape, type Layouts, type RecordShape, type Sender, type Shape } from './shapes.ts';
 

@@ -1,4 +1,4 @@
-import type { Wire } from '../wire.ts';
+import type { Wire } from '../wire/message-pack.ts';
 import type { Shape } from './shapes.ts';
 
 /*

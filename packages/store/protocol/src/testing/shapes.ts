@@ -1,4 +1,4 @@
-import type { Wire } from '../wire.ts';
+import type { Wire } from '../wire/message-pack.ts';
 
 /*
  * Reads the structure of the messages from a build's layouts. It uses only the names of the fields' types, which every release has,
@@ -59,7 +59,7 @@ export function unionsOf(layouts: Layouts): UnionLayout[] {
   return Object.values(layouts).filter((value): value is UnionLayout => Object.hasOwn(Object(value), 'alternatives'));
 }
 
-/** The shape of all messages of a sender. Requests and responses have no layout, because `codec.ts` writes them itself. */
+/** The shape of all messages of a sender. Requests and responses have no layout, because `wire/codec.ts` writes them itself. */
 export function messageShape(layouts: Layouts, sender: Sender): Shape {
   const { requestIdLayout, timeoutLayout, afterLayout, regionCountLayout } = layouts;
   const request = {

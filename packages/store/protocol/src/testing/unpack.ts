@@ -1,4 +1,4 @@
-import { WireReader, type Wire } from '../wire.ts';
+import { WireReader, type Wire } from '../wire/message-pack.ts';
 
 /** Decodes one MessagePack value that fills `bytes`. */
 export function unpackWire(bytes: Uint8Array): Wire {

@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import { compareDots, decodeDot, dotFromText, dotToText, encodeDot, type Dot } from '../../dot.ts';
-import { readUnsigned, writeUnsigned } from '../../wide-integers.ts';
+import { readUnsigned, writeUnsigned } from '../document/wide-integers.ts';
 
 /** The cumulative amount transferred, keyed by the other account's `name` (see {@link dotToText}). */
 type Transfers = ReadonlyMap<string, bigint>;

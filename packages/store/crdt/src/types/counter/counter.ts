@@ -42,7 +42,7 @@ import { checkLimit, type ValueLimits } from '../../limits.ts';
 import { mixNumber, mixBigInt } from '../../digest-hash.ts';
 import type { Stamp } from '../../stamp.ts';
 import type { JoinPeer, Loss, Receiver, TypeDescription } from '../../type-description.ts';
-import { readSigned, writeSigned } from '../../wide-integers.ts';
+import { readSigned, writeSigned } from '../document/wide-integers.ts';
 import { resetCollectedIncrements } from './collected-increments.ts';
 
 /**

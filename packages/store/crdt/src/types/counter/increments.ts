@@ -1,5 +1,5 @@
 import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
-import { readSigned, readUnsigned, writeSigned, writeUnsigned } from '../../wide-integers.ts';
+import { readSigned, readUnsigned, writeSigned, writeUnsigned } from '../document/wide-integers.ts';
 
 /**
  * The totals of the positive and the negative increments of one generation (see `counter.ts`), up to the sequence

@@ -1,0 +1,245 @@
+import { forEachLimited } from '@skerry/base';
+import type { Page } from '@skerry/client';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../../shared/base/typed-error.ts';
+import type { Terminal } from '../../shared/base/terminal.ts';
+import { deleteKey, createTogether } from '../types/conditional-writes.ts';
+import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import { readClusterClock, type ClusterClock } from '../../shared/cluster/cluster-clock.ts';
+import { withExpiresAt } from '../types/deadline-writes.ts';
+import { applyStored, type Applied, type ApplyContext, type ApplyOptions } from '../types/apply-record.ts';
+import { lockKeySkipReason } from '../../shared/files/lock-keys.ts';
+import { ValueWriter } from '../types/value-writer.ts';
+import { countOf } from '../../shared/output/format.ts';
+import { Spinner } from '../../shared/output/spinner.ts';
+import type { ExportedKey } from '../types/records.ts';
+import { batchesOf, writeTogether } from './batches.ts';
+import { Failures } from './failures.ts';
+import { readBackup, type BackupInput, type BackupKey } from './read.ts';
+import { requireUncovered } from './rules.ts';
+import { requireValid } from './violations.ts';
+
+/**
+ * - `merge`: restores missing keys, and keeps existing keys, whether they are newer or older.
+ * - `rewind`: resets every key under the prefix to its saved value, and deletes the other keys there, including
+ *   hidden values and keys whose saved value has expired. These are new writes, so they replicate to all regions.
+ */
+export type RestoreMode = 'merge' | 'rewind';
+
+export interface RestoreOptions {
+  readonly mode: RestoreMode;
+  readonly prefix: string;
+  /** The region is empty, so large batches delay no other writer. */
+  readonly isNew: boolean;
+  /** The number of keys under the prefix in the backup. */
+  readonly keys: number;
+  readonly call: ApplyOptions;
+  /** The cluster has schemas, so the values are validated before the first write. Default: false. */
+  readonly hasSchemas?: boolean;
+}
+
+export interface RestoreCounts {
+  written: number;
+  /** Keys that already existed or, in a rewind, were unchanged. */
+  kept: number;
+  /** Skipped keys, such as locks and keys attached to a lease, which only their owners may write. */
+  held: number;
+  /** Keys that were skipped because their saved deadline has passed. */
+  expired: number;
+  /** Keys that a rewind deleted because the backup has no live value for them. Hidden values are not counted. */
+  deleted: number;
+  /** Keys that the cluster refused, if there are any. Each was named on standard error. */
+  failed?: number;
+}
+
+type Fate = Exclude<keyof RestoreCounts, 'deleted' | 'failed'>;
+
+/** The {@link stateText} of each stored key, or null if its value is hidden. */
+type Present = Map<string, string | null>;
+
+/** The limits on keys in flight and on their total size. */
+const keysMax = 256;
+const bytesMax = 16 * 1_024 * 1_024;
+const pageLimit = 1_000;
+
+/**
+ * Restores the keys of a backup. The caller must have verified the entire backup first, so that a truncated one changes
+ * nothing.
+ */
+export async function restore(
+  input: BackupInput,
+  session: ClientSession & { readonly terminal: Terminal },
+  { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
+): Promise<RestoreCounts> {
+  const { db, terminal } = session;
+  const restored: RestoreCounts = { written: 0, kept: 0, held: 0, expired: 0, deleted: 0 };
+  const spinner = new Spinner(terminal);
+  const signal = terminal.interrupted;
+  const context = { call, writer: new ValueWriter(session, call) };
+  const failures = new Failures(terminal, spinner);
+  const clock = await readClusterClock(db, call);
+  let present: Present = new Map();
+  const fateOf = (key: BackupKey): Fate => restoreActionFor(key, { present, mode, clock });
+  let done = 0;
+  async function* toValidate(): AsyncGenerator<BackupKey, void, undefined> {
+    let read = 0;
+    for await (const key of keysOf(input, prefix)) {
+      spinner.show(`Validating: ${read++} of ${countOf(keys, 'key')}`);
+      if (fateOf(key) === 'written') yield key;
+    }
+  }
+  async function* toChange(): AsyncGenerator<string, void, undefined> {
+    const others = new Set(mode === 'rewind' ? present.keys() : []);
+    for await (const key of keysOf(input, prefix)) {
+      const fate = fateOf(key);
+      if (fate !== 'expired') others.delete(key.key);
+      if (fate === 'written') yield key.key;
+    }
+    yield* others;
+  }
+  async function* toWrite(): AsyncGenerator<BackupKey, void, undefined> {
+    for await (const key of keysOf(input, prefix)) {
+      const fate = fateOf(key);
+      if (fate !== 'expired') present.delete(key.key);
+      spinner.show(`Restoring: ${done++} of ${countOf(keys, 'key')}`);
+      if (fate === 'written') yield key;
+      else restored[fate]++;
+    }
+  }
+  const write = async (batch: readonly BackupKey[]): Promise<void> => {
+    const isWhole = batch.length > 1 && (await writeTogether(session, batch, context.call));
+    const writeOne = mode === 'merge' ? addMissing : overwriteKey;
+    for (const key of batch)
+      await failures.tolerate(
+        key.key,
+        async () => void restored[isWhole ? 'written' : await writeOne(session, key, context)]++,
+      );
+  };
+  try {
+    present = await versionsBelow(session, { prefix, call, spinner });
+    await requireUncovered(db, toChange, call);
+    if (hasSchemas && call.skipSchema !== true) await requireValid(db, toValidate(), call);
+    const pool = { limit: keysMax, bytesMax, bytesOf, signal };
+    const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
+    await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
+    if (mode === 'rewind') restored.deleted = await deleteAll(session, present, { call, signal, failures });
+  } finally {
+    spinner.end();
+  }
+  return failures.count === 0 ? restored : { ...restored, failed: failures.count };
+}
+
+function restoreActionFor(
+  saved: BackupKey,
+  { present, mode, clock }: { readonly present: Present; readonly mode: RestoreMode; readonly clock: ClusterClock },
+): Fate {
+  const { key, stored, lease, expiresAtMs } = saved;
+  if (lease !== null || lockKeySkipReason(key) !== null) return 'held';
+  const there = present.get(key) ?? null;
+  if (there !== null && mode === 'merge') return 'kept';
+  if (clock.hasPassed(expiresAtMs)) return 'expired';
+  // A value that merges can receive changes from other regions without a new version.
+  return stored.type === 'register' && there === stateText(saved) ? 'kept' : 'written';
+}
+
+/** Two regions that change the deadline of one value report the same version, so the version does not identify it. */
+function stateText({ version, expiresAtMs }: Pick<BackupKey, 'version' | 'expiresAtMs'>): string {
+  return expiresAtMs === undefined ? version : `${version} ${expiresAtMs}`;
+}
+
+/**
+ * The size that a batch counts for. A multi-key batch counts for more than its real size, so that at most 16 are in
+ * flight.
+ */
+function bytesOf(batch: readonly BackupKey[]): number {
+  return batch.length > 1 ? bytesMax / 16 : (batch[0]?.bytes ?? 0);
+}
+
+/** Lists the existing keys with their versions. This avoids a read per key, and avoids rewriting unchanged values. */
+async function versionsBelow(
+  session: ClientSession,
+  { prefix, call, spinner }: { readonly prefix: string; readonly call: ApplyOptions; readonly spinner: Spinner },
+): Promise<Present> {
+  const versions: Present = new Map();
+  for (let after: string | null = ''; after !== null;) {
+    const page: Page = session.checkOrigin(
+      await session.db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true, withExpired: true }),
+    );
+    if (page.timeout) throw timedOut();
+    for (const entry of page.entries) versions.set(entry.key, entry.expired === true ? null : stateText(entry));
+    spinner.show(`Comparing: ${countOf(versions.size, 'key')}`);
+    after = page.next;
+  }
+  return versions;
+}
+
+async function* keysOf(input: BackupInput, prefix: string): AsyncGenerator<BackupKey, void, undefined> {
+  for await (const item of readBackup(input))
+    if (item.kind === 'key' && item.key.key.startsWith(prefix)) yield item.key;
+}
+
+/** Creates a key if it is missing. Keeps it if it exists, with any type. */
+async function addMissing(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
+  const { key, stored, expiresAtMs } = record;
+  try {
+    if (stored.type !== 'register') {
+      const result = await applyStored(session, record, { ...context, existing: 'keep' });
+      if (result !== 'timeout') return result;
+      throw timedOut();
+    }
+    if (stored.flags !== undefined) {
+      const { timeout, valid } = await createTogether(session, [{ key, ...stored, expiresAtMs }], context.call);
+      if (timeout) throw timedOut();
+      return valid ? 'written' : 'kept';
+    }
+    const options = withExpiresAt(context.call, expiresAtMs);
+    const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, options));
+    if (timeout) throw timedOut();
+    return outcome === 'applied' ? 'written' : 'kept';
+  } catch (error) {
+    // This includes a key that another client has just created, which is newer than the backup.
+    if (isWrongType(error)) return 'kept';
+    throw error;
+  }
+}
+
+async function overwriteKey(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
+  const write = (): Promise<Applied> => applyStored(session, record, { ...context, existing: 'reset' });
+  const result = await write().catch(async (error: unknown) => {
+    if (!isWrongType(error)) throw error;
+    // The key has changed its type since the backup.
+    await deleteKey(session, record.key, context.call);
+    return write();
+  });
+  if (result === 'timeout') throw timedOut();
+  return result;
+}
+
+/** Deletes the keys, except for locks and similar keys, which only their owners may write. */
+async function deleteAll(
+  session: ClientSession,
+  present: Present,
+  {
+    call,
+    signal,
+    failures,
+  }: { readonly call: ApplyOptions; readonly signal: AbortSignal; readonly failures: Failures },
+): Promise<number> {
+  let deleted = 0;
+  await forEachLimited(present, { limit: keysMax, signal }, async ([key, state]) => {
+    if (lockKeySkipReason(key) !== null) return;
+    await failures.tolerate(key, async () => {
+      if ((await deleteKey(session, key, call)).timeout) throw timedOut();
+      if (state !== null) deleted++;
+    });
+  });
+  return deleted;
+}
+
+function isWrongType(error: unknown): boolean {
+  return isTypedError(error) && error.code === 'WRONG_TYPE';
+}
+
+function timedOut(): CliError {
+  return new CliError('timeout: the restore is incomplete. Run the same command again to resume', exitCode.timeout);
+}

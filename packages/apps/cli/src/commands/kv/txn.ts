@@ -1,0 +1,78 @@
+import { readText } from '@skerry/base';
+import { exitCode } from '@skerry/processes';
+import { Command } from 'commander';
+import { formatJson, visible } from '../../shared/output/format.ts';
+import {
+  bypassOption,
+  bytesOf,
+  messageOption,
+  schemaOption,
+  withBypass,
+  withMessage,
+  withSkipSchema,
+  type BypassFlags,
+  type CallFlags,
+  type MessageFlags,
+  type SchemaFlags,
+} from '../../shared/invocation/call-flags.ts';
+import {
+  callOptions,
+  onSession,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+} from '../../shared/invocation/command.ts';
+import { directWrite, refuseIfExpired } from '../../shared/invocation/direct-write.ts';
+import { withAllowExpired, type ExpiryFlags } from '../../shared/invocation/expiry-flags.ts';
+import { describeFailure } from '../../shared/invocation/print-responses.ts';
+
+export function txnCommand(context: CliContext): Command {
+  const command = withSkipSchema(
+    withMessage(withBypass(withWaitRegions(withDeadline(withConnection(new Command('txn')))))),
+  )
+    .description('run a transaction, and print the result of each step; exit code 2 if its else branch ran')
+    .argument('<json>', 'the body of POST /v1/txn, or - to read it from standard input')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  skerry kv txn '{"then": [{"boundedCounter": "stock/tea", "take": 2}, {"counter": "sold/tea", "add": 2}]}'
+  cat sale.json | skerry kv txn -`,
+    );
+  return onSession<CallFlags & MessageFlags & SchemaFlags & BypassFlags & ExpiryFlags>(
+    context,
+    withAllowExpired(command),
+    directWrite(async (session, flags, [json = '']) => {
+      const { terminal, output } = session;
+      const { parseTxn, printable } = await import('./txn-json.ts');
+      const { message, ...txn } = parseTxn(readText(await bytesOf(json, session)));
+      const deadlines = [...(txn.then ?? []), ...(txn.else ?? [])].flatMap((step) =>
+        'expiresAtMs' in step && typeof step.expiresAtMs === 'number'
+          ? { option: 'the expiresAtMs of a step', expiresAtMs: step.expiresAtMs }
+          : [],
+      );
+      if (flags.allowExpired !== true) await refuseIfExpired(session, deadlines);
+      const response = session.checkOrigin(
+        await session.db.txn(txn, {
+          ...callOptions(flags, terminal),
+          ...(message !== undefined && { message }),
+          ...messageOption(flags),
+          ...schemaOption(flags),
+          ...bypassOption(flags),
+        }),
+      );
+      const { succeeded, short } = response;
+      const results = await Promise.all(response.results.map(printable));
+      if (output === 'json') terminal.out(formatJson({ ...response, results }));
+      else
+        for (const { key, value } of results) terminal.out(`${visible(key)}\t${visible(formatJson(value).trim())}\n`);
+      const failure = describeFailure({ ...response, version: null });
+      const reason =
+        short.length > 0 ? `this region's share of ${short.join(', ')} is too small` : 'a condition failed';
+      if (output !== 'json' && (failure !== null || !succeeded))
+        terminal.err(`${failure?.text ?? `else ran, because ${visible(reason)}`}\n`);
+      return failure?.code ?? (succeeded ? exitCode.valid : exitCode.refused);
+    }),
+  );
+}

@@ -1,0 +1,196 @@
+import { hostname } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+import { lock, type Hold, type Waiting } from '@skerry/recipes';
+import { Command } from 'commander';
+import { CliError, exitCode } from '@skerry/processes';
+import { runLockedCommand } from './locked-command.ts';
+import { visible } from '../../shared/output/format.ts';
+import { wayOut } from '../../shared/waiting/call-reason.ts';
+import {
+  onSessionUntilTimeout,
+  parseDuration,
+  withConnection,
+  type CliContext,
+  type Session,
+} from '../../shared/invocation/command.ts';
+import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
+
+const tokenName = 'SKERRY_LOCK_TOKEN';
+/** The grace period between SIGTERM and SIGKILL. */
+const graceMs = 5_000;
+
+interface LockFlags extends ConnectionFlags {
+  readonly global?: true;
+  readonly wait: boolean;
+  readonly timeout?: number;
+  readonly ttl: number;
+}
+
+export function lockCommand(context: CliContext): Command {
+  const command = withConnection(new Command('lock'))
+    .argument('<name>', 'lock name')
+    .argument('<command...>', 'command to run and its arguments, after --')
+    .option('--global', 'exclude holders in all regions; needs a majority of the voting regions')
+    .option('--no-wait', 'exit immediately with code 2 if the lock is held')
+    .option(
+      '--timeout <ms>',
+      'exit with code 3 if the lock is not acquired within this many milliseconds',
+      parseDuration,
+    )
+    .option('--ttl <ms>', 'lease TTL: how long the lock stays held after its holder disappears', parseDuration, 10_000)
+    .addHelpText(
+      'after',
+      `
+With --global, the lock has one holder across all regions, and stays available while a minority of them is down. Its
+--ttl can be at most timing.globalLockTtlMsMax (default 15000). It does not protect Skerry's own keys, because the next
+holder can miss a write of the previous one. Each name of a global lock leaves a permanent key.
+
+Without --global, the lock provides mutual exclusion only within one region, and waits while that region is down. If the
+cluster has several regions, it needs --home, which must be the same for every contender. A global and a regional lock
+with the same name do not exclude each other.
+
+The command receives a fencing token in SKERRY_LOCK_TOKEN. Each later holder's token is greater, compared as a string.
+Pass the token to the protected resource, and have the resource reject lower tokens.
+
+On SIGHUP, SIGINT, SIGQUIT or SIGTERM, skerry sends SIGTERM to all of the command's processes, and SIGKILL 5 seconds
+later. It releases the lock once they have all exited. If the lock cannot be renewed, skerry also stops the command,
+before the lease expires and another client can acquire the lock.
+
+The exit code is that of the command: 128 plus the signal number if a signal killed it, or 126 or 127 if it could not be
+run. The exit code is 1 if the lock was lost while the command was running. After SIGINT (Ctrl-C), skerry ends by that
+signal, so that a calling script stops too.
+
+Examples:
+  skerry lock backup --home region-1 --no-wait -- tar czf /var/backups/etc.tgz /etc
+  skerry lock --global migrate -- ./migrate.sh`,
+    );
+  return onSessionUntilTimeout<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
+    const { terminal } = session;
+    terminal.trapAllSignals();
+    if (flags.global !== true && session.home === null && session.isDevCluster !== true)
+      await requireOneRegion(session, flags);
+    if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
+    const hold = await take(session, name, { ...flags, onReported: () => context.endWaitNotices?.() });
+    // The command's own output follows.
+    context.endWaitNotices?.();
+    if (typeof hold === 'number') return hold;
+    // Stop the command when the lease is about to expire without renewal. The next holder may start soon, and the
+    // command needs time to exit.
+    const endangered = new AbortController();
+    const marginMs = Math.min(graceMs, flags.ttl / 4);
+    const timer = setInterval(() => {
+      if ((hold.remainingMs ?? Infinity) <= marginMs) endangered.abort();
+    }, marginMs / 10);
+    const code = await runLockedCommand(words, {
+      env: { ...terminal.env, [tokenName]: hold.token },
+      markName: tokenName,
+      stop: AbortSignal.any([terminal.interrupted, endangered.signal]),
+      kill: hold.lost,
+      graceMs,
+      orphanGraceMs: marginMs,
+      onFailure: (problem) => terminal.err(`skerry: ${visible(problem)}\n`),
+    });
+    clearInterval(timer);
+    const isFreed = await release(hold, flags.ttl);
+    if (isFreed && !endangered.signal.aborted) return code;
+    const silent = flags.global === true ? 'a majority of the regions' : 'the region';
+    const why = isFreed ? `${silent} did not respond, and the lock may have been lost` : 'the lock was lost';
+    terminal.err(`skerry: ${why} before the command finished\n`);
+    return exitCode.failure;
+  });
+}
+
+/** Returns no regions if the node does not respond. The wait for the lock then reports that. */
+function regionsOf({ db, terminal }: Session, timeoutMs: number): ReturnType<Session['db']['regions']> {
+  return db.regions({ signal: terminal.interrupted, timeoutMs }).catch(() => []);
+}
+
+/** A global lock does not use the home region, so nothing else would reveal a wrong name. An evicted home is fine. */
+async function requireKnownHome(session: Session, flags: LockFlags): Promise<void> {
+  const home = session.db.home;
+  if (session.db.connection?.region === home) return;
+  const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 10_000));
+  const known: readonly string[] = regions.map(({ region }) => region);
+  if (known.length > 0 && !known.includes(home))
+    throw new CliError(
+      `no region named ${home} is known at a usable address (known regions: ${known.join(', ')})`,
+      exitCode.refused,
+    );
+}
+
+/** Without a named home, the lock's region depends on the endpoints, which differ between the machines of the contenders. */
+async function requireOneRegion(session: Session, flags: LockFlags): Promise<void> {
+  const { db } = session;
+  const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 1_000));
+  const count = regions.length > 0 ? regions.filter(({ state }) => state !== 'evicted').length : db.knownRegions.length;
+  if (count > 1)
+    throw new CliError(
+      `refused: this lock would exclude only clients of ${db.home}, so the command could run in another region at the same time. ` +
+        `Use --global, or accept a regional lock with --home ${db.home}, and give every contender the same --home`,
+      exitCode.refused,
+    );
+}
+
+function describe(waiting: Waiting, name: string): string {
+  if (waiting.reason === 'held') return visible(`${waiting.holder ?? 'another client'} holds the lock ${name}`);
+  if (waiting.reason === 'ttlTooShort')
+    return visible(
+      `the votes for the lock ${name} expire before a majority has confirmed them; raise --ttl (${waiting.ttlMs} ms)`,
+    );
+  const { regions, detail } = waiting;
+  if (detail !== undefined) return visible(`the lock ${name} needs the voting regions, but ${detail}`);
+  return visible(
+    `the lock ${name} needs ${regions.join(' or ')}, which ${regions.length === 1 ? 'is' : 'are'} unavailable`,
+  );
+}
+
+/** Returns the exit code if the lock cannot be acquired. */
+async function take(
+  { db, terminal }: Session,
+  name: string,
+  { global, wait, timeout, ttl, onReported }: LockFlags & { readonly onReported: () => void },
+): Promise<Hold | number> {
+  const deadline = new AbortController();
+  const cancelTimer = timeout === undefined ? undefined : db.runtime.setTimer(timeout, () => deadline.abort());
+  const signal = AbortSignal.any([terminal.interrupted, deadline.signal]);
+  let obstacle = describe({ reason: 'held', holder: null }, name);
+  const onWait = (waiting: Waiting): void => {
+    onReported();
+    if (waiting.reason === 'held') obstacle = describe(waiting, name);
+    const remedy =
+      global === true && waiting.reason === 'unavailable' && waiting.detail === undefined
+        ? `. ${visible(wayOut(waiting.regions, true))}`
+        : '';
+    if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}${remedy}\n`);
+    if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
+  };
+  const scope = global === true ? 'global' : 'region';
+  const holder = `${hostname()} (pid ${process.pid})`;
+  try {
+    const hold = await lock(db, name, { scope, holder, wait, ttlMs: ttl, signal, onWait });
+    if (hold !== null) return hold;
+    terminal.err(`refused: ${obstacle}\n`);
+    return exitCode.refused;
+  } catch (error) {
+    if (!deadline.signal.aborted || terminal.interrupted.aborted) throw error;
+    terminal.err(`timeout: could not acquire the lock ${visible(name)}\n`);
+    return exitCode.timeout;
+  } finally {
+    cancelTimer?.();
+  }
+}
+
+/**
+ * Releases the lock, and returns false if it was already lost. Waits at most `ttlMs`, because by then the lease has
+ * expired anyway.
+ */
+async function release(hold: Hold, ttlMs: number): Promise<boolean> {
+  const waiting = new AbortController();
+  const over = pause(ttlMs, false, { signal: waiting.signal });
+  try {
+    return await Promise.race([hold.release(), over]);
+  } finally {
+    over.catch(() => {});
+    waiting.abort();
+  }
+}

@@ -1,0 +1,80 @@
+/* Writes that also find out whether their keys existed. */
+import type { Client, Response } from '@skerry/client';
+import type { CallOptions, Regions, WriteOptions } from '../../shared/cluster/call-options.ts';
+import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import { withExpiresAt } from './deadline-writes.ts';
+import type { DeleteResult, KeyResult } from '../../shared/cluster/results.ts';
+
+/** Creates keys of one partition atomically. If any of them exists, it creates none, and `valid` is false. */
+export async function createTogether(
+  { db, checkOrigin }: ClientSession,
+  values: readonly {
+    readonly key: string;
+    readonly value: Uint8Array;
+    readonly flags?: string | undefined;
+    readonly expiresAtMs?: number | undefined;
+  }[],
+  options: CallOptions,
+): Promise<{ readonly valid: boolean; readonly timeout: boolean }> {
+  const { timeout, outcome, succeeded, region } = await db.txn(
+    {
+      if: values.map(({ key }) => ({ key, version: null })),
+      then: values.map(({ key, value, flags, expiresAtMs }) =>
+        withExpiresAt({ set: key, value, ...(flags !== undefined && { flags }) }, expiresAtMs),
+      ),
+    },
+    options,
+  );
+  checkOrigin({ region });
+  return { valid: outcome === 'applied' && succeeded, timeout };
+}
+
+/**
+ * A consistent delete tests and deletes in one transaction, so that `existed` is exact. Both branches delete, because an
+ * expired value counts as absent, and a late extension could still bring it back. A transaction cannot be quorum-less or global.
+ */
+export async function deleteKey(
+  { db, checkOrigin }: ClientSession,
+  key: string,
+  given: WriteOptions<Regions>,
+): Promise<DeleteResult> {
+  const { regions, ...rest } = given;
+  if (!given.consistent || regions === 'global') return checkOrigin(keyResult(await db.delete(key, given)));
+  const options = regions === undefined ? rest : { ...rest, regions };
+  if ((regions ?? 1) !== 1) return checkOrigin(await deleteInRegions(db, key, options));
+  const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await db.txn(
+    { if: [{ key, version: null }], then: [{ delete: key }], else: [{ delete: key }] },
+    options,
+  );
+  checkOrigin({ region });
+  return {
+    valid,
+    timeout,
+    value: null,
+    version: null,
+    outcome,
+    region,
+    ...(ticket === undefined ? {} : { ticket }),
+    ...(replicatedTo && { replicatedTo }),
+    ...(outcome === 'applied' ? { existed: !succeeded } : {}),
+  };
+}
+
+/**
+ * Uses a plain delete, because a transaction would wait for other regions before it deletes. The existence checks are
+ * sent before the delete's two steps, and only set `existed`.
+ */
+async function deleteInRegions(db: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
+  const exists = async ({ bypass: _, ...call }: WriteOptions): Promise<boolean> => {
+    const { valid, succeeded } = await db.txn({ if: [{ key, version: null }] }, call);
+    return valid && !succeeded;
+  };
+  const isHere = await exists({ ...options, regions: 1 });
+  const [existed, response] = await Promise.all([isHere || exists(options), db.delete(key, options)]);
+  return { ...keyResult(response), ...((existed || response.valid) && response.outcome === 'applied' && { existed }) };
+}
+
+function keyResult(response: Response): KeyResult {
+  const { value, ...rest } = response;
+  return { ...rest, value: typeof value === 'string' ? Buffer.from(value) : value };
+}

@@ -1,0 +1,168 @@
+import {
+  changeRuleNouns,
+  changeRuleProblem,
+  nameText,
+  safeguardText,
+  safeguardWarnings,
+  wholePrefixAdvice,
+  type ChangeRule,
+  type RuleScope,
+} from '@skerry/delivery-records';
+import { Command, InvalidArgumentError } from 'commander';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { formatJson, formatTable, visible, type Column } from '../../../shared/output/format.ts';
+import { ruleJson } from './rule-text.ts';
+import type { CallFlags } from '../../../shared/invocation/call-flags.ts';
+import {
+  callOptions,
+  collect,
+  onRun,
+  onSession,
+  runSession,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+  type Session,
+} from '../../../shared/invocation/command.ts';
+import { changeRule, printWarnings } from './confirmation.ts';
+import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
+
+/* The subcommands that `skerry protect` and `skerry freeze` share. */
+
+export interface ScopeFlags extends CallFlags {
+  readonly keys: readonly string[];
+  readonly except?: readonly string[];
+  readonly message?: string;
+}
+
+/** The rules of one command. Those of `skerry protect` include the global protections. */
+type Kind = 'protection' | 'freeze';
+
+const commandNames: Readonly<Record<Kind, string>> = { protection: 'protect', freeze: 'freeze' };
+
+const confirmationHelp = `
+The command needs "operate". It prints the regions that have confirmed the change, and warns of the others, which keep their
+earlier rules until they are reachable. With --wait-regions all and --timeout, it exits with code 3 unless all have confirmed.`;
+
+function commandKindOf({ kind }: ChangeRule): Kind {
+  return kind === 'freeze' ? kind : 'protection';
+}
+
+function changeCommand(name: string, description: string): Command {
+  return withWaitRegions(withDeadline(withConnection(new Command(name))))
+    .description(description)
+    .argument('<name>', 'the name of the rule')
+    .addHelpText('after', confirmationHelp);
+}
+
+/** Declares `set` with the flags that both commands have. */
+export function setCommand(kind: Kind): Command {
+  return changeCommand('set', `create a ${kind}, or replace all of it`)
+    .requiredOption(
+      '--keys <pattern>',
+      'keys to cover, in quotes: * matches within one segment, and ** matches anything; repeatable',
+      collectPattern,
+    )
+    .option('--except <pattern>', 'keys to leave out, such as a kill switch; repeatable', collectPattern)
+    .option('-m, --message <text>', 'a note that every refusal shows');
+}
+
+/** A prefix in place of a pattern would cover nothing, and nobody would notice until the rule is needed. */
+function collectPattern(pattern: string, before: readonly string[] | undefined): string[] {
+  if (pattern.endsWith('/'))
+    throw new InvalidArgumentError(`It matches no key under that prefix. ${visible(wholePrefixAdvice(pattern))}.`);
+  return collect(pattern, before);
+}
+
+export function onSet<Flags extends ScopeFlags>(
+  context: CliContext,
+  command: Command,
+  ruleOf: (scope: RuleScope, flags: Flags) => ChangeRule,
+): Command {
+  return onRun<Flags>(context, command, (flags, [name = '']) => {
+    const { keys, except = [], message = null } = flags;
+    const rule = ruleOf({ name, keys, except, message }, flags);
+    const problem = changeRuleProblem(rule);
+    if (problem !== null) throw new CliError(`invalid ${changeRuleNouns[rule.kind]}: ${problem}`);
+    return runSession(context, flags, async (session) => {
+      const namesakes = (await rulesOf(session, commandKindOf(rule), flags)).filter((one) => one.name === name);
+      const before = namesakes.find(({ kind }) => kind === rule.kind) ?? null;
+      // The write would add a rule where the user expects to replace one, and no write satisfies both kinds of protection.
+      if (before === null && namesakes[0] !== undefined)
+        throw new CliError(
+          `Adding or omitting --global cannot replace ${safeguardText(namesakes[0])}. Choose another name, or first run skerry protect rm ${name}`,
+          exitCode.refused,
+        );
+      const code = await changeRule(session, flags, {
+        write: (options) => session.db.setChangeRule(rule, options).then(session.checkOrigin),
+        text: `set ${safeguardText(rule)}`,
+        json: ruleJson(rule),
+        warnings: safeguardWarnings({ before, after: rule }, Date.now()),
+      });
+      if (code === exitCode.valid) printWarnings(session.terminal, await unmatchedPatternWarnings(session, rule));
+      return code;
+    });
+  });
+}
+
+export function removeCommand(context: CliContext, kind: Kind): Command {
+  const command = changeCommand('rm', `delete a ${kind}; exit code 2 if it does not exist`).alias('del');
+  if (kind === 'protection') command.option('--global', 'delete only the global protection of this name');
+  return onSession<CallFlags & { readonly global?: boolean }>(context, command, async (session, flags, [name = '']) => {
+    // Other tools can give both kinds of protection one name. The protection by rollouts is listed last, and is then the default.
+    const rule = (await rulesOf(session, kind, flags)).findLast(
+      (one) => one.name === name && (flags.global !== true || one.kind === 'global'),
+    );
+    if (rule === undefined) {
+      if (session.output === 'json')
+        session.terminal.out(formatJson({ kind, name, valid: false, reason: 'not-found' }));
+      throw new CliError(
+        `this region has no ${flags.global === true ? changeRuleNouns.global : kind} ${JSON.stringify(name)} that the token may see; see skerry ${commandNames[kind]} ls`,
+        exitCode.refused,
+      );
+    }
+    return changeRule(session, flags, {
+      write: (options) => session.db.deleteChangeRule({ kind: rule.kind, name }, options).then(session.checkOrigin),
+      text: `deleted ${nameText(rule)}`,
+      json: ruleJson(rule),
+      warnings: safeguardWarnings({ before: rule, after: null }, Date.now()),
+    });
+  });
+}
+
+type ListFlags = CallFlags & { readonly local?: boolean };
+
+async function rulesOf({ db, terminal }: Session, kind: Kind, flags: ListFlags): Promise<ChangeRule[]> {
+  const { regions: _, ...call } = callOptions(flags, terminal);
+  const rules = await db.changeRules({ ...call, consistent: flags.local !== true });
+  return rules.filter((rule) => commandKindOf(rule) === kind);
+}
+
+/** `columns` are those of the kind, and follow the name. */
+export function listCommand<Rule extends ChangeRule>(
+  context: CliContext,
+  kind: Kind,
+  columns: readonly Column<Rule>[],
+): Command {
+  const command = withDeadline(withConnection(new Command('ls')))
+    .description(`list the ${kind}s of the keys that the token may read or write`)
+    .option('--local', 'read from a single node, without a quorum; the result may be stale');
+  return onSession<ListFlags>(context, command, async (session, flags): Promise<ExitCode> => {
+    const { terminal, output } = session;
+    const rules = (await rulesOf(session, kind, flags)) as Rule[];
+    if (output === 'json') terminal.out(formatJson(rules.map(ruleJson)));
+    else if (rules.length === 0) terminal.err(`No ${kind} covers a key that the token may read or write.\n`);
+    else
+      terminal.out(
+        formatTable(rules, [
+          { heading: 'NAME', cell: ({ name }) => name },
+          ...columns,
+          { heading: 'KEYS', cell: ({ keys }) => keys.join(' ') },
+          { heading: 'EXCEPT', cell: ({ except }) => except.join(' ') || null },
+          { heading: 'MESSAGE', cell: ({ message }) => message },
+        ]),
+      );
+    return exitCode.valid;
+  });
+}
