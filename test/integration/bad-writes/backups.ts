@@ -48,5 +48,5 @@ export async function merged(
 export async function restoreKeys(cli: TestCli, backup: string, options: Partial<RestoreOptions> = {}): Promise<void> {
   const call = { blocking: true, consistent: true, signal };
   const asNew = { mode: 'merge', prefix: '', isNew: true, keys: 0, call } as const;
-  await restore(inputOf('backup', backup), await cli.session(), { ...asNew, ...options });
+  await restore(inputOf('backup', backup), await cli.invocation(), { ...asNew, ...options });
 }

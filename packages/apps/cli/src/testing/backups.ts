@@ -23,7 +23,7 @@ export async function restored(
   { cli, mode = 'merge', isNew = false, signal = testTerminal().interrupted }: Options,
 ): Promise<RestoreCounts> {
   const terminal = { ...testTerminal({ input: backupOf(lines) }), interrupted: signal };
-  return restore({ name: 'the backup', bytes: () => terminal.input() }, await cli.session(terminal), {
+  return restore({ name: 'the backup', bytes: () => terminal.input() }, await cli.invocation(terminal), {
     mode,
     prefix: '',
     isNew,

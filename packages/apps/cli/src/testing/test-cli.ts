@@ -6,7 +6,7 @@ import {
   type VirtualClusterOptions,
 } from '@skerry/testing/internal';
 import { runCli } from '../program.ts';
-import type { CliContext, ConnectOptions, Session } from '../shared/invocation/command.ts';
+import type { CliContext, ConnectOptions, Invocation } from '../shared/invocation/command.ts';
 import { originWarnings } from '../shared/invocation/origin-warnings.ts';
 import { CallLog } from './call-log.ts';
 import { until } from './fake-node.ts';
@@ -70,8 +70,8 @@ export class TestCli {
     return running;
   }
 
-  /** Opens a session, for a test of a function below the commands. */
-  async session(terminal: TestTerminal = testTerminal(), home: string | null = null): Promise<Session> {
+  /** Opens an invocation, for a test of a function below the commands. */
+  async invocation(terminal: TestTerminal = testTerminal(), home: string | null = null): Promise<Invocation> {
     const db = await this.connect([], terminal.interrupted, { home });
     return { db, checkOrigin: originWarnings(db, terminal), terminal, output: 'table', home };
   }

@@ -50,14 +50,14 @@ import {
   callOptions,
   collect,
   onRun,
-  runSession,
+  runInvocation,
   settingsOf,
   withConnection,
   withDeadline,
   withOutput,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { groupOptions } from '../../shared/invocation/help.ts';
@@ -115,8 +115,8 @@ If the node hosts only some partitions, the command names the others, and exits 
     const { terminal } = context;
     const destination = { file, overwrite: flags.overwrite, terminal, output: resolveOutput(flags, terminal.env) };
     if (flags.local !== true)
-      return runSession(context, flags, (session) =>
-        writeBackup(backupChunks(session, flags, context.credentials), destination, 'saved'),
+      return runInvocation(context, flags, (invocation) =>
+        writeBackup(backupChunks(invocation, flags, context.credentials), destination, 'saved'),
       );
     const settings = settingsOf(context, flags);
     return writeBackup(localBackupChunks(settings, flags, terminal.interrupted), destination, 'saved');
@@ -425,35 +425,35 @@ region that joins it receives all data. See docs/backup.md.`,
       '--bypass',
     ],
   });
-  const run = directWrite<RestoreFlags>(async (session, flags, [file = '']) => {
+  const run = directWrite<RestoreFlags>(async (invocation, flags, [file = '']) => {
     const mode = modeOf(flags);
-    const input = await rereadableInput(file, session.terminal);
+    const input = await rereadableInput(file, invocation.terminal);
     try {
-      return await restoreFrom(input, { session, context }, { ...flags, mode });
+      return await restoreFrom(input, { invocation, context }, { ...flags, mode });
     } finally {
       await input.close();
     }
   });
   return onRun<RestoreFlags>(context, command, (flags, args) =>
-    runInHomeRegion(context, flags, (session) => run(session, flags, args)),
+    runInHomeRegion(context, flags, (invocation) => run(invocation, flags, args)),
   );
 }
 
 async function restoreFrom(
   input: BackupInput,
-  { session, context }: { readonly session: Session; readonly context: CliContext },
+  { invocation, context }: { readonly invocation: Invocation; readonly context: CliContext },
   flags: RestoreFlags & { readonly mode: RestoreMode },
 ): Promise<ExitCode> {
-  const { terminal, output } = session;
+  const { terminal, output } = invocation;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
   const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key }) => {
     if (key.startsWith(prefix)) keys++;
   });
   // Reading a large backup takes long enough for the connection to move.
-  requireHome(session);
-  if (flags.as === 'new') await requireEmptyCluster(session, context.connect);
-  else if (flags.otherCluster !== true) requireSameCluster(session, input.name, head);
+  requireHome(invocation);
+  if (flags.as === 'new') await requireEmptyCluster(invocation, context.connect);
+  else if (flags.otherCluster !== true) requireSameCluster(invocation, input.name, head);
   if (!prefix.startsWith(head.prefix))
     throw new CliError(
       `${input.name} contains only keys that start with ${visible(head.prefix)}. ` +
@@ -466,14 +466,14 @@ async function restoreFrom(
       `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed. Omit that flag`,
     );
   const isNew = flags.as === 'new';
-  const endpoint = session.db.connection?.url ?? null;
+  const endpoint = invocation.db.connection?.url ?? null;
   const api = { endpoints: endpoint === null ? [] : [endpoint], credentials: context.credentials ?? {} };
   const missing = withAccess ? await missingAccess(access, api, context) : [];
   if (mode === 'rewind' && flags.yes !== true) await confirm(terminal, prefix, { head, keys });
   const call = { ...callOptions(flags, terminal), consistent: true };
-  if (isNew || (await isEmpty(session, call)))
+  if (isNew || (await isEmpty(invocation, call)))
     await skipEarlierRevisions(
-      session,
+      invocation,
       { savedAtMs: head.timeMs, isNew, reuseRevisions: flags.reuseRevisions === true },
       context.credentials,
     );
@@ -482,12 +482,12 @@ async function restoreFrom(
     call: { ...call, ...schemaOption(flags), ...bypassOption(flags) },
     hasSchemas: await hasSchemas(schemaApi),
   };
-  const restored = await restore(input, session, { mode, prefix, isNew, keys, ...writes });
+  const restored = await restore(input, invocation, { mode, prefix, isNew, keys, ...writes });
   const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
-  const lockRegions = await restoreLockRegions(rules, session, call);
+  const lockRegions = await restoreLockRegions(rules, invocation, call);
   const accessResult = await restoreAccess(missing, api, context);
   const wanted = deliveryUnder(saved, prefix);
-  const { failed, ...delivery } = await restoreDelivery(wanted, { ...session, schemaApi, call });
+  const { failed, ...delivery } = await restoreDelivery(wanted, { ...invocation, schemaApi, call });
   const others = {
     ...(rules.length > 0 && { lockRegions }),
     ...(withAccess && accessCounts(accessResult.restored)),
@@ -535,7 +535,7 @@ function requireUsable(file: string, head: BackupHeader, { mode, as, allowIncomp
 }
 
 /** Refuses a backup of another cluster, whose keys may have the same names. */
-function requireSameCluster({ db }: Session, file: string, { cluster }: BackupHeader): void {
+function requireSameCluster({ db }: Invocation, file: string, { cluster }: BackupHeader): void {
   const here = db.connection?.cluster ?? null;
   if (here !== null && here !== cluster)
     throw new CliError(

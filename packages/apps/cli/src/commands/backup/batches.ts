@@ -1,7 +1,7 @@
 import { partitionOf } from '@skerry/protocol';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import { createTogether } from '../types/conditional-writes.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import type { ApplyOptions } from '../types/apply-record.ts';
 import type { BackupKey } from './read.ts';
 
@@ -44,7 +44,7 @@ export async function* batchesOf(
  * separately.
  */
 export async function writeTogether(
-  session: ClientSession,
+  invocation: ClientInvocation,
   keys: readonly BackupKey[],
   call: ApplyOptions,
 ): Promise<boolean> {
@@ -52,7 +52,7 @@ export async function writeTogether(
     stored.type === 'register' ? [{ key, value: stored.value, flags: stored.flags, expiresAtMs }] : [],
   );
   try {
-    return (await createTogether(session, values, call)).valid;
+    return (await createTogether(invocation, values, call)).valid;
   } catch (error) {
     // One key can fail the whole transaction, for example if it now has another type.
     if (isTypedError(error) && error.definite) return false;

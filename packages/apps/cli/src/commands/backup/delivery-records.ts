@@ -7,7 +7,7 @@ import type { ApplyOptions } from '../types/apply-record.ts';
 import { countOf, visible } from '../../shared/output/format.ts';
 import { Spinner } from '../../shared/output/spinner.ts';
 import type { SchemaApi } from '../../delivery/shared/rules/schema-api.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 import { ApiError } from '../../shared/invocation/http-api.ts';
 import type { BackupRecord, BackupSchema } from './read.ts';
 import { readRules } from './rules.ts';
@@ -31,7 +31,7 @@ export interface RestoredDelivery {
   readonly failed: number;
 }
 
-interface Target extends Session {
+interface Target extends Invocation {
   readonly schemaApi: SchemaApi;
   readonly call: ApplyOptions;
 }

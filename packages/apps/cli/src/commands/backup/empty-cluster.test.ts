@@ -3,7 +3,7 @@ import { startCli, type TestCli } from '../../testing/test-cli.ts';
 import { requireEmptyCluster } from './empty-cluster.ts';
 
 async function check(cli: TestCli): Promise<void> {
-  await requireEmptyCluster(await cli.session(), cli.connect);
+  await requireEmptyCluster(await cli.invocation(), cli.connect);
 }
 
 test('--as new accepts linked regions that are empty', async () => {

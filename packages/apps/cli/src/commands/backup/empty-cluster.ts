@@ -3,7 +3,7 @@ import type { RegionStatus } from '@skerry/protocol';
 import type { Client } from '@skerry/client';
 import { callTimeoutMs } from '../check/entries.ts';
 import { missingNode } from '../check/nodes.ts';
-import type { CliContext, Session } from '../../shared/invocation/command.ts';
+import type { CliContext, Invocation } from '../../shared/invocation/command.ts';
 
 const firstKey = { after: '', limit: 1, keysOnly: true, consistent: true } as const;
 const useMode = 'Use --mode merge or --mode rewind';
@@ -12,10 +12,10 @@ const useMode = 'Use --mode merge or --mode rewind';
  * Requires that this region and all linked ones have no keys. Restored values are new writes, so they would overwrite the
  * newer values of any region.
  */
-export async function requireEmptyCluster(session: Session, connect: CliContext['connect']): Promise<void> {
-  const { db, terminal } = session;
+export async function requireEmptyCluster(invocation: Invocation, connect: CliContext['connect']): Promise<void> {
+  const { db, terminal } = invocation;
   const signal = terminal.interrupted;
-  if (!(await isEmpty(session, { blocking: true })))
+  if (!(await isEmpty(invocation, { blocking: true })))
     throw new CliError(`--as new needs an empty region, but this region has keys. ${useMode}`);
   const linked = (await db.regions({ signal })).filter(({ state }) => state !== 'self' && state !== 'evicted');
   const findings = await Promise.all(linked.map((region) => inspect(region, { via: db, connect, signal })));
@@ -31,7 +31,7 @@ export async function requireEmptyCluster(session: Session, connect: CliContext[
 }
 
 export async function isEmpty(
-  { db, checkOrigin, terminal }: Session,
+  { db, checkOrigin, terminal }: Invocation,
   call: { readonly blocking: boolean },
 ): Promise<boolean> {
   const { entries, timeout } = checkOrigin(await db.list('', { ...call, ...firstKey, signal: terminal.interrupted }));

@@ -2,7 +2,7 @@ import { isTypedError } from '../../shared/base/typed-error.ts';
 import type { ApplyOptions } from '../types/apply-record.ts';
 import { visible } from '../../shared/output/format.ts';
 import { assignCommand, type LockAssignment } from '../../shared/regions/lock-rules.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 /**
  * Restores the saved lock-region rules of the prefixes that have none, and returns how many. It never changes a rule,
@@ -11,7 +11,7 @@ import type { Session } from '../../shared/invocation/command.ts';
  */
 export async function restoreLockRegions(
   saved: readonly LockAssignment[],
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   call: ApplyOptions,
 ): Promise<number> {
   if (saved.length === 0) return 0;

@@ -4,7 +4,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import type { Terminal } from '../../shared/base/terminal.ts';
 import { deleteKey, createTogether } from '../types/conditional-writes.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { readClusterClock, type ClusterClock } from '../../shared/cluster/cluster-clock.ts';
 import { withExpiresAt } from '../types/deadline-writes.ts';
 import { applyStored, type Applied, type ApplyContext, type ApplyOptions } from '../types/apply-record.ts';
@@ -68,14 +68,14 @@ const pageLimit = 1_000;
  */
 export async function restore(
   input: BackupInput,
-  session: ClientSession & { readonly terminal: Terminal },
+  invocation: ClientInvocation & { readonly terminal: Terminal },
   { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
 ): Promise<RestoreCounts> {
-  const { db, terminal } = session;
+  const { db, terminal } = invocation;
   const restored: RestoreCounts = { written: 0, kept: 0, held: 0, expired: 0, deleted: 0 };
   const spinner = new Spinner(terminal);
   const signal = terminal.interrupted;
-  const context = { call, writer: new ValueWriter(session, call) };
+  const context = { call, writer: new ValueWriter(invocation, call) };
   const failures = new Failures(terminal, spinner);
   const clock = await readClusterClock(db, call);
   let present: Present = new Map();
@@ -107,22 +107,22 @@ export async function restore(
     }
   }
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
-    const isWhole = batch.length > 1 && (await writeTogether(session, batch, context.call));
+    const isWhole = batch.length > 1 && (await writeTogether(invocation, batch, context.call));
     const writeOne = mode === 'merge' ? addMissing : overwriteKey;
     for (const key of batch)
       await failures.tolerate(
         key.key,
-        async () => void restored[isWhole ? 'written' : await writeOne(session, key, context)]++,
+        async () => void restored[isWhole ? 'written' : await writeOne(invocation, key, context)]++,
       );
   };
   try {
-    present = await versionsBelow(session, { prefix, call, spinner });
+    present = await versionsBelow(invocation, { prefix, call, spinner });
     await requireUncovered(db, toChange, call);
     if (hasSchemas && call.skipSchema !== true) await requireValid(db, toValidate(), call);
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
     const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
     await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
-    if (mode === 'rewind') restored.deleted = await deleteAll(session, present, { call, signal, failures });
+    if (mode === 'rewind') restored.deleted = await deleteAll(invocation, present, { call, signal, failures });
   } finally {
     spinner.end();
   }
@@ -157,13 +157,13 @@ function bytesOf(batch: readonly BackupKey[]): number {
 
 /** Lists the existing keys with their versions. This avoids a read per key, and avoids rewriting unchanged values. */
 async function versionsBelow(
-  session: ClientSession,
+  invocation: ClientInvocation,
   { prefix, call, spinner }: { readonly prefix: string; readonly call: ApplyOptions; readonly spinner: Spinner },
 ): Promise<Present> {
   const versions: Present = new Map();
   for (let after: string | null = ''; after !== null;) {
-    const page: Page = session.checkOrigin(
-      await session.db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true, withExpired: true }),
+    const page: Page = invocation.checkOrigin(
+      await invocation.db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true, withExpired: true }),
     );
     if (page.timeout) throw timedOut();
     for (const entry of page.entries) versions.set(entry.key, entry.expired === true ? null : stateText(entry));
@@ -179,21 +179,21 @@ async function* keysOf(input: BackupInput, prefix: string): AsyncGenerator<Backu
 }
 
 /** Creates a key if it is missing. Keeps it if it exists, with any type. */
-async function addMissing(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
+async function addMissing(invocation: ClientInvocation, record: ExportedKey, context: ApplyContext): Promise<Fate> {
   const { key, stored, expiresAtMs } = record;
   try {
     if (stored.type !== 'register') {
-      const result = await applyStored(session, record, { ...context, existing: 'keep' });
+      const result = await applyStored(invocation, record, { ...context, existing: 'keep' });
       if (result !== 'timeout') return result;
       throw timedOut();
     }
     if (stored.flags !== undefined) {
-      const { timeout, valid } = await createTogether(session, [{ key, ...stored, expiresAtMs }], context.call);
+      const { timeout, valid } = await createTogether(invocation, [{ key, ...stored, expiresAtMs }], context.call);
       if (timeout) throw timedOut();
       return valid ? 'written' : 'kept';
     }
     const options = withExpiresAt(context.call, expiresAtMs);
-    const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, options));
+    const { timeout, outcome } = invocation.checkOrigin(await invocation.db.swap(key, stored.value, null, options));
     if (timeout) throw timedOut();
     return outcome === 'applied' ? 'written' : 'kept';
   } catch (error) {
@@ -203,12 +203,12 @@ async function addMissing(session: ClientSession, record: ExportedKey, context: 
   }
 }
 
-async function overwriteKey(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
-  const write = (): Promise<Applied> => applyStored(session, record, { ...context, existing: 'reset' });
+async function overwriteKey(invocation: ClientInvocation, record: ExportedKey, context: ApplyContext): Promise<Fate> {
+  const write = (): Promise<Applied> => applyStored(invocation, record, { ...context, existing: 'reset' });
   const result = await write().catch(async (error: unknown) => {
     if (!isWrongType(error)) throw error;
     // The key has changed its type since the backup.
-    await deleteKey(session, record.key, context.call);
+    await deleteKey(invocation, record.key, context.call);
     return write();
   });
   if (result === 'timeout') throw timedOut();
@@ -217,7 +217,7 @@ async function overwriteKey(session: ClientSession, record: ExportedKey, context
 
 /** Deletes the keys, except for locks and similar keys, which only their owners may write. */
 async function deleteAll(
-  session: ClientSession,
+  invocation: ClientInvocation,
   present: Present,
   {
     call,
@@ -229,7 +229,7 @@ async function deleteAll(
   await forEachLimited(present, { limit: keysMax, signal }, async ([key, state]) => {
     if (lockKeySkipReason(key) !== null) return;
     await failures.tolerate(key, async () => {
-      if ((await deleteKey(session, key, call)).timeout) throw timedOut();
+      if ((await deleteKey(invocation, key, call)).timeout) throw timedOut();
       if (state !== null) deleted++;
     });
   });

@@ -2,7 +2,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import { AdminRefusal, type AdminConnection } from '../../shared/cluster/admin.ts';
 import { visible } from '../../shared/output/format.ts';
 import { requestRegion } from '../../shared/regions/own-region.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 interface SkipOptions {
   readonly savedAtMs: number;
@@ -16,7 +16,7 @@ interface SkipOptions {
  * resume. Each region counts its own revisions, so in a new cluster (`isNew`), all of them skip.
  */
 export async function skipEarlierRevisions(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   { savedAtMs, isNew, reuseRevisions }: SkipOptions,
   credentials: AdminConnection['credentials'],
 ): Promise<void> {

@@ -69,8 +69,8 @@ async function askedOf(statuses: readonly number[]): Promise<string[]> {
     },
   });
   try {
-    const session = await cli.session();
-    for await (const piece of backupChunks(session, { prefix: '' }, undefined))
+    const invocation = await cli.invocation();
+    for await (const piece of backupChunks(invocation, { prefix: '' }, undefined))
       expect(Buffer.from(piece).toString()).toBe('x');
     return asked;
   } finally {

@@ -3,8 +3,8 @@ import type { NodeId } from '@skerry/base';
 import { consistentCut, type CutPoint, type NodeStatus, type PartitionHistory } from '@skerry/protocol';
 import { CliError } from '@skerry/processes';
 import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../../shared/cluster/admin.ts';
-import { connectedMembers } from '../../shared/cluster/client-session.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import { connectedMembers } from '../../shared/cluster/client-invocation.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 export interface BackupScope {
   readonly prefix: string;
@@ -39,11 +39,11 @@ const finalStatuses: readonly number[] = [401, 403, 404];
  * may have just moved or its node may have just started.
  */
 export async function* backupChunks(
-  session: Session,
+  invocation: Invocation,
   what: BackupScope,
   credentials: AdminConnection['credentials'],
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const connection = { db: session.db, credentials, signal: session.terminal.interrupted };
+  const connection = { db: invocation.db, credentials, signal: invocation.terminal.interrupted };
   for (
     const untilMs = performance.now() + retryForMs;
     ;
@@ -51,7 +51,7 @@ export async function* backupChunks(
   ) {
     let hasBegun = false;
     try {
-      for await (const piece of attempt(session, what, connection)) {
+      for await (const piece of attempt(invocation, what, connection)) {
         hasBegun = true;
         yield piece;
       }
@@ -64,11 +64,11 @@ export async function* backupChunks(
 }
 
 async function* attempt(
-  session: Session,
+  invocation: Invocation,
   what: BackupScope,
   connection: AdminConnection,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const sources = await findSources(session, connection);
+  const sources = await findSources(invocation, connection);
   const count = sources.reduce((sum, { partitions }) => sum + partitions.length, 0);
   // Errors are ignored: a lost snapshot fails its read later, and an unreleased snapshot expires.
   const tellAll = (step: string, signal: AbortSignal): Promise<unknown> =>
@@ -90,10 +90,10 @@ async function* attempt(
   }
 }
 
-async function findSources(session: Session, connection: AdminConnection): Promise<Source[]> {
-  const { db } = session;
+async function findSources(invocation: Invocation, connection: AdminConnection): Promise<Source[]> {
+  const { db } = invocation;
   const status = await db.status({ signal: connection.signal });
-  const members = connectedMembers(session);
+  const members = connectedMembers(invocation);
   const sources: Source[] = [];
   for (const saved = new Set<number>(); saved.size < status.partitions.length;) {
     const part = nextPart(status, saved);

@@ -23,7 +23,11 @@ async function errorsOfRestore(cli: TestCli, lines: readonly object[]): Promise<
   const terminal = testTerminal({ input: backupOf(lines) });
   const call = { blocking: true, consistent: true, signal: terminal.interrupted };
   const options = { mode: 'merge', prefix: '', isNew: false, keys: lines.length, call } as const;
-  const counts = await restore({ name: 'backup', bytes: () => terminal.input() }, await cli.session(terminal), options);
+  const counts = await restore(
+    { name: 'backup', bytes: () => terminal.input() },
+    await cli.invocation(terminal),
+    options,
+  );
   return { counts, err: terminal.errors() };
 }
 

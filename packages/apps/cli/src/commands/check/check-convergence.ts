@@ -8,12 +8,12 @@ import { explainingWait } from '../../shared/base/wait-notice.ts';
 import { Spinner } from '../../shared/output/spinner.ts';
 import {
   collectList,
-  onSession,
+  onInvocation,
   parseCount,
   parseDuration,
   withConnection,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
@@ -44,8 +44,8 @@ view. An unreachable node fails the check. Stop writing first, because ongoing w
 Example:
   skerry check convergence --timeout 60000`,
     );
-  return onSession<ConvergenceFlags>(context, command, async (session, flags) => {
-    const { db, terminal, output } = session;
+  return onInvocation<ConvergenceFlags>(context, command, async (invocation, flags) => {
+    const { db, terminal, output } = invocation;
     const spinner = new Spinner(terminal);
     let progress = 'connecting to the nodes';
     let verdict: Verdict;
@@ -70,12 +70,12 @@ Example:
       spinner.end();
     }
     if (output === 'json') terminal.out(formatJson(await verdictJson(verdict)));
-    else await printVerdict(session, verdict);
+    else await printVerdict(invocation, verdict);
     return verdict.isEqual ? exitCode.valid : exitCode.failure;
   });
 }
 
-async function printVerdict({ terminal }: Session, verdict: Verdict): Promise<void> {
+async function printVerdict({ terminal }: Invocation, verdict: Verdict): Promise<void> {
   const { nodes, keyCount, differing, differingCount, missing, pending, evicted } = verdict;
   if (differing.length > 0) {
     const rows = [];

@@ -64,7 +64,7 @@ describe('comparing nodes page by page', () => {
   test('fetches at most one page ahead from each node', async () => {
     const cli = await startCli();
     for (let i = 0; i < 50; i++) await cli.db.set(`k${i}`, text('x'));
-    const reader = new EntryReader(paged((await cli.session()).db, 5), signal);
+    const reader = new EntryReader(paged((await cli.invocation()).db, 5), signal);
     await reader.fill();
     await reader.fill();
     expect(cli.calls.argumentsOf('list')).toHaveLength(2);

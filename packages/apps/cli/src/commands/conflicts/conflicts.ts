@@ -22,13 +22,13 @@ import {
 } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   parseCount,
   parseDelay,
   withConnection,
   withDeadline,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { describeFailure } from '../../shared/invocation/print-responses.ts';
@@ -57,13 +57,13 @@ function listCommand(context: CliContext): Command {
     .argument('[prefix]', 'key prefix (default: all keys)')
     .option('--prefix <prefix>', 'alternative to the prefix argument')
     .option('--limit <count>', 'maximum number of conflicts to list', parseCount, 1_000);
-  return onLongSession<CallFlags & { limit: number; prefix?: string }>(
+  return onLongInvocation<CallFlags & { limit: number; prefix?: string }>(
     context,
     command,
-    async (session, flags, [prefix]) => {
-      const { terminal, output } = session;
+    async (invocation, flags, [prefix]) => {
+      const { terminal, output } = invocation;
       const records = firstOf(
-        ledgerOf(session, prefix ?? flags.prefix ?? '', callOptions(flags, terminal)),
+        ledgerOf(invocation, prefix ?? flags.prefix ?? '', callOptions(flags, terminal)),
         flags.limit,
       );
       const parts = output === 'json' ? jsonParts(records, conflictJson) : tableParts(rowsOf(records), columns);
@@ -101,16 +101,16 @@ function explainCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('explain')))
     .description('show each discarded write of a key, the write that won, and why; exit code 2 if there is none')
     .argument('<key>');
-  return onLongSession<CallFlags>(context, command, async (session, flags, [key = '']) => {
-    const { terminal, output } = session;
+  return onLongInvocation<CallFlags>(context, command, async (invocation, flags, [key = '']) => {
+    const { terminal, output } = invocation;
     const options = callOptions(flags, terminal);
     const records: ConflictRecord[] = [];
     const mayBeRule = /^(?:protection|freeze|schemas?):/.test(key);
-    for await (const record of ledgerOf(session, mayBeRule ? '' : key, options))
+    for await (const record of ledgerOf(invocation, mayBeRule ? '' : key, options))
       if ((safeguardLabel(record.key) ?? record.key) === key) records.push(record);
     records.reverse();
     const isRule = records.some((record) => record.key !== key);
-    const now = isRule ? null : await presentValue(session, key, options);
+    const now = isRule ? null : await presentValue(invocation, key, options);
     if (output === 'json') {
       const losers = [];
       for (const record of records)
@@ -133,7 +133,7 @@ async function storyText(record: ConflictRecord): Promise<string> {
 }
 
 /** Reads the key's current value with a local read, which needs no quorum. */
-async function presentValue({ db, checkOrigin }: Session, key: string, options: CallOptions): Promise<Shown | null> {
+async function presentValue({ db, checkOrigin }: Invocation, key: string, options: CallOptions): Promise<Shown | null> {
   const { entries } = checkOrigin(
     await db.list(key, { ...options, consistent: false, after: '', limit: 1, as: 'bytes' }),
   );
@@ -155,13 +155,13 @@ change is merged.
 A value returns with its deadline, unless that has passed. A change to an existing value never makes it expire earlier.
 A field of a map, or a value that a full multi-value register has dropped, returns only while its key exists.`,
     );
-  return onLongSession<WriteFlags & { as?: string }>(
+  return onLongInvocation<WriteFlags & { as?: string }>(
     context,
     command,
-    directWrite(async (session, flags, [which = '']) => {
-      const { db, terminal, output } = session;
+    directWrite(async (invocation, flags, [which = '']) => {
+      const { db, terminal, output } = invocation;
       const isId = /^\d+:\d+$/.test(which);
-      const record = await (isId ? recordOf : newestOf)(session, which, callOptions(flags, terminal));
+      const record = await (isId ? recordOf : newestOf)(invocation, which, callOptions(flags, terminal));
       if (record === null) {
         const what = isId ? `record ${which}` : `record for key ${visible(which)}`;
         const where = `the conflict ledger of ${db.connection?.region ?? 'the region'}`;
@@ -178,7 +178,7 @@ A field of a map, or a value that a full multi-value register has dropped, retur
         throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
       const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
       if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
-      const result = await restore(session, { key, record, restoration }, writeOptions(flags, session)).catch(
+      const result = await restore(invocation, { key, record, restoration }, writeOptions(flags, invocation)).catch(
         (error: unknown) => {
           throw explainRestoreError(error, { id, key, record });
         },
@@ -237,10 +237,10 @@ function watchCommand(context: CliContext): Command {
     .option('--interval <ms>', 'polling interval in milliseconds', parseDelay, 1_000)
     .option('--count <count>', 'exit after this many conflicts', parseCount);
   type WatchFlags = ConnectionFlags & { fromStart?: boolean; interval: number; count?: number };
-  return onLongSession<WatchFlags>(context, command, async (session, flags, [prefix = '']) => {
-    const { db, terminal } = session;
+  return onLongInvocation<WatchFlags>(context, command, async (invocation, flags, [prefix = '']) => {
+    const { db, terminal } = invocation;
     const options = { blocking: true, signal: terminal.interrupted };
-    const follower = new LedgerFollower(session, prefix);
+    const follower = new LedgerFollower(invocation, prefix);
     let left = flags.count ?? Infinity;
     try {
       if (flags.fromStart !== true) await follower.skip(options);
@@ -248,7 +248,7 @@ function watchCommand(context: CliContext): Command {
         const { records, movedTo } = await follower.take(options);
         if (movedTo !== null)
           terminal.err(`switched to the conflict ledger of ${movedTo}; showing new conflicts only\n`);
-        for (const record of records.slice(0, left)) await printLine(session, record);
+        for (const record of records.slice(0, left)) await printLine(invocation, record);
         left -= records.length;
         if (left > 0) await pause(db.runtime, flags.interval, terminal.interrupted);
       }
@@ -259,7 +259,7 @@ function watchCommand(context: CliContext): Command {
   });
 }
 
-async function printLine({ terminal, output }: Session, record: ConflictRecord): Promise<void> {
+async function printLine({ terminal, output }: Invocation, record: ConflictRecord): Promise<void> {
   if (output === 'json') {
     terminal.out(formatJson(await conflictJson(record)));
     return;

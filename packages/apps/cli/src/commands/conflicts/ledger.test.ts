@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import type { Client } from '@skerry/client';
 import { partitionOf } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 import { takeDown } from '../../testing/faults.ts';
 import { startCli, type TestCli } from '../../testing/test-cli.ts';
 import { LedgerFollower, ledgerOf, recordOf } from './ledger.ts';
@@ -27,8 +27,8 @@ function keyIn(partition: number, partitionCount: number): string {
   for (let at = 0; ; at++) if (partitionOf(`k${at}`, partitionCount) === partition) return `k${at}`;
 }
 
-/** Opens a session that gets at most `pageMax` records per page, and calls `afterPage` before it returns each. */
-function pagedSession(cli: TestCli, pageMax: number, afterPage?: () => Promise<void>): Promise<Session> {
+/** Opens an invocation that gets at most `pageMax` records per page, and calls `afterPage` before it returns each. */
+function pagedInvocation(cli: TestCli, pageMax: number, afterPage?: () => Promise<void>): Promise<Invocation> {
   cli.script = (db) => ({
     conflicts: async (prefix, given) => {
       const page = await db.conflicts(prefix, { ...given, limit: Math.min(pageMax, given?.limit ?? pageMax) });
@@ -36,7 +36,7 @@ function pagedSession(cli: TestCli, pageMax: number, afterPage?: () => Promise<v
       return page;
     },
   });
-  return cli.session();
+  return cli.invocation();
 }
 
 test('ledgerOf reads the whole conflict ledger page by page, and recordOf finds a record by its ID', async () => {
@@ -45,13 +45,13 @@ test('ledgerOf reads the whole conflict ledger page by page, and recordOf finds 
     cli.cluster.moveClock(1);
     await discard(cli.db, keyIn(i % 2, 2));
   }
-  const session = await pagedSession(cli, 2);
+  const invocation = await pagedInvocation(cli, 2);
   const ids = [];
-  for await (const { id } of ledgerOf(session, '', options)) ids.push(id);
+  for await (const { id } of ledgerOf(invocation, '', options)) ids.push(id);
   expect(ids).toEqual(['0:3', '1:2', '0:2', '1:1', '0:1', '1:0', '0:0']);
-  expect(await recordOf(session, '1:1', options)).toMatchObject({ id: '1:1' });
-  expect(await recordOf(session, '1:9', options)).toBeNull();
-  expect(await recordOf(session, '7:0', options)).toBeNull();
+  expect(await recordOf(invocation, '1:1', options)).toMatchObject({ id: '1:1' });
+  expect(await recordOf(invocation, '1:9', options)).toBeNull();
+  expect(await recordOf(invocation, '7:0', options)).toBeNull();
 });
 
 describe('LedgerFollower', () => {
@@ -79,7 +79,7 @@ describe('LedgerFollower', () => {
           };
           await record(first);
           let late: typeof during = [];
-          const follower = new LedgerFollower(await pagedSession(cli, pageMax, () => record(late.splice(0, 1))), '');
+          const follower = new LedgerFollower(await pagedInvocation(cli, pageMax, () => record(late.splice(0, 1))), '');
           await follower.skip(options);
           late = [...during];
           const taken: string[] = [];
@@ -100,14 +100,14 @@ describe('LedgerFollower', () => {
   test('returns the existing records of its prefix, oldest first, unless it has skipped them', async () => {
     const cli = await startCli();
     for (const key of ['a/1', 'b/1', 'a/2']) await discard(cli.db, key);
-    expect(await take(new LedgerFollower(await cli.session(), 'a/'))).toEqual(['0:0', '0:2']);
+    expect(await take(new LedgerFollower(await cli.invocation(), 'a/'))).toEqual(['0:0', '0:2']);
   });
 
   test('restarts at the end of the ledger after a failover, because record IDs differ between regions', async () => {
     const cli = await startCli({ nodes: [1, 1] });
     const other = await cli.cluster.connect('region-2');
     await discard(other, 'a');
-    const follower = new LedgerFollower(await cli.session(), '');
+    const follower = new LedgerFollower(await cli.invocation(), '');
     await follower.skip(options);
     await discard(other, 'b');
     await takeDown(cli, 'region-1');

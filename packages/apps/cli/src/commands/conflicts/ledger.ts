@@ -1,6 +1,6 @@
 import type { ConflictPage } from '@skerry/client';
 import type { CallOptions } from '../../shared/cluster/call-options.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import type { ConflictRecord } from '../../shared/cluster/results.ts';
 
 /** The number of records per request. A node returns fewer if they are large. */
@@ -10,7 +10,7 @@ const pageLimit = 500;
 export type LedgerRecord = ConflictRecord & { readonly region?: string | null | undefined };
 
 async function readPage(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   prefix: string,
   options: Reading & { readonly limit: number },
 ): Promise<ConflictPage<Uint8Array>> {
@@ -25,36 +25,36 @@ type Reading = CallOptions & { readonly before?: string };
 
 /** Yields all records of the keys with a prefix, newest first. */
 export async function* ledgerOf(
-  session: ClientSession,
+  invocation: ClientInvocation,
   prefix: string,
   options: CallOptions,
 ): AsyncGenerator<LedgerRecord> {
-  let page = await readPage(session, prefix, { ...options, limit: pageLimit });
+  let page = await readPage(invocation, prefix, { ...options, limit: pageLimit });
   for (;;) {
     yield* recordsOf(page);
     if (page.next === null) return;
-    page = await readPage(session, prefix, { ...options, limit: pageLimit, before: page.next });
+    page = await readPage(invocation, prefix, { ...options, limit: pageLimit, before: page.next });
   }
 }
 
 /** Returns the record with this ID, or null if it does not exist or has expired. */
 export async function recordOf(
-  session: ClientSession,
+  invocation: ClientInvocation,
   id: string,
   options: CallOptions,
 ): Promise<ConflictRecord | null> {
   const { partition, number } = parseId(id);
-  const { entries } = await readPage(session, '', { ...options, limit: 1, before: `${partition}:${number + 1}` });
+  const { entries } = await readPage(invocation, '', { ...options, limit: 1, before: `${partition}:${number + 1}` });
   return entries.find((entry) => entry.id === id) ?? null;
 }
 
 /** Returns the newest record of a key, or null if there is none. */
 export async function newestOf(
-  session: ClientSession,
+  invocation: ClientInvocation,
   key: string,
   options: CallOptions,
 ): Promise<ConflictRecord | null> {
-  for await (const record of ledgerOf(session, key, options)) if (record.key === key) return record;
+  for await (const record of ledgerOf(invocation, key, options)) if (record.key === key) return record;
   return null;
 }
 
@@ -69,21 +69,21 @@ function parseId(id: string): { readonly partition: number; readonly number: num
  * failover the follower restarts at the end of the new region's ledger.
  */
 export class LedgerFollower {
-  readonly #session: ClientSession;
+  readonly #invocation: ClientInvocation;
   readonly #prefix: string;
   /** The highest record number returned so far, by partition. A partition without records has no entry. */
   #taken: Map<number, number> | null = null;
   #region: string | null = null;
 
-  constructor(session: ClientSession, prefix: string) {
-    this.#session = session;
+  constructor(invocation: ClientInvocation, prefix: string) {
+    this.#invocation = invocation;
     this.#prefix = prefix;
   }
 
   /** Skips the existing records. Otherwise the first call of `take` returns them too. */
   async skip(options: CallOptions): Promise<void> {
-    this.#region = this.#session.db.connection?.region ?? null;
-    const { entries, next } = await readPage(this.#session, this.#prefix, { ...options, limit: 1 });
+    this.#region = this.#invocation.db.connection?.region ?? null;
+    const { entries, next } = await readPage(this.#invocation, this.#prefix, { ...options, limit: 1 });
     this.#taken = new Map(positionsOf(next).map(([partition, below]) => [partition, below - 1]));
     for (const { partition, number } of entries.map(({ id }) => parseId(id))) this.#taken.set(partition, number);
   }
@@ -92,18 +92,18 @@ export class LedgerFollower {
   async take(
     options: CallOptions,
   ): Promise<{ readonly records: readonly LedgerRecord[]; readonly movedTo: string | null }> {
-    this.#region ??= this.#session.db.connection?.region ?? null;
+    this.#region ??= this.#invocation.db.connection?.region ?? null;
     const taken = new Map(this.#taken);
     const found: LedgerRecord[] = [];
     let reading: Reading | null = options;
     while (reading !== null) {
-      const page = await readPage(this.#session, this.#prefix, { ...reading, limit: pageLimit });
+      const page = await readPage(this.#invocation, this.#prefix, { ...reading, limit: pageLimit });
       const { next } = page;
       found.push(...recordsOf(page).filter(({ id }) => this.#isNew(id)));
       const left = positionsOf(next).filter(([partition, below]) => below - 1 > (this.#taken?.get(partition) ?? -1));
       reading = left.length === 0 ? null : { ...options, before: left.map((position) => position.join(':')).join(',') };
     }
-    const region = this.#session.db.connection?.region ?? null;
+    const region = this.#invocation.db.connection?.region ?? null;
     if (region !== null && region !== this.#region) {
       // The pages may come from two different regions, so discard them.
       await this.skip(options);

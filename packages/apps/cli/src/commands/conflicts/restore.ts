@@ -2,7 +2,7 @@ import { restoredDeadline } from '@skerry/protocol';
 import type { WriteOptions } from '../../shared/cluster/call-options.ts';
 import { readClusterClock } from '../../shared/cluster/cluster-clock.ts';
 import { deleteKey } from '../types/conditional-writes.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { withExpiresAt } from '../types/deadline-writes.ts';
 import type { ConflictRecord, ViewResult } from '../../shared/cluster/results.ts';
 import { ValueWriter } from '../types/value-writer.ts';
@@ -35,32 +35,34 @@ type RestoreEnd = ViewResult | 'expired' | 'gone';
 
 /** Applies the restoration to `key`. Returns the result of the last write, or of the first one that fails. */
 export async function restore(
-  session: ClientSession,
+  invocation: ClientInvocation,
   { restoration, ...target }: Target & { readonly restoration: Exclude<Restoration, { kind: 'impossible' }> },
   options: WriteOptions,
 ): Promise<RestoreEnd> {
   const { key, record } = target;
   const expiresAtMs = record.loserExpiresAtMs;
-  const hasPassed = expiresAtMs !== undefined && (await readClusterClock(session.db, options)).hasPassed(expiresAtMs);
-  if (restoration.kind === 'changes') return restoreChanges(session, { ...target, ...restoration, hasPassed }, options);
+  const hasPassed =
+    expiresAtMs !== undefined && (await readClusterClock(invocation.db, options)).hasPassed(expiresAtMs);
+  if (restoration.kind === 'changes')
+    return restoreChanges(invocation, { ...target, ...restoration, hasPassed }, options);
   if (hasPassed) return 'expired';
   const { value: _, ...result } =
     restoration.kind === 'set'
-      ? session.checkOrigin(await session.db.set(key, restoration.value, withExpiresAt(options, expiresAtMs)))
-      : await deleteKey(session, key, options);
+      ? invocation.checkOrigin(await invocation.db.set(key, restoration.value, withExpiresAt(options, expiresAtMs)))
+      : await deleteKey(invocation, key, options);
   return { ...result, view: null };
 }
 
 async function restoreChanges(
-  session: ClientSession,
+  invocation: ClientInvocation,
   { key, record, changes, hasPassed }: Target & { readonly changes: readonly Change[]; readonly hasPassed: boolean },
   call: WriteOptions,
 ): Promise<RestoreEnd> {
-  const { db, checkOrigin } = session;
+  const { db, checkOrigin } = invocation;
   const [first] = changes;
   if (first === undefined) throw new Error('a restoration without a change');
   const type = await cliType(first.type);
-  const writer = new ValueWriter(session, call);
+  const writer = new ValueWriter(invocation, call);
   // A write is refused if the key was created, deleted or has expired since it was read.
   for (;;) {
     const read = checkOrigin(await (type.readStored ?? type.read)(db, key, call));

@@ -6,11 +6,11 @@ import { formatJson, formatTable } from '../../shared/output/format.ts';
 import type { CallFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   withConnection,
   withDeadline,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 
 export function historyCommand(context: CliContext): Command {
@@ -38,17 +38,20 @@ function statusCommand(context: CliContext): Command {
     '[prefix]',
     'show how far back it goes for the keys with this prefix, instead of for all keys',
   );
-  return onSession<CallFlags>(context, command, async (session, flags, [under = '']) => {
-    reportIfHomeIsDown(session);
-    return printStatus(session, await session.db.historyStatus({ ...callOptions(flags, session.terminal), under }));
+  return onInvocation<CallFlags>(context, command, async (invocation, flags, [under = '']) => {
+    reportIfHomeIsDown(invocation);
+    return printStatus(
+      invocation,
+      await invocation.db.historyStatus({ ...callOptions(flags, invocation.terminal), under }),
+    );
   });
 }
 
 function enableCommand(context: CliContext): Command {
   const command = subcommand('enable', 'start recording history');
-  return onSession<CallFlags>(context, command, async (session, flags) => {
-    reportIfHomeIsDown(session);
-    return printStatus(session, await session.db.setHistory(true, callOptions(flags, session.terminal)));
+  return onInvocation<CallFlags>(context, command, async (invocation, flags) => {
+    reportIfHomeIsDown(invocation);
+    return printStatus(invocation, await invocation.db.setHistory(true, callOptions(flags, invocation.terminal)));
   });
 }
 
@@ -57,18 +60,18 @@ function disableCommand(context: CliContext): Command {
     '-y, --yes',
     'do not ask for confirmation; required without a terminal',
   );
-  return onSession<CallFlags & { yes?: boolean }>(context, command, async (session, flags) => {
-    const { db, terminal } = session;
-    reportIfHomeIsDown(session);
+  return onInvocation<CallFlags & { yes?: boolean }>(context, command, async (invocation, flags) => {
+    const { db, terminal } = invocation;
+    reportIfHomeIsDown(invocation);
     const reply = flags.yes === true ? 'yes' : await terminal.ask(`Drop all history of ${db.home}? [y/N] `);
     if (reply === null)
       throw new CliError(`refused: this drops all history of ${db.home}. To do that, add --yes`, exitCode.refused);
     if (!/^\s*y(es)?\s*$/i.test(reply)) throw new CliError('refused: nothing was changed', exitCode.refused);
-    return printStatus(session, await db.setHistory(false, callOptions(flags, terminal)));
+    return printStatus(invocation, await db.setHistory(false, callOptions(flags, terminal)));
   });
 }
 
-function printStatus({ db, terminal, output }: Session, status: HistoryStatus): ExitCode {
+function printStatus({ db, terminal, output }: Invocation, status: HistoryStatus): ExitCode {
   const { enabled, partitions } = status;
   if (output === 'json') {
     terminal.out(formatJson({ region: db.home, enabled, partitions }));

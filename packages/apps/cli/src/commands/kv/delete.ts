@@ -15,12 +15,12 @@ import {
 } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   withConnection,
   withDeadline,
   withGlobal,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { printDelete } from '../../shared/invocation/print-responses.ts';
@@ -54,37 +54,37 @@ Examples:
   skerry kv del app/mode
   skerry kv del app/old/ --prefix`,
     );
-  return onSession<DeleteFlags<Regions>>(
+  return onInvocation<DeleteFlags<Regions>>(
     context,
     withGlobal(command),
-    directWrite(async (session, flags, [key = '']) => {
+    directWrite(async (invocation, flags, [key = '']) => {
       if (flags.prefix === true) {
         const { waitRegions, ...rest } = flags;
         if (waitRegions === 'global') throw new CliError('--wait-regions global applies to one key, not to --prefix');
-        return deletePrefix(session, waitRegions === undefined ? rest : { ...rest, waitRegions }, key);
+        return deletePrefix(invocation, waitRegions === undefined ? rest : { ...rest, waitRegions }, key);
       }
       if (flags.all === true || flags.yes === true) throw new CliError('--all and --yes require --prefix');
-      const result = await deleteKey(session, key, writeOptions(flags, session));
-      const code = printDelete(session, result);
+      const result = await deleteKey(invocation, key, writeOptions(flags, invocation));
+      const code = printDelete(invocation, result);
       const hint = result.existed === true ? '' : prefixHint(key);
-      if (hint !== '') session.terminal.err(`${visible(hint)}\n`);
+      if (hint !== '') invocation.terminal.err(`${visible(hint)}\n`);
       return code;
     }),
   );
 }
 
-async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string): Promise<ExitCode> {
-  const { db, checkOrigin, terminal, output } = session;
+async function deletePrefix(invocation: Invocation, flags: DeleteFlags, prefix: string): Promise<ExitCode> {
+  const { db, checkOrigin, terminal, output } = invocation;
   // An unset shell variable yields an empty prefix: `kv del "$OLD" --prefix`.
   if (prefix === '' && flags.all !== true)
     throw new CliError("an empty prefix would delete every key. To do that, run: skerry kv del '' --prefix --all");
   const spinner = new Spinner(terminal);
   if (flags.yes !== true) {
-    const refusal = await confirm(session, flags, { prefix, spinner });
+    const refusal = await confirm(invocation, flags, { prefix, spinner });
     if (refusal !== null) throw new CliError(refusal, exitCode.refused);
   }
   const options = {
-    ...writeOptions(flags, session),
+    ...writeOptions(flags, invocation),
     all: true,
     onProgress: (deleted: number) => spinner.show(`Deleted ${deleted} keys`),
   };
@@ -104,11 +104,11 @@ async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string
 
 /** Counts the keys and prompts the user. Returns null to proceed, or else the refusal message. */
 async function confirm(
-  session: Session,
+  invocation: Invocation,
   flags: DeleteFlags,
   { prefix, spinner }: { readonly prefix: string; readonly spinner: Spinner },
 ): Promise<string | null> {
-  const { terminal } = session;
+  const { terminal } = invocation;
   const options = {
     ...callOptions(flags, terminal),
     consistent: !isLocal(flags),
@@ -119,7 +119,7 @@ async function confirm(
   let count = 0;
   let expiredCount = 0;
   try {
-    for await (const { entries } of pages(session, prefix, options)) {
+    for await (const { entries } of pages(invocation, prefix, options)) {
       count += entries.length;
       expiredCount += entries.filter(({ expired }) => expired).length;
       spinner.show(`Counting: ${count} keys`);

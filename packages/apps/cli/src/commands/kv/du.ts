@@ -7,7 +7,7 @@ import { countOf, formatJson, formatTable, type Column } from '../../shared/outp
 import { Spinner } from '../../shared/output/spinner.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   parseCount,
   withConnection,
   withDeadline,
@@ -52,8 +52,8 @@ Examples:
   skerry kv du
   skerry kv du app/ --depth 2 -o json`,
     );
-  return onLongSession<DuFlags>(context, command, async (session, flags, [prefix = '']) => {
-    const { terminal, output } = session;
+  return onLongInvocation<DuFlags>(context, command, async (invocation, flags, [prefix = '']) => {
+    const { terminal, output } = invocation;
     const { depth = 1, separator = '/', limit = 20 } = flags;
     if (separator === '') throw new CliError('--separator must not be empty');
     const largest = new LargestPrefixes(limit);
@@ -62,7 +62,7 @@ Examples:
     let [region, behind]: [string | null, boolean] = [null, false];
     try {
       const options = { ...callOptions(flags, terminal), consistent: false, limit: pageLimit };
-      for await (const page of pages(session, prefix, options)) {
+      for await (const page of pages(invocation, prefix, options)) {
         for (const entry of page.entries) {
           const bytes = bytesOf(entry);
           largest.add(groupOf(entry.key, { start: prefix.length, depth, separator }), bytes);

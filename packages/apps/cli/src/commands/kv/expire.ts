@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { CliError } from '@skerry/processes';
 import { withMessage, withWriteFlags, writeOptions, type WriteFlags } from '../../shared/invocation/call-flags.ts';
-import { onSession, withConnection, withDeadline, type CliContext } from '../../shared/invocation/command.ts';
+import { onInvocation, withConnection, withDeadline, type CliContext } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { parseExpiresIn, withExpiry } from '../../shared/invocation/expiry-flags.ts';
 import { printExpire } from '../../shared/invocation/print-responses.ts';
@@ -22,18 +22,18 @@ Examples:
   skerry kv expire session/7 never
   skerry kv expire sale/banner --expires-at 2027-12-24T09:00Z`,
     );
-  return onSession<WriteFlags>(
+  return onInvocation<WriteFlags>(
     context,
     command,
-    directWrite(async (session, flags, [key = '', duration]) => {
+    directWrite(async (invocation, flags, [key = '', duration]) => {
       if ([duration, flags.expiresIn, flags.expiresAt].filter((given) => given !== undefined).length !== 1)
         throw new CliError('expire needs exactly one deadline: a duration such as 1h, never, or --expires-at TIME');
       const given = duration === undefined ? flags : { ...flags, expiresIn: parseExpiresIn(duration) };
-      const { expiresInMs = null, expiresAtMs, ...options } = writeOptions(given, session);
+      const { expiresInMs = null, expiresAtMs, ...options } = writeOptions(given, invocation);
       const result = await (expiresAtMs === undefined
-        ? session.db.expire(key, expiresInMs, options)
-        : session.db.expireAt(key, expiresAtMs, options));
-      return printExpire(session, session.checkOrigin(result));
+        ? invocation.db.expire(key, expiresInMs, options)
+        : invocation.db.expireAt(key, expiresAtMs, options));
+      return printExpire(invocation, invocation.checkOrigin(result));
     }),
   );
 }

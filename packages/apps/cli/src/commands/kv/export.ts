@@ -9,12 +9,12 @@ import { Spinner } from '../../shared/output/spinner.ts';
 import { isLocal, withLocal, type LocalFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   withConnection,
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 import { formatLine, storedBytes, storedOf } from '../types/records.ts';
@@ -83,28 +83,28 @@ Examples:
   skerry kv export ./copy --prefix etc/
   skerry kv export ./conf --prefix app/ --sync`,
     );
-  return onLongSession<ExportFlags>(context, command, (session, flags, [target = '']) => {
+  return onLongInvocation<ExportFlags>(context, command, (invocation, flags, [target = '']) => {
     const format = flags.format ?? (target === '-' ? 'jsonl' : 'folder');
     if (format === 'jsonl' && flags.sync === true) throw new CliError('--sync applies only to a directory export');
-    if (format === 'jsonl') return exportLines(session, flags, target);
+    if (format === 'jsonl') return exportLines(invocation, flags, target);
     if (target === '-') throw new CliError('a directory cannot be written to standard output; use --format jsonl');
-    return exportToFolder(session, flags, target);
+    return exportToFolder(invocation, flags, target);
   });
 }
 
-async function exportToFolder(session: Session, flags: ExportFlags, target: string): Promise<ExitCode> {
-  const { terminal, output } = session;
+async function exportToFolder(invocation: Invocation, flags: ExportFlags, target: string): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const copy = new TransferReport('exported');
   const syncPrefix = flags.sync === true ? flags.prefix : null;
   const folder = new ExportFolder(target, { overwrite: flags.overwrite === true, syncPrefix, copy });
   if (syncPrefix !== null) {
     copy.removed = 0;
     // Removal comes first, because a new key may need the path of a deleted one as a directory.
-    const wanted = await allPaths(session, flags);
+    const wanted = await allPaths(invocation, flags);
     if (wanted !== null) await folder.removeStale(wanted);
     else copy.skip({ name: target, reason: 'no files were removed, because the node is behind and may lack keys' });
   }
-  await eachKey(session, flags, copy, async (entry) => {
+  await eachKey(invocation, flags, copy, async (entry) => {
     const path = entry.key.slice(flags.prefix.length);
     requireSeparator(flags, path);
     // A later --sync removes the file of an expired key.
@@ -127,25 +127,25 @@ async function exportToFolder(session: Session, flags: ExportFlags, target: stri
 }
 
 /** The keys without their prefix, or null if the listing may be incomplete. */
-async function allPaths(session: Session, flags: ExportFlags): Promise<ReadonlySet<string> | null> {
-  const { terminal } = session;
+async function allPaths(invocation: Invocation, flags: ExportFlags): Promise<ReadonlySet<string> | null> {
+  const { terminal } = invocation;
   const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: true, limit: 1_000 };
   const paths = new Set<string>();
-  for await (const { entries, behind } of pages(session, flags.prefix, options)) {
+  for await (const { entries, behind } of pages(invocation, flags.prefix, options)) {
     if (behind === true) return null;
     for (const { key } of entries) paths.add(key.slice(flags.prefix.length));
   }
   return paths;
 }
 
-async function exportLines(session: Session, flags: ExportFlags, target: string): Promise<ExitCode> {
-  const { terminal, output } = session;
+async function exportLines(invocation: Invocation, flags: ExportFlags, target: string): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const isPiped = target === '-';
   const copy = new TransferReport('exported');
   const file = isPiped ? terminalOutput(terminal) : await fileOutput(target, flags.overwrite === true);
   try {
     let text = formatLine({ kind: 'begin' });
-    await eachKey(session, flags, copy, async (entry) => {
+    await eachKey(invocation, flags, copy, async (entry) => {
       const stored = storedOf(entry);
       if (stored === null) return;
       copy.copied(storedBytes(stored));
@@ -172,16 +172,16 @@ async function exportLines(session: Session, flags: ExportFlags, target: string)
 type Entry = Parameters<typeof storedOf>[0];
 
 async function eachKey(
-  session: Session,
+  invocation: Invocation,
   flags: ExportFlags,
   copy: TransferReport,
   take: (entry: Entry) => Promise<void>,
 ): Promise<void> {
-  const { terminal } = session;
+  const { terminal } = invocation;
   const spinner = new Spinner(terminal);
   const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: false, limit: pageLimit };
   try {
-    for await (const { entries } of pages(session, flags.prefix, options)) {
+    for await (const { entries } of pages(invocation, flags.prefix, options)) {
       for (const entry of entries) await take(entry);
       spinner.show(`Exporting: ${countOf(copy.keys, 'key')}, ${copy.bytes} bytes`);
     }

@@ -45,7 +45,7 @@ const foreignStart =
 const documentBoundary = /(?<=[\]}][ \t\r]{0,16}(?:\n|\r(?!\n)))(?=\s{0,16}[[{])/;
 
 /** The fields that an entry may have if none of them shows its origin. */
-const commonField = /^(?:[kK]ey|[vV]alue|version|lease|Session|(?:Create|Modify|Lock)Index)$/;
+const commonField = /^(?:[kK]ey|[vV]alue|version|lease|Invocation|(?:Create|Modify|Lock)Index)$/;
 
 /** Flags that `JSON.parse` could round, so they are quoted first. Inside a string, the quotes around the name would be escaped. */
 const longFlags = /("[fF]lags"\s*:\s*)(\d{16,})(?![\d.eE])/g;

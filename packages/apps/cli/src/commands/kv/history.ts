@@ -13,12 +13,12 @@ import { firstOf, jsonParts, printListing, tableParts } from '../../shared/outpu
 import { isLocal, withLocal, type CallFlags, type LocalFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   parseCount,
   withConnection,
   withDeadline,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 
 type Row = Change<Uint8Array> & { readonly isHidden?: boolean };
@@ -58,11 +58,11 @@ Examples:
   skerry kv history app/mode
   skerry kv history app/ --prefix --since 2h`,
     );
-  return onLongSession<HistoryFlags>(context, command, async (session, flags, [key = '']) => {
-    const { db, terminal, output } = session;
-    reportIfHomeIsDown(session);
+  return onLongInvocation<HistoryFlags>(context, command, async (invocation, flags, [key = '']) => {
+    const { db, terminal, output } = invocation;
+    reportIfHomeIsDown(invocation);
     const seen = { count: 0, hasConflicts: false };
-    const rows = firstOf(changesOf(session, { key, flags }, seen), flags.limit ?? Infinity);
+    const rows = firstOf(changesOf(invocation, { key, flags }, seen), flags.limit ?? Infinity);
     // The module includes a YAML parser, which would slow the start of every `kv` command.
     const { valueCell } = await import('./value-cell.ts');
     const columns = [
@@ -73,7 +73,7 @@ Examples:
     const toJson = (change: Row): object => changeJson(change, db.home);
     await printListing(terminal, output === 'json' ? jsonParts(rows, toJson) : tableParts(rows, columns));
     if (flags.since !== undefined && !isLocal(flags))
-      await warnIfOlderThanHistory(session, flags, { key, since: flags.since });
+      await warnIfOlderThanHistory(invocation, flags, { key, since: flags.since });
     if (seen.hasConflicts)
       terminal.err(`Other writes to this key lost a merge. To list them, run: skerry conflicts ls ${visible(key)}\n`);
     if (seen.count > 0 && output !== 'json' && !terminal.outClosed)
@@ -85,7 +85,7 @@ Examples:
 }
 
 async function warnIfOlderThanHistory(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   flags: HistoryFlags,
   { key, since }: { readonly key: string; readonly since: Date },
 ): Promise<void> {
@@ -100,11 +100,11 @@ async function warnIfOlderThanHistory(
 }
 
 async function* changesOf(
-  session: Session,
+  invocation: Invocation,
   { key, flags }: { readonly key: string; readonly flags: HistoryFlags },
   seen: { count: number; hasConflicts: boolean },
 ): AsyncGenerator<Row> {
-  const { db, checkOrigin, terminal } = session;
+  const { db, checkOrigin, terminal } = invocation;
   const options = {
     ...callOptions(flags, terminal),
     prefix: flags.prefix === true,
@@ -120,7 +120,7 @@ async function* changesOf(
     const entries = page.entries.filter(({ time }) => flags.since === undefined || time >= flags.since);
     seen.count += entries.length;
     seen.hasConflicts ||= page.conflicts;
-    const hidden = await hiddenKeys(session, flags, entries);
+    const hidden = await hiddenKeys(invocation, flags, entries);
     for (const entry of entries) yield { ...entry, isHidden: hidden.has(entry.key) };
     before = entries.length < page.entries.length ? null : page.next;
   } while (before !== null);
@@ -180,11 +180,11 @@ Examples:
   skerry kv diff app/mode
   skerry kv diff app/ --prefix --since 2h`,
     );
-  return onLongSession<DiffFlags>(context, command, async (session, flags, [key = '']) => {
-    const { db, checkOrigin, terminal, output } = session;
-    reportIfHomeIsDown(session);
+  return onLongInvocation<DiffFlags>(context, command, async (invocation, flags, [key = '']) => {
+    const { db, checkOrigin, terminal, output } = invocation;
+    reportIfHomeIsDown(invocation);
     const given = flags.revision === undefined ? flags.since : { revision: flags.revision };
-    const point = given ?? (await beforeLastChange(session, flags, key));
+    const point = given ?? (await beforeLastChange(invocation, flags, key));
     const { changes } = checkOrigin(
       await db.diff(key, {
         as: 'bytes',
@@ -193,10 +193,10 @@ Examples:
         prefix: flags.prefix === true,
       }),
     );
-    if (changes.length === 0 && flags.prefix !== true) await requireHistory(session, flags, key);
+    if (changes.length === 0 && flags.prefix !== true) await requireHistory(invocation, flags, key);
     if (output === 'json') terminal.out(formatJson(changes.map(differenceJson)));
     else if (changes.length === 0) terminal.err(`no differences since ${pointText(point)}\n`);
-    else await printPatches(session, flags, { changes, from: pointText(point), to: 'now' });
+    else await printPatches(invocation, flags, { changes, from: pointText(point), to: 'now' });
     return exitCode.valid;
   });
 }
@@ -204,9 +204,9 @@ Examples:
 /**
  * Finds the revision before the key's last change. Like a rollback, it skips writes that repeated the current value.
  */
-async function beforeLastChange(session: Session, flags: DiffFlags, key: string): Promise<Point> {
+async function beforeLastChange(invocation: Invocation, flags: DiffFlags, key: string): Promise<Point> {
   if (flags.prefix === true) throw new CliError('--prefix needs --since or --revision, as in --since 2h');
-  const { db, checkOrigin, terminal } = session;
+  const { db, checkOrigin, terminal } = invocation;
   /** The first of the latest writes that all have the current value. */
   let last: Row | undefined;
   let before: string | null = null;

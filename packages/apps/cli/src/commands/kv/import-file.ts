@@ -1,7 +1,7 @@
 import { forEachLimited, TextError } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../../shared/base/terminal.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { readClusterClock, type ClusterClock } from '../../shared/cluster/cluster-clock.ts';
 import { countOf } from '../../shared/output/format.ts';
 import { Spinner } from '../../shared/output/spinner.ts';
@@ -37,7 +37,7 @@ interface Sized extends ExportedKey {
 /** Writes every key of an export by Skerry, Consul or etcd. An export in JSON Lines may be larger than memory. */
 export async function importFile(
   input: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
-  { terminal, copy, ...session }: ClientSession & { readonly terminal: Terminal; readonly copy: TransferReport },
+  { terminal, copy, ...invocation }: ClientInvocation & { readonly terminal: Terminal; readonly copy: TransferReport },
   { call, prefix, exactPrefix, concurrency, totalBytes, ...source }: FileImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
@@ -45,16 +45,16 @@ export async function importFile(
   const over = new AbortController();
   /** The last write in flight for each key. Writes of one key are chained, so that the later line wins. */
   const underWay = new Map<string, Promise<void>>();
-  const context = { call, writer: new ValueWriter(session, call), existing: 'update' } as const;
+  const context = { call, writer: new ValueWriter(invocation, call), existing: 'update' } as const;
   let clock: Promise<ClusterClock> | undefined;
   const hasExpired = async ({ expiresAtMs }: ExportedKey): Promise<boolean> =>
-    expiresAtMs !== undefined && (await (clock ??= readClusterClock(session.db, call))).hasPassed(expiresAtMs);
+    expiresAtMs !== undefined && (await (clock ??= readClusterClock(invocation.db, call))).hasPassed(expiresAtMs);
   const apply = async (record: Sized): Promise<void> => {
     const { key, stored, bytes } = record;
     const reason = lockKeySkipReason(key);
     if (reason !== null) return copy.leaveOut({ name: key, reason });
     try {
-      const result = (await hasExpired(record)) ? 'expired' : await applyStored(session, record, context);
+      const result = (await hasExpired(record)) ? 'expired' : await applyStored(invocation, record, context);
       if (result === 'expired') return copy.leaveOut({ name: key, reason: 'the deadline has passed' });
       if (result === 'timeout')
         throw new CliError(

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { forEachLimited, readProblem, utf8Decode } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
 import type { WriteOptions } from '../../shared/cluster/call-options.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { walkFolder, type FoundFile, type WalkOptions } from '../../shared/files/directory-walk.ts';
 import type { Terminal } from '../../shared/base/terminal.ts';
 import { countOf } from '../../shared/output/format.ts';
@@ -38,7 +38,12 @@ const bytesMax = 32 * 1_024 * 1_024;
 /** Sets a key for each file under a directory. */
 export async function importFolder(
   folder: string,
-  { db, checkOrigin, terminal, copy }: ClientSession & { readonly terminal: Terminal; readonly copy: TransferReport },
+  {
+    db,
+    checkOrigin,
+    terminal,
+    copy,
+  }: ClientInvocation & { readonly terminal: Terminal; readonly copy: TransferReport },
   options: FolderImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);

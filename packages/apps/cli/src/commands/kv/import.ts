@@ -20,7 +20,7 @@ import {
 } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   parseCount,
   parseSize,
   withConnection,
@@ -28,7 +28,7 @@ import {
   withWaitRegions,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { groupOptions, sharedGroups } from '../../shared/invocation/help.ts';
@@ -111,15 +111,15 @@ Examples:
     'Import from etcd or Consul:': ['--with-leased', '--base64', '--base64-values', '--plain', '--empty-values'],
     [sharedGroups.consistency]: ['--local'],
   });
-  return onLongSession<ImportFlags>(
+  return onLongInvocation<ImportFlags>(
     context,
     command,
-    directWrite(async (session, flags, [source = '']) => {
-      const { db, checkOrigin, terminal, output } = session;
+    directWrite(async (invocation, flags, [source = '']) => {
+      const { db, checkOrigin, terminal, output } = invocation;
       const verbose = flags.verbose === true;
       const copy = new TransferReport('imported', { keepsAllNames: verbose });
       try {
-        await importFrom(source, { ...session, copy }, flags);
+        await importFrom(source, { ...invocation, copy }, flags);
       } catch (error) {
         copy.printUnfinished(terminal, { verbose });
         throw error;
@@ -135,7 +135,7 @@ Examples:
 
 async function importFrom(
   source: string,
-  parts: Session & { readonly copy: TransferReport },
+  parts: Invocation & { readonly copy: TransferReport },
   flags: ImportFlags,
 ): Promise<void> {
   const { terminal } = parts;

@@ -24,7 +24,7 @@ import {
 } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   parseCount,
   withConnection,
   withDeadline,
@@ -104,21 +104,21 @@ Examples:
   skerry kv get app/mode --at 2026-12-30T14:03Z
   skerry kv get app/key.pem --bytes > key.pem`,
     );
-  return onSession<ReadFlags<Regions> & { bytes?: boolean; versions?: boolean; revision?: number; at?: Date }>(
+  return onInvocation<ReadFlags<Regions> & { bytes?: boolean; versions?: boolean; revision?: number; at?: Date }>(
     context,
     withGlobal(command),
-    async (session, flags, [key = '']) => {
-      if (flags.revision !== undefined || flags.at !== undefined) reportIfHomeIsDown(session);
+    async (invocation, flags, [key = '']) => {
+      if (flags.revision !== undefined || flags.at !== undefined) reportIfHomeIsDown(invocation);
       const at = {
         ...(flags.revision !== undefined && { revision: flags.revision }),
         ...(flags.at && { time: flags.at }),
       };
-      const result = session.checkOrigin(
-        await session.db.get(key, { ...readOptions(flags, session), ...at, as: 'bytes' }),
+      const result = invocation.checkOrigin(
+        await invocation.db.get(key, { ...readOptions(flags, invocation), ...at, as: 'bytes' }),
       );
-      const code = printValue(session, result, flags.bytes === true);
-      if (flags.versions === true && session.output !== 'json' && code === exitCode.valid)
-        session.terminal.out(`version ${result.version}\n`);
+      const code = printValue(invocation, result, flags.bytes === true);
+      if (flags.versions === true && invocation.output !== 'json' && code === exitCode.valid)
+        invocation.terminal.out(`version ${result.version}\n`);
       return code;
     },
   );
@@ -141,14 +141,14 @@ Examples:
   skerry kv set app/flags -- -v
   printf fast | skerry kv set app/mode -`,
     );
-  return onSession<WriteFlags<Regions>>(
+  return onInvocation<WriteFlags<Regions>>(
     context,
     withExpiry(withGlobal(command), 'never'),
-    directWrite(async (session, flags, [key = '', value = '']) => {
-      const result = session.checkOrigin(
-        await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
+    directWrite(async (invocation, flags, [key = '', value = '']) => {
+      const result = invocation.checkOrigin(
+        await invocation.db.set(key, await bytesOf(value, invocation), writeOptions(flags, invocation)),
       );
-      return printWrite(session, result);
+      return printWrite(invocation, result);
     }),
   );
 }
@@ -177,7 +177,7 @@ Examples:
   skerry kv swap color green --delete
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
-  return onSession<
+  return onInvocation<
     CallFlags<Regions> &
       MessageFlags &
       SchemaFlags &
@@ -186,7 +186,7 @@ Examples:
   >(
     context,
     withExpiry(withGlobal(command), 'never'),
-    directWrite(async (session, flags, [key = '', ...given]) => {
+    directWrite(async (invocation, flags, [key = '', ...given]) => {
       if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
         throw new CliError('use only one of --if, --absent and --delete');
       const values = flags.if === undefined ? given : [...given, flags.if];
@@ -201,20 +201,20 @@ Examples:
       if (values.filter((value) => value === '-').length > 1)
         throw new CliError('only one of the values can come from standard input');
       const [first = Buffer.of(), second = Buffer.of()] = await Promise.all(
-        values.map((value) => bytesOf(value, session)),
+        values.map((value) => bytesOf(value, invocation)),
       );
       const newValue = flags.delete === true ? null : first;
       const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
-      const result = session.checkOrigin(
-        await session.db.swap(key, newValue, oldValue, {
-          ...callOptions(flags, session.terminal),
+      const result = invocation.checkOrigin(
+        await invocation.db.swap(key, newValue, oldValue, {
+          ...callOptions(flags, invocation.terminal),
           ...messageOption(flags),
           ...schemaOption(flags),
           ...bypassOption(flags),
           ...expiryOptions(flags),
         }),
       );
-      return printSwap(session, result, { key, expected: oldValue });
+      return printSwap(invocation, result, { key, expected: oldValue });
     }),
   );
 }

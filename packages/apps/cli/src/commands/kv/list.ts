@@ -1,7 +1,7 @@
 import type { ListOptions } from '@skerry/client';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import type { ListPage } from '../../shared/cluster/results.ts';
 import { expiryColumn, type Expiring } from '../../shared/output/expiry.ts';
 import { jsonValue, shorten, type Column } from '../../shared/output/format.ts';
@@ -11,7 +11,7 @@ import { shownJsonOrError, shownOf, shownText, typeLabel } from '../../shared/ou
 import { isLocal, withLocal, type LocalFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   parseCount,
   withConnection,
   withDeadline,
@@ -53,14 +53,14 @@ Examples:
   skerry kv ls app/
   skerry kv ls app/old/ --keys-only -0 | xargs -0 -n 1 skerry kv del`,
     );
-  return onLongSession<ListFlags>(context, command, async (session, flags, [prefix = '']) => {
-    const { terminal, output } = session;
+  return onLongInvocation<ListFlags>(context, command, async (invocation, flags, [prefix = '']) => {
+    const { terminal, output } = invocation;
     const keysOnly = flags.keysOnly === true;
     if (flags.null === true && (!keysOnly || output === 'json'))
       throw new CliError('--null requires --keys-only and cannot be used with -o json');
     const limit = flags.limit ?? Infinity;
     const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly };
-    const found = pages(session, prefix, { ...options, limit: Math.min(pageLimit, limit) });
+    const found = pages(invocation, prefix, { ...options, limit: Math.min(pageLimit, limit) });
     const entries = firstOf(entriesOf(found), limit);
     let parts: AsyncIterable<string>;
     if (output === 'json') parts = jsonParts(entries, keysOnly ? ({ value: _, ...rest }) => rest : jsonOf);
@@ -135,7 +135,7 @@ async function jsonOf({ key, value, view, ...rest }: ListEntry): Promise<object>
 
 /** Yields all pages in order. Throws if one times out, because the list would be incomplete. */
 export async function* pages(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   prefix: string,
   options: Omit<ListOptions<'bytes'>, 'after' | 'as'>,
 ): AsyncGenerator<ListPage> {

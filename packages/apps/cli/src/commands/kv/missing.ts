@@ -1,7 +1,7 @@
 import { CliError, exitCode } from '@skerry/processes';
 import { visible } from '../../shared/output/format.ts';
 import type { CallFlags } from '../../shared/invocation/call-flags.ts';
-import { callOptions, type Session } from '../../shared/invocation/command.ts';
+import { callOptions, type Invocation } from '../../shared/invocation/command.ts';
 
 export function noHistoryText(key: string): string {
   const hint = key.endsWith('/') ? 'add --prefix for the keys under it' : 'history covers only registers';
@@ -10,7 +10,7 @@ export function noHistoryText(key: string): string {
 
 /** A mistyped key, or a prefix without --prefix, must not pass for a key that has not changed. */
 export async function requireHistory(
-  { db, checkOrigin, terminal }: Session,
+  { db, checkOrigin, terminal }: Invocation,
   flags: CallFlags,
   key: string,
 ): Promise<void> {

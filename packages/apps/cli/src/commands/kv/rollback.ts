@@ -21,14 +21,14 @@ import {
 } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
-  onSession,
+  onLongInvocation,
+  onInvocation,
   parseCount,
   withConnection,
   withDeadline,
   withWaitRegions,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { groupOptions } from '../../shared/invocation/help.ts';
@@ -95,10 +95,10 @@ Examples:
     'Select what to restore:': ['--to', '--revision', '--prefix', '--all'],
     'Review and write the change:': ['--dry-run', '--show-secrets', '--yes', '--message', '--skip-schema', '--bypass'],
   });
-  return onLongSession<RollbackFlags>(
+  return onLongInvocation<RollbackFlags>(
     context,
     command,
-    directWrite(async (session, flags, [key = '']) => {
+    directWrite(async (invocation, flags, [key = '']) => {
       const point = flags.revision === undefined ? flags.to : { revision: flags.revision };
       const prefix = flags.prefix === true;
       if (prefix && point === undefined)
@@ -108,12 +108,12 @@ Examples:
         throw new CliError('an empty prefix would roll back every key. To do that, add --all');
       if (point !== undefined && 'time' in point && point.time.getTime() > Date.now() + clockSkewMsMax)
         throw new CliError(`${pointText(point)} is in the future; check the date and the time zone`);
-      reportIfHomeIsDown(session);
-      if (!prefix) await requireHistory(session, flags, key);
+      reportIfHomeIsDown(invocation);
+      if (!prefix) await requireHistory(invocation, flags, key);
       const target = point === undefined ? 'the previous value' : pointText(point);
       const message = flags.message ?? `rollback to ${target}`;
       const options = {
-        ...callOptions(flags, session.terminal),
+        ...callOptions(flags, invocation.terminal),
         ...point,
         ...schemaOption(flags),
         ...bypassOption(flags),
@@ -123,15 +123,19 @@ Examples:
         all: flags.all === true,
         dryRun: flags.dryRun === true,
       };
-      const result = await (prefix ? rollBackPrefix : rollBackKey)(session, { key, point, options }, flags);
-      return printRollback(session, flags, { result, target });
+      const result = await (prefix ? rollBackPrefix : rollBackKey)(invocation, { key, point, options }, flags);
+      return printRollback(invocation, flags, { result, target });
     }),
   );
 }
 
 /** Plans first, because a revision of another region, or a mistaken time, easily names a moment before the key existed. */
-async function rollBackKey(session: Session, { key, point, options }: Target, flags: RollbackFlags): Promise<Result> {
-  const { db, terminal } = session;
+async function rollBackKey(
+  invocation: Invocation,
+  { key, point, options }: Target,
+  flags: RollbackFlags,
+): Promise<Result> {
+  const { db, terminal } = invocation;
   const plan = await db.rollback(key, { ...options, dryRun: true });
   const [change] = plan.changes;
   const isDryRun = flags.dryRun === true;
@@ -160,7 +164,7 @@ async function confirmDeletion(terminal: Terminal, problem: string): Promise<voi
 }
 
 async function rollBackPrefix(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   { key, options }: Target,
   { yes }: RollbackFlags,
 ): Promise<Result> {
@@ -181,11 +185,11 @@ async function rollBackPrefix(
 }
 
 async function printRollback(
-  session: Session,
+  invocation: Invocation,
   flags: RollbackFlags,
   { result, target }: { readonly result: Result; readonly target: string },
 ): Promise<ExitCode> {
-  const { terminal, output } = session;
+  const { terminal, output } = invocation;
   const { outcome, changes, applied, atomic, refusedKey } = result;
   const skipped = [...result.skipped, ...(result.expired ?? []).map((key) => ({ key, reason: 'expired' as const }))];
   const keys = countOf(changes.length, 'key');
@@ -211,7 +215,7 @@ async function printRollback(
   else if (changes.length === 0) terminal.out(`nothing to roll back: no value differs from ${target}\n`);
   else if (outcome !== 'planned') terminal.out(`rolled back ${summary}\n`);
   else {
-    await printPatches(session, flags, { changes, from: 'now', to: target });
+    await printPatches(invocation, flags, { changes, from: 'now', to: target });
     const how = atomic ? '' : '. This exceeds the transaction limit, so it is not atomic';
     terminal.out(`dry run: would roll back ${summary}${how}\n`);
   }
@@ -236,9 +240,9 @@ Example:
   skerry kv del app/password
   skerry kv purge app/password --wait-regions all`,
     );
-  return onSession<CallFlags>(context, command, async (session, flags, [key = '']) => {
-    const { db, checkOrigin, terminal, output } = session;
-    reportIfHomeIsDown(session);
+  return onInvocation<CallFlags>(context, command, async (invocation, flags, [key = '']) => {
+    const { db, checkOrigin, terminal, output } = invocation;
+    reportIfHomeIsDown(invocation);
     // A mistyped key must not pass for a purged secret. The purge proceeds anyway, because another region may have the key.
     const page = await db
       .history(key, { ...callOptions(flags, terminal), regions: 1, limit: 1, as: 'bytes' })

@@ -1,7 +1,7 @@
 import type { Difference } from '@skerry/client';
 import type { Command } from 'commander';
 import { plainTwinsOf } from '../../shared/output/encrypted-values.ts';
-import { callOptions, type DeadlineFlags, type Session } from '../../shared/invocation/command.ts';
+import { callOptions, type DeadlineFlags, type Invocation } from '../../shared/invocation/command.ts';
 import type { Labels } from '../../shared/history/patch.ts';
 
 export interface SecretFlags extends DeadlineFlags {
@@ -14,7 +14,7 @@ export function withShowSecrets(command: Command): Command {
 
 /** The keys whose values the output hides. JSON hides none, because programs would take a placeholder for the value. */
 export async function hiddenKeys(
-  { db, terminal, output }: Session,
+  { db, terminal, output }: Invocation,
   flags: SecretFlags,
   entries: readonly { readonly key: string }[],
 ): Promise<ReadonlySet<string>> {
@@ -28,12 +28,12 @@ export async function hiddenKeys(
 }
 
 export async function printPatches(
-  session: Session,
+  invocation: Invocation,
   flags: SecretFlags,
   { changes, ...labels }: Labels & { readonly changes: readonly Difference<Uint8Array>[] },
 ): Promise<void> {
-  const hidden = await hiddenKeys(session, flags, changes);
+  const hidden = await hiddenKeys(invocation, flags, changes);
   // The module includes a YAML parser, which would slow the start of every `kv` command.
   const { patchOf } = await import('../../shared/history/patch.ts');
-  for (const change of changes) session.terminal.out(patchOf(change, labels, { isSecret: hidden.has(change.key) }));
+  for (const change of changes) invocation.terminal.out(patchOf(change, labels, { isSecret: hidden.has(change.key) }));
 }

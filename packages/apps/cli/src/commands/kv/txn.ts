@@ -17,7 +17,7 @@ import {
 } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   withConnection,
   withDeadline,
   withWaitRegions,
@@ -40,21 +40,21 @@ Examples:
   skerry kv txn '{"then": [{"boundedCounter": "stock/tea", "take": 2}, {"counter": "sold/tea", "add": 2}]}'
   cat sale.json | skerry kv txn -`,
     );
-  return onSession<CallFlags & MessageFlags & SchemaFlags & BypassFlags & ExpiryFlags>(
+  return onInvocation<CallFlags & MessageFlags & SchemaFlags & BypassFlags & ExpiryFlags>(
     context,
     withAllowExpired(command),
-    directWrite(async (session, flags, [json = '']) => {
-      const { terminal, output } = session;
+    directWrite(async (invocation, flags, [json = '']) => {
+      const { terminal, output } = invocation;
       const { parseTxn, printable } = await import('./txn-json.ts');
-      const { message, ...txn } = parseTxn(readText(await bytesOf(json, session)));
+      const { message, ...txn } = parseTxn(readText(await bytesOf(json, invocation)));
       const deadlines = [...(txn.then ?? []), ...(txn.else ?? [])].flatMap((step) =>
         'expiresAtMs' in step && typeof step.expiresAtMs === 'number'
           ? { option: 'the expiresAtMs of a step', expiresAtMs: step.expiresAtMs }
           : [],
       );
-      if (flags.allowExpired !== true) await refuseIfExpired(session, deadlines);
-      const response = session.checkOrigin(
-        await session.db.txn(txn, {
+      if (flags.allowExpired !== true) await refuseIfExpired(invocation, deadlines);
+      const response = invocation.checkOrigin(
+        await invocation.db.txn(txn, {
           ...callOptions(flags, terminal),
           ...(message !== undefined && { message }),
           ...messageOption(flags),

@@ -1,11 +1,11 @@
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
-import { watchUntilAborted } from '../../shared/cluster/client-session.ts';
+import { watchUntilAborted } from '../../shared/cluster/client-invocation.ts';
 import { expiryJson, expiryText, removalText } from '../../shared/output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible } from '../../shared/output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError, typeLabel, type Shown } from '../../shared/output/shown.ts';
 import {
-  onSession,
+  onInvocation,
   parseCount,
   parseHandle,
   withConnection,
@@ -44,8 +44,8 @@ Examples:
   skerry kv watch app/mode
   skerry kv watch app/ --prefix --from-state`,
     );
-  return onSession<WatchFlags>(context, command, async (session, flags, [key = '']) => {
-    const { terminal, output } = session;
+  return onInvocation<WatchFlags>(context, command, async (invocation, flags, [key = '']) => {
+    const { terminal, output } = invocation;
     const cursor = flags.cursor ?? (flags.fromState === true ? '' : null);
     let left = flags.count ?? Infinity;
     const options = {
@@ -54,7 +54,7 @@ Examples:
       signal: terminal.interrupted,
       ...(cursor !== null && { cursor }),
     };
-    for await (const batch of watchUntilAborted(session, key, options)) {
+    for await (const batch of watchUntilAborted(invocation, key, options)) {
       for (const [i, event] of batch.events.slice(0, left).entries()) {
         // The cursor points past the entire batch, so only the last event carries it.
         const last = i === batch.events.length - 1;

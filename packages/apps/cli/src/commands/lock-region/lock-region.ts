@@ -9,12 +9,12 @@ import { formatJson, formatTable, visible } from '../../shared/output/format.ts'
 import type { CallFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   parseDuration,
   withConnection,
   withDeadline,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
@@ -55,7 +55,7 @@ Columns:
   ACCEPTED IN  the regions that accept guarded writes now, as far as the connected region knows
   STATE        "in effect", or what the rule waits for`,
     );
-  return onSession<CallFlags>(context, command, async ({ db, terminal, output }, flags) => {
+  return onInvocation<CallFlags>(context, command, async ({ db, terminal, output }, flags) => {
     const rules = await db.lockRegions(callOptions(flags, terminal));
     if (output === 'json') terminal.out(formatJson(rules));
     else if (rules.length === 0) terminal.err('No prefix has a lock region.\n');
@@ -92,16 +92,16 @@ function setCommand(context: CliContext): Command {
     '<region>',
     'a region, or "any" to accept guarded writes everywhere without exclusion between regions',
   );
-  return onSession<ChangeFlags>(context, command, (session, flags, [prefix = '', name = '']) => {
+  return onInvocation<ChangeFlags>(context, command, (invocation, flags, [prefix = '', name = '']) => {
     if (!isName(name)) throw new CliError(`${JSON.stringify(name)} is not a region name; see skerry region ls`);
-    return change(session, flags, { prefix, region: regionId(name) });
+    return change(invocation, flags, { prefix, region: regionId(name) });
   });
 }
 
 function removeCommand(context: CliContext): Command {
   const command = changeCommand('rm', 'remove a rule, so that the rule of the next shorter prefix applies');
-  return onSession<ChangeFlags>(context, command, async (session, flags, [prefix = '']) => {
-    const { db, terminal } = session;
+  return onInvocation<ChangeFlags>(context, command, async (invocation, flags, [prefix = '']) => {
+    const { db, terminal } = invocation;
     const timeoutMs = flags.timeout ?? timeoutMsDefault;
     const rules = await db.lockRegions({ blocking: false, timeoutMs, signal: terminal.interrupted });
     if (!rules.some((rule) => rule.prefix === prefix))
@@ -109,16 +109,16 @@ function removeCommand(context: CliContext): Command {
         `the prefix ${JSON.stringify(prefix)} has no rule; see skerry lock-region ls`,
         exitCode.refused,
       );
-    return change(session, flags, { prefix, region: null });
+    return change(invocation, flags, { prefix, region: null });
   });
 }
 
 async function change(
-  session: Session,
+  invocation: Invocation,
   { timeout = timeoutMsDefault }: ChangeFlags,
   { prefix, region }: { readonly prefix: string; readonly region: RegionId | null },
 ): Promise<ExitCode> {
-  const { db, terminal, output } = session;
+  const { db, terminal, output } = invocation;
   const signal = terminal.interrupted;
   const endMs = db.runtime.nowMs() + timeout;
   const read = async (): Promise<LockRegionRule> => {
@@ -132,7 +132,7 @@ async function change(
     });
     return rules.find((one) => one.prefix === prefix) ?? { prefix, region: null, acceptedIn: [], pending: null };
   };
-  reportIfHomeIsDown(session);
+  reportIfHomeIsDown(invocation);
   await db.setLockRegion(prefix, region, { blocking: false, timeoutMs: timeout, signal });
   let rule = await read();
   const poll = async (): Promise<void> => {

@@ -7,11 +7,11 @@ import { runLockedCommand } from './locked-command.ts';
 import { visible } from '../../shared/output/format.ts';
 import { wayOut } from '../../shared/waiting/call-reason.ts';
 import {
-  onSessionUntilTimeout,
+  onInvocationUntilTimeout,
   parseDuration,
   withConnection,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
@@ -64,13 +64,13 @@ Examples:
   skerry lock backup --home region-1 --no-wait -- tar czf /var/backups/etc.tgz /etc
   skerry lock --global migrate -- ./migrate.sh`,
     );
-  return onSessionUntilTimeout<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
-    const { terminal } = session;
+  return onInvocationUntilTimeout<LockFlags>(context, command, async (invocation, flags, [name = '', ...words]) => {
+    const { terminal } = invocation;
     terminal.trapAllSignals();
-    if (flags.global !== true && session.home === null && session.isDevCluster !== true)
-      await requireOneRegion(session, flags);
-    if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
-    const hold = await take(session, name, { ...flags, onReported: () => context.endWaitNotices?.() });
+    if (flags.global !== true && invocation.home === null && invocation.isDevCluster !== true)
+      await requireOneRegion(invocation, flags);
+    if (flags.global === true && invocation.home !== null) await requireKnownHome(invocation, flags);
+    const hold = await take(invocation, name, { ...flags, onReported: () => context.endWaitNotices?.() });
     // The command's own output follows.
     context.endWaitNotices?.();
     if (typeof hold === 'number') return hold;
@@ -101,15 +101,15 @@ Examples:
 }
 
 /** Returns no regions if the node does not respond. The wait for the lock then reports that. */
-function regionsOf({ db, terminal }: Session, timeoutMs: number): ReturnType<Session['db']['regions']> {
+function regionsOf({ db, terminal }: Invocation, timeoutMs: number): ReturnType<Invocation['db']['regions']> {
   return db.regions({ signal: terminal.interrupted, timeoutMs }).catch(() => []);
 }
 
 /** A global lock does not use the home region, so nothing else would reveal a wrong name. An evicted home is fine. */
-async function requireKnownHome(session: Session, flags: LockFlags): Promise<void> {
-  const home = session.db.home;
-  if (session.db.connection?.region === home) return;
-  const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 10_000));
+async function requireKnownHome(invocation: Invocation, flags: LockFlags): Promise<void> {
+  const home = invocation.db.home;
+  if (invocation.db.connection?.region === home) return;
+  const regions = await regionsOf(invocation, Math.min(flags.timeout ?? Infinity, 10_000));
   const known: readonly string[] = regions.map(({ region }) => region);
   if (known.length > 0 && !known.includes(home))
     throw new CliError(
@@ -119,9 +119,9 @@ async function requireKnownHome(session: Session, flags: LockFlags): Promise<voi
 }
 
 /** Without a named home, the lock's region depends on the endpoints, which differ between the machines of the contenders. */
-async function requireOneRegion(session: Session, flags: LockFlags): Promise<void> {
-  const { db } = session;
-  const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 1_000));
+async function requireOneRegion(invocation: Invocation, flags: LockFlags): Promise<void> {
+  const { db } = invocation;
+  const regions = await regionsOf(invocation, Math.min(flags.timeout ?? Infinity, 1_000));
   const count = regions.length > 0 ? regions.filter(({ state }) => state !== 'evicted').length : db.knownRegions.length;
   if (count > 1)
     throw new CliError(
@@ -146,7 +146,7 @@ function describe(waiting: Waiting, name: string): string {
 
 /** Returns the exit code if the lock cannot be acquired. */
 async function take(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   name: string,
   { global, wait, timeout, ttl, onReported }: LockFlags & { readonly onReported: () => void },
 ): Promise<Hold | number> {

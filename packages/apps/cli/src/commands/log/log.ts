@@ -4,7 +4,7 @@ import { getLastLog } from '@skerry/recipes';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { formatJson, jsonValue } from '../../shared/output/format.ts';
-import { onSession, withConnection, type CliContext } from '../../shared/invocation/command.ts';
+import { onInvocation, withConnection, type CliContext } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 export function logCommand(context: CliContext): Command {
@@ -23,7 +23,7 @@ Example:
   skerry log last this-machine /var/log/dpkg.log`,
     );
   log.addCommand(
-    onSession<ConnectionFlags>(context, last, async ({ db, terminal, output }, _flags, [server = '', file = '']) => {
+    onInvocation<ConnectionFlags>(context, last, async ({ db, terminal, output }, _flags, [server = '', file = '']) => {
       // Latin-1 maps each byte to one character, so a log in any encoding passes through unchanged.
       const text = Buffer.from(file === '-' ? await terminal.readInput() : readLog(file)).toString('latin1');
       const fresh = await getLastLog(db, server, text, { signal: terminal.interrupted });

@@ -2,19 +2,19 @@ import { isName, nodeId, type NodeId } from '@skerry/base';
 import type { Member, MemberSpec, NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
-import { connectedMembers } from '../../shared/cluster/client-session.ts';
+import { connectedMembers } from '../../shared/cluster/client-invocation.ts';
 import { formatJson, formatTable } from '../../shared/output/format.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   parseIndex,
   withConnection,
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
-import { onRegionSession } from '../../shared/invocation/one-region.ts';
+import { onRegionInvocation } from '../../shared/invocation/one-region.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 type CallFlags = ConnectionFlags & DeadlineFlags;
@@ -51,9 +51,9 @@ Examples:
 
 function listCommand(context: CliContext): Command {
   const command = withConnection(new Command('ls')).description('list the members of the region');
-  return onSession<ConnectionFlags>(context, command, async (session) => {
-    const { db, terminal, output } = session;
-    const members = connectedMembers(session);
+  return onInvocation<ConnectionFlags>(context, command, async (invocation) => {
+    const { db, terminal, output } = invocation;
+    const members = connectedMembers(invocation);
     const status = await db.status({ signal: terminal.interrupted });
     const partitionsOf = (node: NodeId): number[] => partitionsHostedBy(status, node);
     // Show the partitions per node only if some node does not host all of them.
@@ -85,8 +85,8 @@ function addCommand(context: CliContext): Command {
   const command = withAddresses(new Command('add'))
     .description('add a node to the region; start the new node with --join')
     .argument('<node>');
-  return onRegionSession<AddressFlags>(context, command, (session, flags, [node = '']) => {
-    return change(session, flags, { add: [specOf(node, flags)], remove: [] });
+  return onRegionInvocation<AddressFlags>(context, command, (invocation, flags, [node = '']) => {
+    return change(invocation, flags, { add: [specOf(node, flags)], remove: [] });
   });
 }
 
@@ -96,8 +96,8 @@ function removeCommand(context: CliContext): Command {
     .description("move a node's partitions to other nodes, then remove it from the region")
     .argument('<node>')
     .option('--force', forceHelp);
-  return onRegionSession<ChangeFlags>(context, command, (session, flags, [node = '']) => {
-    return change(session, flags, { add: [], remove: [nameOf(node)] });
+  return onRegionInvocation<ChangeFlags>(context, command, (invocation, flags, [node = '']) => {
+    return change(invocation, flags, { add: [], remove: [nameOf(node)] });
   });
 }
 
@@ -106,12 +106,12 @@ function replaceCommand(context: CliContext): Command {
     .description('replace a member with a new node in a single membership change')
     .argument('<old>')
     .argument('<new>');
-  return onRegionSession<AddressFlags>(context, command, (session, flags, [old = '', node = '']) => {
+  return onRegionInvocation<AddressFlags>(context, command, (invocation, flags, [old = '', node = '']) => {
     if (old === node)
       throw new CliError(
         'the old and new names are the same. To recover a node that lost its data, start it with skerry server --rebuild',
       );
-    return change(session, flags, { add: [specOf(node, flags)], remove: [nameOf(old)] });
+    return change(invocation, flags, { add: [specOf(node, flags)], remove: [nameOf(old)] });
   });
 }
 
@@ -120,13 +120,13 @@ function transferCommand(context: CliContext): Command {
     .description('transfer partition leadership to another node')
     .argument('[node]', 'new leader; if omitted, the node that receives the request gives up its leaderships')
     .option('--partition <number>', 'transfer only this partition, as numbered by skerry status', parseIndex);
-  return onRegionSession<CallFlags & { partition?: number }>(context, command, async (session, flags, [node]) => {
-    await session.db.transferLeadership({
+  return onRegionInvocation<CallFlags & { partition?: number }>(context, command, async (invocation, flags, [node]) => {
+    await invocation.db.transferLeadership({
       partition: flags.partition ?? null,
       to: node === undefined ? null : nameOf(node),
-      ...callOptions(flags, session.terminal),
+      ...callOptions(flags, invocation.terminal),
     });
-    return done(session);
+    return done(invocation);
   });
 }
 
@@ -135,25 +135,25 @@ interface MemberChange {
   readonly remove: readonly NodeId[];
 }
 
-async function change(session: Session, flags: ChangeFlags, members: MemberChange): Promise<ExitCode> {
-  const { db, terminal } = session;
+async function change(invocation: Invocation, flags: ChangeFlags, members: MemberChange): Promise<ExitCode> {
+  const { db, terminal } = invocation;
   const options = callOptions(flags, terminal);
   const told = new Set<string>();
   const timer = setInterval(() => {
     // Progress is best effort. The membership change reports its own errors.
-    void printDrainProgress(session, members.remove, told).catch(() => {});
+    void printDrainProgress(invocation, members.remove, told).catch(() => {});
   }, progressEveryMs);
   try {
     await db.changeMembers({ ...members, ...options, force: flags.force === true });
   } finally {
     clearInterval(timer);
   }
-  return done(session);
+  return done(invocation);
 }
 
 /** Prints how many partitions each departing node still hosts. `told` holds the lines already printed. */
 async function printDrainProgress(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   nodes: readonly NodeId[],
   told: Set<string>,
 ): Promise<void> {
@@ -175,7 +175,7 @@ function partitionsHostedBy({ partitions }: NodeStatus, node: NodeId): number[] 
   );
 }
 
-function done({ terminal, output }: Session): ExitCode {
+function done({ terminal, output }: Invocation): ExitCode {
   terminal.out(output === 'json' ? formatJson({ done: true }) : 'done\n');
   return exitCode.valid;
 }

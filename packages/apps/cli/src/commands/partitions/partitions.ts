@@ -4,15 +4,15 @@ import { exitCode } from '@skerry/processes';
 import { formatJson, formatTable } from '../../shared/output/format.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   parseIndex,
   withConnection,
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
-import { onRegionSession } from '../../shared/invocation/one-region.ts';
+import { onRegionInvocation } from '../../shared/invocation/one-region.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 const progressEveryMs = 2_000;
@@ -31,7 +31,7 @@ Examples:
 
 function listCommand(context: CliContext): Command {
   const command = withConnection(new Command('ls')).description('list the partitions with their leaders and replicas');
-  return onSession<ConnectionFlags>(context, command, async ({ db, checkOrigin, terminal, output }) => {
+  return onInvocation<ConnectionFlags>(context, command, async ({ db, checkOrigin, terminal, output }) => {
     const { partitions } = await db.status({ signal: terminal.interrupted });
     checkOrigin({ region: db.connection?.region });
     const rows = partitions.map(({ partition, leader, voters, learners }) => ({ partition, leader, voters, learners }));
@@ -57,24 +57,28 @@ function splitCommand(context: CliContext): Command {
       'target number of partitions: the current number times 2, 4, 8 and so on',
       parseIndex,
     );
-  return onRegionSession<ConnectionFlags & DeadlineFlags & { to: number }>(context, command, async (session, flags) => {
-    const { db, terminal, output } = session;
-    const startMs = performance.now();
-    const timer = setInterval(() => {
-      // Progress is best effort. The split reports its own errors.
-      void printSplitProgress(session, flags.to, startMs).catch(() => {});
-    }, progressEveryMs);
-    try {
-      await db.splitPartitions(flags.to, callOptions(flags, terminal));
-    } finally {
-      clearInterval(timer);
-    }
-    terminal.out(output === 'json' ? formatJson({ partitions: flags.to }) : `${flags.to} partitions\n`);
-    return exitCode.valid;
-  });
+  return onRegionInvocation<ConnectionFlags & DeadlineFlags & { to: number }>(
+    context,
+    command,
+    async (invocation, flags) => {
+      const { db, terminal, output } = invocation;
+      const startMs = performance.now();
+      const timer = setInterval(() => {
+        // Progress is best effort. The split reports its own errors.
+        void printSplitProgress(invocation, flags.to, startMs).catch(() => {});
+      }, progressEveryMs);
+      try {
+        await db.splitPartitions(flags.to, callOptions(flags, terminal));
+      } finally {
+        clearInterval(timer);
+      }
+      terminal.out(output === 'json' ? formatJson({ partitions: flags.to }) : `${flags.to} partitions\n`);
+      return exitCode.valid;
+    },
+  );
 }
 
-async function printSplitProgress({ db, terminal }: Session, count: number, startMs: number): Promise<void> {
+async function printSplitProgress({ db, terminal }: Invocation, count: number, startMs: number): Promise<void> {
   const { partitions }: NodeStatus = await db.status({ signal: terminal.interrupted });
   const seconds = Math.round((performance.now() - startMs) / 1_000);
   terminal.err(

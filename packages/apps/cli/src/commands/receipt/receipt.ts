@@ -4,7 +4,7 @@ import { readReceipt, resolveTicket } from './outcomes.ts';
 import type { CallFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   parseHandle,
   withConnection,
   withDeadline,
@@ -39,15 +39,18 @@ Example:
     [wait, true],
   ] as const) {
     receipt.addCommand(
-      onSession<CallFlags>(context, command, async (session, flags, [given = '']) => {
+      onInvocation<CallFlags>(context, command, async (invocation, flags, [given = '']) => {
         const name = parseHandle(given);
         if (!name.includes(':'))
           throw new CliError(
             `${name} is not a receipt. A write with --local prints a receipt such as region-1:0:5f0c9a7be214-1`,
             exitCode.refused,
           );
-        const result = await readReceipt(session.db, name, { ...callOptions(flags, session.terminal), waitUntilKnown });
-        return printReceipt(session, result);
+        const result = await readReceipt(invocation.db, name, {
+          ...callOptions(flags, invocation.terminal),
+          waitUntilKnown,
+        });
+        return printReceipt(invocation, result);
       }),
     );
   }
@@ -59,12 +62,12 @@ export function resolveCommand(context: CliContext): Command {
     '<ticket>',
     'ticket printed by the command that timed out',
   );
-  return onSession<CallFlags>(context, command, async (session, flags, [ticket = '']) => {
-    const result = await resolveTicket(session.db, parseHandle(ticket), callOptions(flags, session.terminal));
-    if (result.succeeded === false) session.terminal.err('The transaction ran else, and not then.\n');
-    if (result.outcome !== 'notApplied' || session.output === 'json') return printWrite(session, result);
+  return onInvocation<CallFlags>(context, command, async (invocation, flags, [ticket = '']) => {
+    const result = await resolveTicket(invocation.db, parseHandle(ticket), callOptions(flags, invocation.terminal));
+    if (result.succeeded === false) invocation.terminal.err('The transaction ran else, and not then.\n');
+    if (result.outcome !== 'notApplied' || invocation.output === 'json') return printWrite(invocation, result);
     // This call has not timed out. Scripts still get the exit code that the write would have had.
-    session.terminal.err(`${notAppliedText}\n`);
+    invocation.terminal.err(`${notAppliedText}\n`);
     return exitCode.timeout;
   });
 }

@@ -2,7 +2,7 @@ import type { RegionStatus } from '@skerry/protocol';
 import { pause } from '../../shared/base/pause.ts';
 import type { AdminConnection } from '../../shared/cluster/admin.ts';
 import { visible } from '../../shared/output/format.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 import { behind } from '../../shared/regions/figures.ts';
 import { requestOwnRegion } from '../../shared/regions/own-region.ts';
 
@@ -24,7 +24,7 @@ const relayCheck = { count: 14, intervalMs: 250 };
  * because the others still report their links to it.
  */
 export async function regionsOnceSettled(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   name: string,
   read: () => Promise<readonly RegionStatus[]>,
 ): Promise<readonly RegionStatus[]> {

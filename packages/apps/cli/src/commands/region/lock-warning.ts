@@ -1,8 +1,8 @@
 import { isTypedError } from '../../shared/base/typed-error.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 /** After `region add`: warns that keys without a rule get no locks through the etcd and Consul APIs. */
-export async function warnOfMissingLockRegion({ db, terminal }: Session): Promise<void> {
+export async function warnOfMissingLockRegion({ db, terminal }: Invocation): Promise<void> {
   const rules = await db.lockRegions({ blocking: false, signal: terminal.interrupted }).catch((error: unknown) => {
     // The region has been added, so a failure here must not fail the command.
     if (isTypedError(error)) return null;

@@ -259,7 +259,7 @@ describe('region add, evict and remove', () => {
     await prepare(cli);
     const { code, out, err } = await cli.line(`region set-voting ${args}`);
     expect([code, out]).toEqual([0, `${printed}\n`]);
-    const { pending } = await (await cli.session()).db.voters();
+    const { pending } = await (await cli.invocation()).db.voters();
     expect(err).toContain(printed === 'done' ? 'The voting regions are region-1' : `: ${pending}. Skerry keeps trying`);
   });
 
@@ -315,7 +315,7 @@ describe('region evict', () => {
     const cli = await start(2);
     await takeDown(cli, 'region-2');
     // The last heartbeat announced two entries that were still in transit.
-    const { db: plain } = await cli.session();
+    const { db: plain } = await cli.invocation();
     const { partitions } = region('region-2', 'down');
     cli.script = () => ({ regions: async () => (await plain.regions()).map((one) => ({ ...one, partitions })) });
     const run = await cli.run(['region', 'evict', 'region-2'], { reply: 'no' });

@@ -21,17 +21,17 @@ import { forceWarning, reportVoterChange, votersOf, type VoterChange } from './v
 import {
   callOptions,
   collectList,
-  onRetryingSession,
-  onSession,
+  onRetryingInvocation,
+  onInvocation,
   parseDuration,
   withConnection,
   withDeadline,
   withWaitRegions,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
-import { onRegionSession } from '../../shared/invocation/one-region.ts';
+import { onRegionInvocation } from '../../shared/invocation/one-region.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 const pollMs = 500;
@@ -90,12 +90,13 @@ Columns:
 A ? means that the figure is unknown. With more than ${fewRegionsMax} regions, a summary follows the table, and --all
 prints one row for each region's view; -o json still has every pair.`,
     );
-  return onSession<ConnectionFlags & { all?: boolean }>(context, command, async (session, { all }) => {
-    const regions = await session.db.regions({ signal: session.terminal.interrupted });
-    session.checkOrigin({ region: session.db.connection?.region });
-    const views = all === true ? await fetchAllViews(regions, adminConnectionOf(context, session)) : [viewOf(regions)];
-    const { terminal, output } = session;
-    const voters = await votersOf(session);
+  return onInvocation<ConnectionFlags & { all?: boolean }>(context, command, async (invocation, { all }) => {
+    const regions = await invocation.db.regions({ signal: invocation.terminal.interrupted });
+    invocation.checkOrigin({ region: invocation.db.connection?.region });
+    const views =
+      all === true ? await fetchAllViews(regions, adminConnectionOf(context, invocation)) : [viewOf(regions)];
+    const { terminal, output } = invocation;
+    const voters = await votersOf(invocation);
     if (output !== 'table')
       terminal.out(formatJson(all === true ? views.map(jsonView) : withVoting(regions.map(withLagKnown), voters)));
     else if (regions.length <= fewRegionsMax) terminal.out(regionTable(views, { isAll: all === true, voters }));
@@ -136,18 +137,21 @@ learn of it, and no node restarts.
 The command prints done once the voting regions match the new region's role, and otherwise says why they do not yet. A
 non-voter needs no such change, so done does not mean that it is connected. Run skerry region wait to check that.`,
     );
-  return onSession<CallFlags & { peer?: string[]; nonVoting?: boolean; force?: boolean }>(
+  return onInvocation<CallFlags & { peer?: string[]; nonVoting?: boolean; force?: boolean }>(
     context,
     command,
-    async (session, flags, [name = '']) => {
+    async (invocation, flags, [name = '']) => {
       if (flags.peer === undefined)
-        await requireNats(session, { flags, connection: adminConnectionOf(context, session) });
+        await requireNats(invocation, { flags, connection: adminConnectionOf(context, invocation) });
       const role = flags.nonVoting === true ? ({ voting: false } as const) : {};
-      await session.db.addRegion(nameOf(name), flags.peer ?? [], { ...callOptions(flags, session.terminal), ...role });
-      await warnOfMissingLockRegion(session);
-      await warnOfUnnamedRegions(session, nameOf(name), adminConnectionOf(context, session));
-      await warnOfUnseenRemoval(session, nameOf(name));
-      return changeVoters(session, flags, { region: nameOf(name), voting: role.voting ?? null, step: 'added' });
+      await invocation.db.addRegion(nameOf(name), flags.peer ?? [], {
+        ...callOptions(flags, invocation.terminal),
+        ...role,
+      });
+      await warnOfMissingLockRegion(invocation);
+      await warnOfUnnamedRegions(invocation, nameOf(name), adminConnectionOf(context, invocation));
+      await warnOfUnseenRemoval(invocation, nameOf(name));
+      return changeVoters(invocation, flags, { region: nameOf(name), voting: role.voting ?? null, step: 'added' });
     },
   );
 }
@@ -166,15 +170,19 @@ function setVotingCommand(context: CliContext): Command {
 The voting regions follow one change at a time, about 17 seconds apart by default. The command waits for 3 seconds, or
 for --timeout. It prints done if they have followed by then, and otherwise says why they have not.`,
     );
-  return onSession<CallFlags & { force?: boolean }>(context, command, async (session, flags, [name = '', text]) => {
-    const [region, voting] = [nameOf(name), text === 'true'];
-    await session.db.setVoting(region, voting, callOptions(flags, session.terminal));
-    return changeVoters(session, flags, { region, voting, waitMs: flags.timeout, step: 'recorded' });
-  });
+  return onInvocation<CallFlags & { force?: boolean }>(
+    context,
+    command,
+    async (invocation, flags, [name = '', text]) => {
+      const [region, voting] = [nameOf(name), text === 'true'];
+      await invocation.db.setVoting(region, voting, callOptions(flags, invocation.terminal));
+      return changeVoters(invocation, flags, { region, voting, waitMs: flags.timeout, step: 'recorded' });
+    },
+  );
 }
 
 async function requireNats(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   { flags, connection }: { flags: CallFlags; connection: AdminConnection },
 ): Promise<void> {
   const regions = await db.regions(callOptions(flags, terminal));
@@ -193,21 +201,21 @@ function evictCommand(context: CliContext): Command {
     .option('--dry-run', 'only show what the eviction would lose and free')
     .option('--force', forceHelp);
   type Flags = CallFlags & { yes?: boolean; dryRun?: boolean; force?: boolean };
-  return onSession<Flags>(context, command, async (session, flags, [name = '']) => {
-    const { db, terminal, output } = session;
+  return onInvocation<Flags>(context, command, async (invocation, flags, [name = '']) => {
+    const { db, terminal, output } = invocation;
     const region = nameOf(name);
     const read = (): Promise<readonly RegionStatus[]> => db.regions(callOptions(flags, terminal));
     const regions = await (flags.yes === true || flags.dryRun === true
       ? read()
-      : regionsOnceSettled(session, region, read));
-    session.checkOrigin({ region: session.db.connection?.region });
+      : regionsOnceSettled(invocation, region, read));
+    invocation.checkOrigin({ region: invocation.db.connection?.region });
     const target = regions.find((one) => one.region === region && one.state !== 'self');
     const [losses, lockPrefixes] =
       target === undefined
         ? ['', []]
         : await Promise.all([
-            evictionPreview(target, regions, adminConnectionOf(context, session)),
-            lockPrefixesOf(session, region),
+            evictionPreview(target, regions, adminConnectionOf(context, invocation)),
+            lockPrefixesOf(invocation, region),
           ]);
     const preview = losses + reassignmentText(lockPrefixes, viewOf(regions).from);
     if (flags.dryRun === true) {
@@ -223,7 +231,7 @@ function evictCommand(context: CliContext): Command {
     if (reply !== null && !/^\s*y(es)?\s*$/i.test(reply))
       throw new CliError(`refused: ${region} was not evicted`, exitCode.refused);
     await db.evictRegion(region, callOptions(flags, terminal));
-    return changeVoters(session, flags, { region, voting: false });
+    return changeVoters(invocation, flags, { region, voting: false });
   });
 }
 
@@ -240,9 +248,9 @@ The region must be evicted, and must neither vote nor be a lock region.
 The removal spreads to all regions and overrides their settings. They refuse the removed region from then on, so its
 writes that no other region has received are lost. To use the name again, run skerry region add.`,
     );
-  return onSession<CallFlags>(context, command, async (session, flags, [name = '']) => {
-    await session.db.removeRegion(nameOf(name), callOptions(flags, session.terminal));
-    return done(session);
+  return onInvocation<CallFlags>(context, command, async (invocation, flags, [name = '']) => {
+    await invocation.db.removeRegion(nameOf(name), callOptions(flags, invocation.terminal));
+    return done(invocation);
   });
 }
 
@@ -251,20 +259,20 @@ writes that no other region has received are lost. To use the name again, run sk
  * eviction has no `step`, because it takes effect without them.
  */
 async function changeVoters(
-  session: Session,
+  invocation: Invocation,
   flags: CallFlags & { force?: boolean },
   { step, ...change }: VoterChange & { readonly step?: string },
 ): Promise<ExitCode> {
-  const { db, terminal, output } = session;
+  const { db, terminal, output } = invocation;
   if (flags.force === true) {
     await db.forceVoters(change.region, { ...callOptions(flags, terminal), voting: change.voting ?? true });
     terminal.err(forceWarning);
   }
-  const result = await reportVoterChange(session, change);
-  if (result === null) return done(session);
+  const result = await reportVoterChange(invocation, change);
+  if (result === null) return done(invocation);
   const { voters, version, pending } = result.voters;
   const fields = { voters, votersVersion: version, pending };
-  if (result.missing === null || step === undefined) return done(session, fields);
+  if (result.missing === null || step === undefined) return done(invocation, fields);
   terminal.out(output === 'json' ? formatJson({ done: false, ...fields }) : `${step}, but ${result.missing}\n`);
   return exitCode.valid;
 }
@@ -273,14 +281,14 @@ function syncCommand(context: CliContext): Command {
   const command = withWaitRegions(withDeadline(withConnection(new Command('sync')))).description(
     'wait until all regions that are not evicted have everything that this region has committed',
   );
-  return onRegionSession<CallFlags>(context, command, async (session, flags) => {
-    const { db, checkOrigin, terminal, output } = session;
+  return onRegionInvocation<CallFlags>(context, command, async (invocation, flags) => {
+    const { db, checkOrigin, terminal, output } = invocation;
     const result = checkOrigin(await db.replicated({ regions: 'all', ...callOptions(flags, terminal) }));
     const names = result.replicatedTo.join(', ');
     if (output === 'json') terminal.out(formatJson(result));
     else if (result.valid) terminal.out(`replicated to ${names}\n`);
     else terminal.err(`timeout: confirmed by ${names === '' ? 'no region' : `${names} only`}; see skerry region ls\n`);
-    const pending = (await votersOf(session))?.pending ?? null;
+    const pending = (await votersOf(invocation))?.pending ?? null;
     if (pending !== null) terminal.err(`Warning: ${visible(pending)}\n`);
     return result.valid ? exitCode.valid : exitCode.timeout;
   });
@@ -290,36 +298,40 @@ function waitCommand(context: CliContext): Command {
   const command = withConnection(new Command('wait'))
     .description('wait until all nodes are up, and every region is synchronized and reaches all others')
     .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration);
-  return onRetryingSession<ConnectionFlags & { timeout?: number }>(context, command, async (session, { timeout }) => {
-    const { db, terminal } = session;
-    const expiry = timeout === undefined ? [] : [timeoutSignal(timeout)];
-    const signal = AbortSignal.any([terminal.interrupted, ...expiry]);
-    let waiting = '';
-    // Nodes behind a silent link can take longer than the timeout to count as unreachable.
-    let down: readonly string[] = [];
-    try {
-      for (; ; await delay(pollMs, undefined, { signal })) {
-        const regions = await db.regions({ signal }).catch(nullOnTimeout);
-        if (regions !== null)
-          down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
-        const problems =
-          regions === null
-            ? [`${db.connection?.node ?? db.home} does not respond`]
-            : await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
-        if (problems.length === 0) return done(session);
-        signal.throwIfAborted();
-        const now = visible(problems.join('; '));
-        if (now !== waiting) terminal.err(`Waiting: ${now}\n`);
-        waiting = now;
+  return onRetryingInvocation<ConnectionFlags & { timeout?: number }>(
+    context,
+    command,
+    async (invocation, { timeout }) => {
+      const { db, terminal } = invocation;
+      const expiry = timeout === undefined ? [] : [timeoutSignal(timeout)];
+      const signal = AbortSignal.any([terminal.interrupted, ...expiry]);
+      let waiting = '';
+      // Nodes behind a silent link can take longer than the timeout to count as unreachable.
+      let down: readonly string[] = [];
+      try {
+        for (; ; await delay(pollMs, undefined, { signal })) {
+          const regions = await db.regions({ signal }).catch(nullOnTimeout);
+          if (regions !== null)
+            down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
+          const problems =
+            regions === null
+              ? [`${db.connection?.node ?? db.home} does not respond`]
+              : await readinessProblems(regions, { ...adminConnectionOf(context, invocation), signal });
+          if (problems.length === 0) return done(invocation);
+          signal.throwIfAborted();
+          const now = visible(problems.join('; '));
+          if (now !== waiting) terminal.err(`Waiting: ${now}\n`);
+          waiting = now;
+        }
+      } catch (error) {
+        if (!signal.aborted || terminal.interrupted.aborted) throw error;
+        throw new CliError(
+          `timed out while waiting: ${waiting || down.join('; ') || 'a response from the cluster'}`,
+          exitCode.timeout,
+        );
       }
-    } catch (error) {
-      if (!signal.aborted || terminal.interrupted.aborted) throw error;
-      throw new CliError(
-        `timed out while waiting: ${waiting || down.join('; ') || 'a response from the cluster'}`,
-        exitCode.timeout,
-      );
-    }
-  });
+    },
+  );
 }
 
 /** A node that is starting on a busy machine can take longer than one call waits, which must not end the whole wait. */
@@ -332,19 +344,19 @@ function declareFirstCommand(context: CliContext): Command {
   const command = withConnection(new Command('declare-first')).description(
     'declare that no other region has data that this new region lacks, so that it counts as synchronized',
   );
-  return onRegionSession<ConnectionFlags>(context, command, async (session) => {
-    const regions = await session.db.regions({ signal: session.terminal.interrupted });
+  return onRegionInvocation<ConnectionFlags>(context, command, async (invocation) => {
+    const regions = await invocation.db.regions({ signal: invocation.terminal.interrupted });
     if (regions.some(({ synchronized }) => synchronized === false))
       await requestOwnRegion(
         regions,
         { path: '/admin/regions', body: { first: true } },
-        adminConnectionOf(context, session),
+        adminConnectionOf(context, invocation),
       );
-    return done(session);
+    return done(invocation);
   });
 }
 
-function adminConnectionOf({ credentials }: CliContext, { db, terminal }: Session): AdminConnection {
+function adminConnectionOf({ credentials }: CliContext, { db, terminal }: Invocation): AdminConnection {
   return { db, signal: terminal.interrupted, credentials };
 }
 
@@ -383,7 +395,7 @@ function jsonView({ from, regions, problem }: View): object {
   return problem === null ? { from, regions: regions.map(withLagKnown) } : { from, problem };
 }
 
-function done({ terminal, output }: Session, more: object = {}): ExitCode {
+function done({ terminal, output }: Invocation, more: object = {}): ExitCode {
   terminal.out(output === 'json' ? formatJson({ done: true, ...more }) : 'done\n');
   return exitCode.valid;
 }

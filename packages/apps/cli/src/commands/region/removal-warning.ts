@@ -1,10 +1,10 @@
 import type { RegionStatus } from '@skerry/protocol';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import { visible } from '../../shared/output/format.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 /** After `region add`: warns that a region that is down may know of a removal, which would override the addition. */
-export async function warnOfUnseenRemoval({ db, terminal }: Session, added: string): Promise<void> {
+export async function warnOfUnseenRemoval({ db, terminal }: Invocation, added: string): Promise<void> {
   const regions = await db.regions({ signal: terminal.interrupted }).catch((error: unknown): RegionStatus[] => {
     // The region has been added whatever else went wrong.
     if (isTypedError(error)) return [];

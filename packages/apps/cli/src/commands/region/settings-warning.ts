@@ -1,10 +1,10 @@
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import { locate, type AdminConnection } from '../../shared/cluster/admin.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 /** After `region add`: warns about the nodes of the connected region whose settings list no other region. */
 export async function warnOfUnnamedRegions(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   added: string,
   connection: AdminConnection,
 ): Promise<void> {

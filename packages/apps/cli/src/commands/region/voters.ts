@@ -2,7 +2,7 @@ import type { Voters } from '@skerry/client';
 import { pause } from '../../shared/base/pause.ts';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import { visible } from '../../shared/output/format.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 
 const pollMs = 200;
 /** How long a command waits for the voters to follow. The change continues in the background. */
@@ -13,7 +13,7 @@ export const forceWarning: string =
   'global lock may have two holders.\n';
 
 /** Returns null if the region has no quorum to confirm the voters. */
-export async function votersOf({ db, terminal }: Session): Promise<Voters | null> {
+export async function votersOf({ db, terminal }: Invocation): Promise<Voters | null> {
   try {
     return await db.voters({ blocking: false, signal: terminal.interrupted });
   } catch (error) {
@@ -44,13 +44,16 @@ export interface VoterChangeResult {
 }
 
 /** Waits briefly for a region to join or leave the voters, and reports on standard error whether it did. */
-export async function reportVoterChange(session: Session, change: VoterChange): Promise<VoterChangeResult | null> {
-  const { db, terminal } = session;
+export async function reportVoterChange(
+  invocation: Invocation,
+  change: VoterChange,
+): Promise<VoterChangeResult | null> {
+  const { db, terminal } = invocation;
   const endMs = db.runtime.nowMs() + (change.waitMs ?? changeMsMax);
-  let result = await observe(session, change);
+  let result = await observe(invocation, change);
   while (result?.missing != null && db.runtime.nowMs() < endMs) {
     await pause(db.runtime, pollMs, terminal.interrupted);
-    result = await observe(session, change);
+    result = await observe(invocation, change);
   }
   if (result === null) return null;
   const { voters, missing } = result;
@@ -72,20 +75,20 @@ export async function reportVoterChange(session: Session, change: VoterChange): 
   return result;
 }
 
-async function observe(session: Session, { region, voting }: VoterChange): Promise<VoterChangeResult | null> {
-  const voters = await votersOf(session);
+async function observe(invocation: Invocation, { region, voting }: VoterChange): Promise<VoterChangeResult | null> {
+  const voters = await votersOf(invocation);
   if (voters === null) return null;
   // A sole region votes before it has recorded a set.
   if (voters.version === 0 && voters.pending !== null)
     return { voters, missing: 'the first voters are not agreed yet' };
   const voter = voters.voters.find((one) => one.region === region);
-  if (!(voting ?? (await shouldVote(session, region))))
+  if (!(voting ?? (await shouldVote(invocation, region))))
     return { voters, missing: voter === undefined ? null : `${region} still votes` };
   if (voter === undefined) return { voters, missing: `${region} does not vote yet` };
   return { voters, missing: voter.counts ? null : `${region} is catching up` };
 }
 
-async function shouldVote({ db, terminal }: Session, region: string): Promise<boolean> {
+async function shouldVote({ db, terminal }: Invocation, region: string): Promise<boolean> {
   const regions = await db.regions({ signal: terminal.interrupted });
   return regions.find((one) => one.region === region)?.nonVoting !== true;
 }

@@ -3,11 +3,11 @@ import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { locate, type AdminConnection } from '../../shared/cluster/admin.ts';
-import { connectedMembers } from '../../shared/cluster/client-session.ts';
+import { connectedMembers } from '../../shared/cluster/client-invocation.ts';
 import { formatJson, formatTable, visible } from '../../shared/output/format.ts';
 import { conditionsOf, fewRegionsMax, regionSummary } from '../../shared/regions/summary.ts';
 import { askOtherRegions, troubleText, type NodeReply } from './trouble.ts';
-import { onSession, withConnection, type CliContext, type Session } from '../../shared/invocation/command.ts';
+import { onInvocation, withConnection, type CliContext, type Invocation } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 interface DetailedNodeStatus extends NodeStatus {
@@ -43,9 +43,9 @@ None of that changes the exit code. To get the instances and rollouts as JSON, r
 Example:
   skerry status -o json`,
   );
-  return onSession<ConnectionFlags>(context, command, async (session) => {
-    const { db, terminal, output } = session;
-    const members = connectedMembers(session);
+  return onInvocation<ConnectionFlags>(context, command, async (invocation) => {
+    const { db, terminal, output } = invocation;
+    const members = connectedMembers(invocation);
     const region = db.connection?.region ?? null;
     const connection = { db, signal: terminal.interrupted, credentials: context.credentials };
     const asked = members.map(async (member): Promise<MemberReply> => {
@@ -96,7 +96,7 @@ Example:
 /** Asks the other regions as soon as one member has listed them, so that a silent member does not delay that. */
 async function troubleElsewhere(
   asked: readonly Promise<MemberReply>[],
-  connection: AdminConnection & Pick<Session, 'db'>,
+  connection: AdminConnection & Pick<Invocation, 'db'>,
 ): Promise<string> {
   const region = connection.db.connection?.region ?? '';
   const own = asked.map(async (each) => {

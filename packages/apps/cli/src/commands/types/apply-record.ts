@@ -1,6 +1,6 @@
 import type { RestoreMode } from '@skerry/protocol';
 import { isTypedError } from '../../shared/base/typed-error.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { withExpiresAt } from './deadline-writes.ts';
 import type { ViewResult } from '../../shared/cluster/results.ts';
 import type { ExportedKey, ExportedValue } from './records.ts';
@@ -28,11 +28,11 @@ export type Applied = 'written' | 'kept' | 'expired' | 'timeout';
 
 /** Writes an exported value to its key, with its deadline. A register is always overwritten. */
 export async function applyStored(
-  session: ClientSession,
+  invocation: ClientInvocation,
   { key, stored, expiresAtMs }: ExportedKey,
   { call, writer, existing }: ApplyContext & { readonly existing: Existing },
 ): Promise<Applied> {
-  const { db, checkOrigin } = session;
+  const { db, checkOrigin } = invocation;
   if (stored.type === 'register') {
     const { value, flags } = stored;
     // Only a transaction can write flags, and it always needs a quorum.
@@ -46,7 +46,7 @@ export async function applyStored(
   const type = await cliType(stored.type);
   // A write is refused if the key was created, deleted or has expired since it was read.
   for (;;) {
-    const start = existing === 'keep' ? creation : await startOf(session, { key, stored, type }, { call, existing });
+    const start = existing === 'keep' ? creation : await startOf(invocation, { key, stored, type }, { call, existing });
     if (start === 'timeout') return start;
     const { mode, view: base } = start;
     const changes = type.changesTo(stored, base);
@@ -69,7 +69,7 @@ const creation: Start = { mode: 'create', view: null };
 const replacement: Start = { mode: 'replace', view: null };
 
 async function startOf(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   { key, stored, type }: { readonly key: string; readonly stored: ExportedValue; readonly type: AnyType },
   { call, existing }: { readonly call: ApplyOptions; readonly existing: Existing },
 ): Promise<Start | 'timeout'> {

@@ -4,7 +4,7 @@ import type { ViewResult } from '../../shared/cluster/results.ts';
 import { visible } from '../../shared/output/format.ts';
 import type { Shown } from '../../shared/output/shown.ts';
 import { withBypass } from '../../shared/invocation/call-flags.ts';
-import { withConnection, withDeadline, withWaitRegions, type Session } from '../../shared/invocation/command.ts';
+import { withConnection, withDeadline, withWaitRegions, type Invocation } from '../../shared/invocation/command.ts';
 import { amountsOf } from './amounts.ts';
 import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult } from './typed.ts';
@@ -41,7 +41,7 @@ const regionsTimeoutMs = 1_000;
 
 /** A refusal shows the total, which looks sufficient if other regions hold the rest. */
 async function explainRefusal(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   { amount }: ChangeOf<'boundedCounter'>,
   { view, region: own }: ViewResult,
 ): Promise<void> {
@@ -94,7 +94,7 @@ Examples:
       .argument('<key>')
       .argument(action === 'gather' ? '<amount>' : '[amount]', 'from 1 to 2^53 - 1 (default: 1)', parseAmount);
     all.addCommand(
-      onUpdate(context, one, (_session, [, amount = '1']) => ({
+      onUpdate(context, one, (_invocation, [, amount = '1']) => ({
         type: 'boundedCounter',
         action,
         amount: parseAmount(amount),

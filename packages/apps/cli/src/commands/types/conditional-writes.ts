@@ -1,13 +1,13 @@
 /* Writes that also find out whether their keys existed. */
 import type { Client, Response } from '@skerry/client';
 import type { CallOptions, Regions, WriteOptions } from '../../shared/cluster/call-options.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { withExpiresAt } from './deadline-writes.ts';
 import type { DeleteResult, KeyResult } from '../../shared/cluster/results.ts';
 
 /** Creates keys of one partition atomically. If any of them exists, it creates none, and `valid` is false. */
 export async function createTogether(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   values: readonly {
     readonly key: string;
     readonly value: Uint8Array;
@@ -34,7 +34,7 @@ export async function createTogether(
  * expired value counts as absent, and a late extension could still bring it back. A transaction cannot be quorum-less or global.
  */
 export async function deleteKey(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   key: string,
   given: WriteOptions<Regions>,
 ): Promise<DeleteResult> {

@@ -50,7 +50,7 @@ Examples:
     parseAmount,
   );
   counter.addCommand(
-    onUpdate(context, add, (_session, [, amount]) => ({
+    onUpdate(context, add, (_invocation, [, amount]) => ({
       type: 'counter',
       action: 'add',
       amount: amount === undefined ? 1n : parseAmount(amount),

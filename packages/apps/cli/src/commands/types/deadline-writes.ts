@@ -1,5 +1,5 @@
 import type { WriteOptions } from '../../shared/cluster/call-options.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 
 /** Adds an absolute deadline, if there is one, to the options of a write or to a step of a transaction. */
 export function withExpiresAt<Options extends object>(
@@ -14,7 +14,7 @@ export function withExpiresAt<Options extends object>(
  * hidden remainder is deleted, because an extension or a corrected clock would show it as if it were the whole value.
  */
 export async function removeIfExpired(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   key: string,
   call: WriteOptions,
 ): Promise<'written' | 'expired' | 'timeout'> {

@@ -3,7 +3,7 @@ import { readProblem, readText } from '@skerry/base';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { jsonText, parseJson } from '../../shared/base/json.ts';
-import { watchUntilAborted } from '../../shared/cluster/client-session.ts';
+import { watchUntilAborted } from '../../shared/cluster/client-invocation.ts';
 import { applyEdit, parseDelete, parseEdit } from './edits.ts';
 import { expiryJson, removalText } from '../../shared/output/expiry.ts';
 import { formatJson, visible } from '../../shared/output/format.ts';
@@ -18,12 +18,12 @@ import {
   type WriteFlags,
 } from '../../shared/invocation/call-flags.ts';
 import {
-  onSession,
+  onInvocation,
   parseCount,
   parseSize,
   withConnection,
   withDeadline,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { withExpiry } from '../../shared/invocation/expiry-flags.ts';
@@ -60,10 +60,10 @@ function getCommand(context: TypeContext): Command {
   const command = withReadFlags(withDeadline(withConnection(new Command('get'))))
     .description('print a document as JSON; exit code 2 if the key does not exist')
     .argument('<key>');
-  return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '']) => {
-    const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
-    if (session.output !== 'json') warnOfFullHistory(session, key, result.history);
-    return printView(session, result, async (shown) => {
+  return onInvocation<ReadFlags>(context.cli, command, async (invocation, flags, [key = '']) => {
+    const result = invocation.checkOrigin(await context.type.read(invocation.db, key, readOptions(flags, invocation)));
+    if (invocation.output !== 'json') warnOfFullHistory(invocation, key, result.history);
+    return printView(invocation, result, async (shown) => {
       // Control characters are printed as JSON escapes, so that they cannot affect the terminal.
       const lines = jsonText(await contentOf(shown), 2).split('\n');
       return lines.map((line) => `${visible(line)}\n`).join('');
@@ -85,15 +85,15 @@ The command compares objects by field, lists by item, and strings by character, 
 parts are preserved. If several clients create a document concurrently, their documents and lists are merged.
 To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
     );
-  return onSession<SetFlags>(
+  return onInvocation<SetFlags>(
     context.cli,
     command,
-    directWrite(async (session, flags, [key = '', json]) => {
-      const change = { type: 'document', content: parseObject(await readDocument(session, json, flags)) } as const;
-      const result = session.checkOrigin(
-        await context.type.update(session.db, { key, change }, writeOptions(flags, session)),
+    directWrite(async (invocation, flags, [key = '', json]) => {
+      const change = { type: 'document', content: parseObject(await readDocument(invocation, json, flags)) } as const;
+      const result = invocation.checkOrigin(
+        await context.type.update(invocation.db, { key, change }, writeOptions(flags, invocation)),
       );
-      return printUpdate(session, result);
+      return printUpdate(invocation, result);
     }),
   );
 }
@@ -116,10 +116,10 @@ Edits:
 
 All edits in one command are applied as a single change.`,
     );
-  return onSession<WriteFlags & { delete: readonly string[] }>(
+  return onInvocation<WriteFlags & { delete: readonly string[] }>(
     context.cli,
     command,
-    directWrite(async (session, flags, [key = '', ...args]) => {
+    directWrite(async (invocation, flags, [key = '', ...args]) => {
       const edits = [...args.map(parseEdit), ...flags.delete.map(parseDelete)];
       if (edits.length === 0)
         throw new CliError('no edits given: specify an edit such as title=Hello, or --delete PATH');
@@ -129,10 +129,10 @@ All edits in one command are applied as a single change.`,
           for (const each of edits) applyEdit(draft, each, text);
         },
       };
-      const result = session.checkOrigin(
-        await context.type.update(session.db, { key, change }, writeOptions(flags, session)),
+      const result = invocation.checkOrigin(
+        await context.type.update(invocation.db, { key, change }, writeOptions(flags, invocation)),
       );
-      return printUpdate(session, result);
+      return printUpdate(invocation, result);
     }),
   );
 }
@@ -142,28 +142,36 @@ function watchCommand(context: TypeContext): Command {
     .description('print a document as one line of JSON, and again after each change, until interrupted')
     .argument('<key>')
     .option('--count <count>', 'exit after this many lines', parseCount);
-  return onSession<ConnectionFlags & { count?: number }>(context.cli, command, async (session, flags, [key = '']) => {
-    const { terminal, output } = session;
-    let left = flags.count ?? Infinity;
-    for await (const { events } of watchUntilAborted(session, key, { cursor: '', signal: terminal.interrupted })) {
-      for (const event of events) {
-        const { value, view, version } = event;
-        if (left-- <= 0) return exitCode.valid;
-        if (value !== null || (view !== undefined && view.type !== 'document'))
-          throw new CliError(
-            `${key} is now a ${view === undefined ? 'register' : shownType(view)}, not a document`,
-            exitCode.refused,
-          );
-        if (output === 'json')
-          terminal.out(
-            formatJson({ document: view === undefined ? null : await contentOf(view), version, ...expiryJson(event) }),
-          );
-        else terminal.out(view === undefined ? `${removalText(event)}\n` : `${visible(await shownText(view))}\n`);
+  return onInvocation<ConnectionFlags & { count?: number }>(
+    context.cli,
+    command,
+    async (invocation, flags, [key = '']) => {
+      const { terminal, output } = invocation;
+      let left = flags.count ?? Infinity;
+      for await (const { events } of watchUntilAborted(invocation, key, { cursor: '', signal: terminal.interrupted })) {
+        for (const event of events) {
+          const { value, view, version } = event;
+          if (left-- <= 0) return exitCode.valid;
+          if (value !== null || (view !== undefined && view.type !== 'document'))
+            throw new CliError(
+              `${key} is now a ${view === undefined ? 'register' : shownType(view)}, not a document`,
+              exitCode.refused,
+            );
+          if (output === 'json')
+            terminal.out(
+              formatJson({
+                document: view === undefined ? null : await contentOf(view),
+                version,
+                ...expiryJson(event),
+              }),
+            );
+          else terminal.out(view === undefined ? `${removalText(event)}\n` : `${visible(await shownText(view))}\n`);
+        }
+        if (left <= 0) break;
       }
-      if (left <= 0) break;
-    }
-    return exitCode.valid;
-  });
+      return exitCode.valid;
+    },
+  );
 }
 
 async function contentOf(shown: Shown): Promise<unknown> {
@@ -171,7 +179,7 @@ async function contentOf(shown: Shown): Promise<unknown> {
 }
 
 async function readDocument(
-  session: Session,
+  invocation: Invocation,
   argument: string | undefined,
   { file, maxBytes }: SetFlags,
 ): Promise<string> {
@@ -180,7 +188,7 @@ async function readDocument(
   if (file === undefined && argument !== '-') return argument ?? '';
   const name = file ?? 'standard input';
   try {
-    const bytes = await readAtMost(file === undefined ? session.terminal.input() : createReadStream(file), maxBytes);
+    const bytes = await readAtMost(file === undefined ? invocation.terminal.input() : createReadStream(file), maxBytes);
     if (bytes !== null) return readText(bytes);
   } catch (error) {
     throw new CliError(`cannot read ${name}: ${readProblem(error)}`);

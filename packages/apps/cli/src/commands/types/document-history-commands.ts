@@ -14,7 +14,7 @@ import {
   type ReadFlags,
   type WriteFlags,
 } from '../../shared/invocation/call-flags.ts';
-import { onSession, withConnection, withDeadline, type Session } from '../../shared/invocation/command.ts';
+import { onInvocation, withConnection, withDeadline, type Invocation } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { withExpiry } from '../../shared/invocation/expiry-flags.ts';
 import { describeFailure, printUpdate } from '../../shared/invocation/print-responses.ts';
@@ -23,7 +23,7 @@ import type { TypeContext } from './type.ts';
 const warningPercent = 80;
 
 /** Uses standard error, because scripts take all of standard output for the document. */
-export function warnOfFullHistory({ terminal }: Session, key: string, history: DocumentHistory | undefined): void {
+export function warnOfFullHistory({ terminal }: Invocation, key: string, history: DocumentHistory | undefined): void {
   if (history === undefined || history.percent < warningPercent) return;
   terminal.err(
     `Warning: the history is ${history.percent}% full, and a full document is read-only. To start a new history, run: skerry doc copy ${visible(shellWord(key))} NEW-KEY\n`,
@@ -38,11 +38,11 @@ function readCommand(name: string, description: string): Command {
 
 export function infoCommand({ cli }: TypeContext): Command {
   const command = readCommand('info', "show how full a document's history is");
-  return onSession<ReadFlags>(cli, command, async (session, flags, [key = '']) => {
-    const { history = null, ...read } = session.checkOrigin(
-      await session.db.document(key).get(readOptions(flags, session)),
+  return onInvocation<ReadFlags>(cli, command, async (invocation, flags, [key = '']) => {
+    const { history = null, ...read } = invocation.checkOrigin(
+      await invocation.db.document(key).get(readOptions(flags, invocation)),
     );
-    return printRead(session, { ...read, value: history }, { name: 'history', text: historyText });
+    return printRead(invocation, { ...read, value: history }, { name: 'history', text: historyText });
   });
 }
 
@@ -52,9 +52,9 @@ function historyText({ percent, operations, operationsMax, bytes, bytesMax }: Do
 
 export function conflictsCommand({ cli }: TypeContext): Command {
   const command = readCommand('conflicts', 'list the values that lost concurrent assignments in a document');
-  return onSession<ReadFlags>(cli, command, async (session, flags, [key = '']) => {
-    const read = session.checkOrigin(await session.db.document(key).conflicts(readOptions(flags, session)));
-    return printRead(session, read, { name: 'conflicts', text: conflictsText });
+  return onInvocation<ReadFlags>(cli, command, async (invocation, flags, [key = '']) => {
+    const read = invocation.checkOrigin(await invocation.db.document(key).conflicts(readOptions(flags, invocation)));
+    return printRead(invocation, read, { name: 'conflicts', text: conflictsText });
   });
 }
 
@@ -71,7 +71,7 @@ function conflictsText(conflicts: readonly DocumentConflict[]): string {
 }
 
 function printRead<V>(
-  { terminal, output }: Session,
+  { terminal, output }: Invocation,
   { value, ...read }: Response<V>,
   { name, text }: { readonly name: string; readonly text: (value: V) => string },
 ): ExitCode {
@@ -88,13 +88,13 @@ export function copyCommand({ cli }: TypeContext): Command {
     .description("copy a document's content and deadline to a new key, without its history")
     .argument('<key>')
     .argument('<new-key>');
-  return onSession<WriteFlags>(
+  return onInvocation<WriteFlags>(
     cli,
     command,
-    directWrite(async (session, flags, [key = '', newKey = '']) => {
-      const reading = readOptions(flags, session);
-      const target = session.db.document(newKey);
-      const source = session.checkOrigin(await session.db.document(key).get(reading));
+    directWrite(async (invocation, flags, [key = '', newKey = '']) => {
+      const reading = readOptions(flags, invocation);
+      const target = invocation.db.document(newKey);
+      const source = invocation.checkOrigin(await invocation.db.document(key).get(reading));
       const present = await target.get(reading);
       const failed = describeFailure(source) ?? describeFailure(present);
       if (failed !== null) throw new CliError(`${failed.text}; nothing was copied`, failed.code);
@@ -106,9 +106,9 @@ export function copyCommand({ cli }: TypeContext): Command {
         );
       const { expiresAtMs } = source;
       const deadline = flags.expiresIn === undefined && expiresAtMs !== undefined && { expiresAtMs };
-      const options = { ...deadline, ...writeOptions(flags, session) };
-      const { value: _, ...written } = session.checkOrigin(await target.save(source.value, options));
-      return printUpdate(session, { ...written, view: null });
+      const options = { ...deadline, ...writeOptions(flags, invocation) };
+      const { value: _, ...written } = invocation.checkOrigin(await target.save(source.value, options));
+      return printUpdate(invocation, { ...written, view: null });
     }),
   );
 }

@@ -6,7 +6,7 @@ import { checkAssignedName } from '../../shared/base/assignment.ts';
 import { parsePlainJson } from '../../shared/base/json.ts';
 import type { Shown } from '../../shared/output/shown.ts';
 import { bytesOf } from '../../shared/invocation/call-flags.ts';
-import type { Session } from '../../shared/invocation/command.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
 import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, readCommand, viewResult, withUpdateFlags } from './typed.ts';
 
@@ -61,19 +61,21 @@ Examples:
     .alias('set')
     .argument('<fields...>', 'NAME=TEXT, NAME:=JSON, a JSON object, or - to read one from standard input');
   all.addCommand(
-    onUpdate(context, updating, async (session, [, ...args]) => {
+    onUpdate(context, updating, async (invocation, [, ...args]) => {
       const fields: JsonFields[] = [];
-      for (const argument of args) fields.push(await fieldsIn(argument, session));
+      for (const argument of args) fields.push(await fieldsIn(argument, invocation));
       return update(Object.fromEntries(fields.flatMap((some) => Object.entries(some))));
     }),
   );
   const removing = withUpdateFlags('remove', 'remove fields of a map in one write').alias('rm').argument('<names...>');
-  all.addCommand(onUpdate(context, removing, (_session, [, ...names]) => ({ type: 'map', action: 'remove', names })));
+  all.addCommand(
+    onUpdate(context, removing, (_invocation, [, ...names]) => ({ type: 'map', action: 'remove', names })),
+  );
   return all;
 }
 
-async function fieldsIn(argument: string, session: Session): Promise<JsonFields> {
-  if (argument === '-') return objectIn(readText(await bytesOf(argument, session)), 'standard input');
+async function fieldsIn(argument: string, invocation: Invocation): Promise<JsonFields> {
+  if (argument === '-') return objectIn(readText(await bytesOf(argument, invocation)), 'standard input');
   if (argument.trimStart().startsWith('{')) return objectIn(argument, 'the argument');
   const [, name, operator, value = ''] = /^(.*?)(:?=)(.*)$/s.exec(argument) ?? [];
   if (name === undefined)

@@ -53,9 +53,9 @@ Examples:
       'replace the values that multi get printed with this context (default: keep all existing values)',
     );
   all.addCommand(
-    onUpdate<{ context?: string }>(context, set, async (session, [, value = ''], flags) => ({
+    onUpdate<{ context?: string }>(context, set, async (invocation, [, value = ''], flags) => ({
       type: 'multiRegister',
-      value: await bytesOf(value, session),
+      value: await bytesOf(value, invocation),
       context: flags.context ?? null,
     })),
   );

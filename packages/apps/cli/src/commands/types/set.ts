@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { formatJson } from '../../shared/output/format.ts';
 import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../../shared/invocation/call-flags.ts';
-import { onSession, withConnection, withDeadline } from '../../shared/invocation/command.ts';
+import { onInvocation, withConnection, withDeadline } from '../../shared/invocation/command.ts';
 import { printView } from '../../shared/invocation/print-responses.ts';
 import { without } from './bytes.ts';
 import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
@@ -56,10 +56,10 @@ Examples:
     ).argument('<element>', 'the element, or - to read it from standard input');
     if (action === 'remove') one.alias('rm');
     all.addCommand(
-      onUpdate(context, one, async (session, [, element = '']) => ({
+      onUpdate(context, one, async (invocation, [, element = '']) => ({
         type: 'set',
         action,
-        element: await bytesOf(element, session),
+        element: await bytesOf(element, invocation),
       })),
     );
   }
@@ -76,13 +76,13 @@ function hasCommand(context: TypeContext): Command {
     .description('print true if the set contains the element; otherwise print false and exit with code 2')
     .argument('<key>')
     .argument('<element>', 'the element, or - to read it from standard input');
-  return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '', element = '']) => {
-    const wanted = await bytesOf(element, session);
-    const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
-    if (!result.valid) return printView(session, result, () => '');
+  return onInvocation<ReadFlags>(context.cli, command, async (invocation, flags, [key = '', element = '']) => {
+    const wanted = await bytesOf(element, invocation);
+    const result = invocation.checkOrigin(await context.type.read(invocation.db, key, readOptions(flags, invocation)));
+    if (!result.valid) return printView(invocation, result, () => '');
     const elements = result.view?.type === 'set' ? result.view.elements : [];
     const isIn = elements.some((each) => Buffer.compare(each, wanted) === 0);
-    session.terminal.out(session.output === 'json' ? formatJson({ valid: true, has: isIn }) : `${isIn}\n`);
+    invocation.terminal.out(invocation.output === 'json' ? formatJson({ valid: true, has: isIn }) : `${isIn}\n`);
     return isIn ? exitCode.valid : exitCode.refused;
   });
 }

@@ -5,7 +5,7 @@ import { forEachLimited } from '@skerry/base';
 import type { RestoreMode } from '@skerry/protocol';
 import pLimit from 'p-limit';
 import type { ReadOptions, WriteOptions } from '../../shared/cluster/call-options.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { deleteKey } from './conditional-writes.ts';
 import { removeIfExpired, withExpiresAt } from './deadline-writes.ts';
 import type { ViewResult } from '../../shared/cluster/results.ts';
@@ -37,12 +37,12 @@ const elementsMax = 512;
 const unchanged = { valid: true, timeout: false, view: null, version: null, outcome: 'applied' } as const;
 
 export class StepwiseWriter {
-  readonly #session: ClientSession;
+  readonly #invocation: ClientInvocation;
   readonly #call: ReadOptions & WriteOptions;
   readonly #elements = pLimit(elementsMax);
 
-  constructor(session: ClientSession, call: ReadOptions & WriteOptions) {
-    this.#session = session;
+  constructor(invocation: ClientInvocation, call: ReadOptions & WriteOptions) {
+    this.#invocation = invocation;
     this.#call = call;
   }
 
@@ -54,14 +54,14 @@ export class StepwiseWriter {
     const isConcurrent = changes[0]?.type === 'set' && !createsEmptySet(write);
     const result = await (isConcurrent ? this.#updateConcurrently(write) : this.#updateInOrder(write));
     if (!result.valid || expiresAtMs === null || (mode !== 'update' && changes.length === 1)) return result;
-    const end = await removeIfExpired(this.#session, key, this.#call);
+    const end = await removeIfExpired(this.#invocation, key, this.#call);
     if (end === 'timeout') return { ...result, valid: false, timeout: true };
     return end === 'expired' ? end : result;
   }
 
   async #prepare({ key, type, mode, expiresAtMs }: ValueWrite): Promise<ViewResult> {
-    const { db, checkOrigin } = this.#session;
-    if (mode === 'replace') return { ...(await deleteKey(this.#session, key, this.#call)), view: null };
+    const { db, checkOrigin } = this.#invocation;
+    if (mode === 'replace') return { ...(await deleteKey(this.#invocation, key, this.#call)), view: null };
     if (mode === 'update') {
       if (expiresAtMs === undefined) return unchanged;
       // The deadline changes first. If the old one passed after the read, only the difference would remain of the value.
@@ -107,7 +107,7 @@ export class StepwiseWriter {
   }
 
   async #update({ key, type, expiresAtMs }: ValueWrite, change: Change): Promise<ViewResult> {
-    const { db, checkOrigin } = this.#session;
+    const { db, checkOrigin } = this.#invocation;
     return checkOrigin(await type.update(db, { key, change }, withExpiresAt(this.#call, expiresAtMs ?? undefined)));
   }
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { ReadOptions, WriteOptions } from '../../shared/cluster/call-options.ts';
 import type { ViewResult } from '../../shared/cluster/results.ts';
 import type { Shown } from '../../shared/output/shown.ts';
-import type { CliContext, Session } from '../../shared/invocation/command.ts';
+import type { CliContext, Invocation } from '../../shared/invocation/command.ts';
 import type { Change, TypedValueType } from './change.ts';
 import type { ExportedValue } from './records.ts';
 
@@ -22,7 +22,7 @@ export interface CliType<OneChange, OneStored> {
     options: WriteOptions,
   ): Promise<ViewResult>;
   /** Adds the cause to the message about a refused update. */
-  explainRefusal?(session: Session, change: OneChange, result: ViewResult): Promise<void>;
+  explainRefusal?(invocation: Invocation, change: OneChange, result: ViewResult): Promise<void>;
   /** Returns the changes that turn the current value `now` (null if the key does not exist) into the exported value. */
   changesTo(stored: OneStored, now: Shown | null): readonly OneChange[];
   /** Converts one of those changes for the protocol, if its form differs there. Returns null if `now` already has it. */

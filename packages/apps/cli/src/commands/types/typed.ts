@@ -10,7 +10,7 @@ import {
   type ReadFlags,
   type WriteFlags,
 } from '../../shared/invocation/call-flags.ts';
-import { onSession, withConnection, withDeadline, type Session } from '../../shared/invocation/command.ts';
+import { onInvocation, withConnection, withDeadline, type Invocation } from '../../shared/invocation/command.ts';
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { withExpiry } from '../../shared/invocation/expiry-flags.ts';
 import { printUpdate, printView } from '../../shared/invocation/print-responses.ts';
@@ -28,14 +28,14 @@ export function readCommand(context: TypeContext, description: string): Command 
 }
 
 export function onRead(context: TypeContext, command: Command): Command {
-  return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '']): Promise<ExitCode> => {
-    const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
-    return printView(session, result, (shown) => bare(shown, session));
+  return onInvocation<ReadFlags>(context.cli, command, async (invocation, flags, [key = '']): Promise<ExitCode> => {
+    const result = invocation.checkOrigin(await context.type.read(invocation.db, key, readOptions(flags, invocation)));
+    return printView(invocation, result, (shown) => bare(shown, invocation));
   });
 }
 
 /** Formats only the value. Multiple values are printed one per line. */
-function bare(shown: Shown, { terminal }: Session): string | Promise<string> {
+function bare(shown: Shown, { terminal }: Invocation): string | Promise<string> {
   if (shown.type === 'set') return lines(shown.elements);
   if (shown.type !== 'multiRegister') return shownText(shown).then((text) => `${text}\n`);
   terminal.err(`context ${shown.context}\n`);
@@ -51,19 +51,19 @@ export function withUpdateFlags(name: string, description: string): Command {
 export function onUpdate<More extends object>(
   context: TypeContext,
   command: Command,
-  changeOf: (session: Session, args: readonly string[], flags: WriteFlags & More) => Change | Promise<Change>,
+  changeOf: (invocation: Invocation, args: readonly string[], flags: WriteFlags & More) => Change | Promise<Change>,
 ): Command {
-  return onSession<WriteFlags & More>(
+  return onInvocation<WriteFlags & More>(
     context.cli,
     command,
-    directWrite(async (session, flags, args) => {
-      const change = await changeOf(session, args, flags);
-      const result = session.checkOrigin(
-        await context.type.update(session.db, { key: args[0] ?? '', change }, writeOptions(flags, session)),
+    directWrite(async (invocation, flags, args) => {
+      const change = await changeOf(invocation, args, flags);
+      const result = invocation.checkOrigin(
+        await context.type.update(invocation.db, { key: args[0] ?? '', change }, writeOptions(flags, invocation)),
       );
-      const code = await printUpdate(session, result);
-      if (result.outcome === 'refused' && session.output === 'table')
-        await context.type.explainRefusal?.(session, change, result);
+      const code = await printUpdate(invocation, result);
+      if (result.outcome === 'refused' && invocation.output === 'table')
+        await context.type.explainRefusal?.(invocation, change, result);
       return code;
     }),
   );

@@ -1,6 +1,6 @@
 import { bytesIn, type ValueChange } from '@skerry/protocol';
 import type { ReadOptions, WriteOptions } from '../../shared/cluster/call-options.ts';
-import type { ClientSession } from '../../shared/cluster/client-session.ts';
+import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import type { Change } from './change.ts';
 import { StepwiseWriter, type ValueWrite, type WriteEnd } from './stepwise-write.ts';
 
@@ -14,14 +14,14 @@ const documentOperationsMax = 100_000;
 
 /** Writes the values of the merging types for an import or a restore, each whole or not at all (I33). */
 export class ValueWriter {
-  readonly #session: ClientSession;
+  readonly #invocation: ClientInvocation;
   readonly #call: ApplyOptions;
   readonly #stepwise: StepwiseWriter;
 
-  constructor(session: ClientSession, call: ApplyOptions) {
-    this.#session = session;
+  constructor(invocation: ClientInvocation, call: ApplyOptions) {
+    this.#invocation = invocation;
     this.#call = call;
-    this.#stepwise = new StepwiseWriter(session, call);
+    this.#stepwise = new StepwiseWriter(invocation, call);
   }
 
   async write(write: ValueWrite): Promise<WriteEnd> {
@@ -33,7 +33,7 @@ export class ValueWriter {
   }
 
   async #writeWhole({ key, mode, expiresAtMs }: ValueWrite, changes: readonly ValueChange[]): Promise<WriteEnd> {
-    const { db, checkOrigin } = this.#session;
+    const { db, checkOrigin } = this.#invocation;
     const { consistent: _, w: __, ...call } = this.#call;
     const options = { ...call, mode, ...(expiresAtMs !== undefined && { expiresAtMs }) };
     const { value: ___, ...result } = checkOrigin(await db.restore(key, changes, options));
@@ -44,7 +44,7 @@ export class ValueWriter {
   #fitsSteps({ base }: ValueWrite, changes: readonly ValueChange[]): boolean {
     // Between two updates, a client could take the unit that creates a sold-out bounded counter.
     if (base === null && changes.some((one) => one.type === 'boundedCounter' && one.action === 'take')) return false;
-    const { valueBytesMax = Number.POSITIVE_INFINITY } = this.#session.db.limits ?? {};
+    const { valueBytesMax = Number.POSITIVE_INFINITY } = this.#invocation.db.limits ?? {};
     const additions = changes.filter((change) => !('action' in change) || change.action !== 'remove');
     if (additions[0]?.type === 'multiRegister' && additions.length > siblingsMax) return false;
     if (additions[0]?.type === 'document' && additions[0].operations > documentOperationsMax) return false;

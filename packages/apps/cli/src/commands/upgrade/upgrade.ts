@@ -4,16 +4,16 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { timeoutSignal } from '../../shared/base/timeout-signal.ts';
 import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../../shared/cluster/admin.ts';
-import { connectedMembers } from '../../shared/cluster/client-session.ts';
+import { connectedMembers } from '../../shared/cluster/client-invocation.ts';
 import { formatJson, formatTable, visible } from '../../shared/output/format.ts';
 import {
   callOptions,
-  onSession,
+  onInvocation,
   withConnection,
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
@@ -52,10 +52,10 @@ function statusCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('status'))).description(
     'show the cluster version, and the release of every node and region',
   );
-  return onAdminSession(context, command, async (session, connection) => {
-    const { status } = await survey(session, connection);
-    if (session.output === 'json') session.terminal.out(formatJson(status));
-    else session.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
+  return onAdminInvocation(context, command, async (invocation, connection) => {
+    const { status } = await survey(invocation, connection);
+    if (invocation.output === 'json') invocation.terminal.out(formatJson(status));
+    else invocation.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
     return exitCode.valid;
   });
 }
@@ -64,8 +64,8 @@ function finalizeCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('finalize'))).description(
     'raise the cluster version in all regions, once all nodes run the new release; this cannot be undone',
   );
-  return onAdminSession(context, command, async (session, connection) => {
-    const { status: before, source, isOutdated } = await survey(session, connection);
+  return onAdminInvocation(context, command, async (invocation, connection) => {
+    const { status: before, source, isOutdated } = await survey(invocation, connection);
     if (isOutdated) throw refusal(before.obstacles.join(', '));
     const call = async (body?: object): Promise<UpgradeStatus> =>
       (await requestAdmin({ ...source, ...(body && { body }) }, connection)).json() as Promise<UpgradeStatus>;
@@ -73,7 +73,7 @@ function finalizeCommand(context: CliContext): Command {
       if (!(error instanceof AdminRefusal)) throw error;
       throw error.problem.code === 'UPGRADE_FIRST' ? refusal(error.problem.detail ?? '') : error;
     });
-    const { terminal, output } = session;
+    const { terminal, output } = invocation;
     for (let waitedMs = 0; behindIn(status).length > 0 && waitedMs < spreadMsMax; waitedMs += pollEveryMs) {
       await delay(pollEveryMs, undefined, { signal: connection.signal });
       status = await call().catch(() => status);
@@ -84,17 +84,17 @@ function finalizeCommand(context: CliContext): Command {
 }
 
 /** Admin requests have no deadline of their own, so `--timeout` interrupts them. */
-function onAdminSession(
+function onAdminInvocation(
   context: CliContext,
   command: Command,
-  body: (session: Session, connection: AdminConnection) => Promise<number>,
+  body: (invocation: Invocation, connection: AdminConnection) => Promise<number>,
 ): Command {
-  return onSession<ConnectionFlags & DeadlineFlags>(context, command, async (session, flags) => {
-    const { db, terminal } = session;
+  return onInvocation<ConnectionFlags & DeadlineFlags>(context, command, async (invocation, flags) => {
+    const { db, terminal } = invocation;
     const { timeoutMs = flags.wait === false ? 1_000 : undefined } = callOptions(flags, terminal);
     const deadline = timeoutMs === undefined ? [] : [timeoutSignal(timeoutMs)];
     const signal = AbortSignal.any([terminal.interrupted, ...deadline]);
-    return body(session, { db, signal, credentials: context.credentials }).catch((error: unknown) => {
+    return body(invocation, { db, signal, credentials: context.credentials }).catch((error: unknown) => {
       if (deadline[0]?.aborted !== true) throw error;
       const effect = command.name() === 'finalize' ? ', but the finalization may still take effect' : '';
       throw new CliError(
@@ -110,9 +110,9 @@ function refusal(reason: string): CliError {
 }
 
 /** Queries every node of the connected region, because a node of the previous release reports its own upgrade as complete. */
-async function survey(session: Session, connection: AdminConnection): Promise<Survey> {
-  const { db } = session;
-  const members = connectedMembers(session);
+async function survey(invocation: Invocation, connection: AdminConnection): Promise<Survey> {
+  const { db } = invocation;
+  const members = connectedMembers(invocation);
   const region = db.connection?.region ?? null;
   if (region === null || members.length === 0)
     throw new CliError('the node does not know the members of its region yet. Try again shortly');

@@ -11,6 +11,6 @@ test.each([
   if (region === 'region-2') cli.cluster.cut('region-1');
   cli.region = region;
   const terminal = testTerminal();
-  reportIfHomeIsDown(await cli.session(terminal, 'region-1'));
+  reportIfHomeIsDown(await cli.invocation(terminal, 'region-1'));
   expect(terminal.errors()).toMatch(expected);
 });

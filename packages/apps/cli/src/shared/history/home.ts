@@ -1,9 +1,9 @@
-import type { Session } from '../invocation/command.ts';
+import type { Invocation } from '../invocation/command.ts';
 
 /**
  * History calls never fail over, so without this message a command would wait silently for a home region that is down.
  */
-export function reportIfHomeIsDown({ db, terminal }: Session): void {
+export function reportIfHomeIsDown({ db, terminal }: Invocation): void {
   const [home, connected] = [db.home, db.connection?.region ?? null];
   if (connected === null || connected === home) return;
   terminal.err(

@@ -3,7 +3,7 @@ import { bypassProblem } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '@skerry/processes';
 import type { ReadOptions, Regions, WriteOptions } from '../cluster/call-options.ts';
-import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from './command.ts';
+import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Invocation } from './command.ts';
 import { expiryOptions, type ExpiryFlags } from './expiry-flags.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import type { ConnectionFlags } from './settings.ts';
@@ -101,7 +101,7 @@ export function withReadFlags(command: Command): Command {
 
 export function readOptions<R extends Regions = RegionCount>(
   flags: ReadFlags<R>,
-  { terminal }: Session,
+  { terminal }: Invocation,
 ): ReadOptions<NoInfer<R>> {
   requireLocal(flags.views !== undefined, '--views', flags);
   return {
@@ -123,7 +123,7 @@ export function withWriteFlags(command: Command): Command {
 
 export function writeOptions<R extends Regions = RegionCount>(
   flags: WriteFlags<R>,
-  { terminal }: Session,
+  { terminal }: Invocation,
 ): WriteOptions<NoInfer<R>> {
   requireLocal(flags.copies !== undefined, '--copies', flags);
   return {
@@ -148,7 +148,7 @@ function requireLocal(given: boolean, flag: string, flags: LocalFlags): void {
 const inputBytesMax = 256 * 1_024 * 1_024;
 
 /** Returns an argument's bytes, or standard input for `-`. */
-export async function bytesOf(argument: string, { terminal }: Pick<Session, 'terminal'>): Promise<Uint8Array> {
+export async function bytesOf(argument: string, { terminal }: Pick<Invocation, 'terminal'>): Promise<Uint8Array> {
   if (argument !== '-') return Buffer.from(argument);
   const bytes = await readAtMost(terminal.input(), inputBytesMax);
   if (bytes === null)

@@ -6,7 +6,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
 import type { CallOptions, Regions } from '../cluster/call-options.ts';
-import type { ClientSession } from '../cluster/client-session.ts';
+import type { ClientInvocation } from '../cluster/client-invocation.ts';
 import type { Credentials } from '../cluster/credentials.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
@@ -179,7 +179,7 @@ export function callOptions<R extends Regions = RegionCount>(
 }
 
 /** The connection and output settings of a command that calls a cluster. */
-export interface Session extends ClientSession {
+export interface Invocation extends ClientInvocation {
   readonly terminal: Terminal;
   readonly output: OutputFormat;
   /** The home region that a flag, the environment or the configuration file names. */
@@ -191,69 +191,69 @@ export interface Session extends ClientSession {
 const connectAgainMs = 250;
 
 type TimedFlags = ConnectionFlags & Partial<DeadlineFlags<Regions>>;
-type SessionBody<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
+type InvocationBody<Flags> = (invocation: Invocation, flags: Flags, args: readonly string[]) => Promise<number>;
 
 /**
  * Like {@link onRun}, with a connection that is closed afterwards. `--timeout` covers connecting and the call together.
  */
-export function onSession<Flags extends ConnectionFlags>(
+export function onInvocation<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
-  body: SessionBody<Flags>,
+  body: InvocationBody<Flags>,
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
-    runSession(context, flags, (session, connectMs) =>
-      body(session, { ...flags, ...remainingTimeout(flags, connectMs) }, args),
+    runInvocation(context, flags, (invocation, connectMs) =>
+      body(invocation, { ...flags, ...remainingTimeout(flags, connectMs) }, args),
     ),
   );
 }
 
-/** Like {@link onSession}, for a command that makes many calls. Connecting and each call get the full `--timeout`. */
-export function onLongSession<Flags extends ConnectionFlags>(
+/** Like {@link onInvocation}, for a command that makes many calls. Connecting and each call get the full `--timeout`. */
+export function onLongInvocation<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
-  body: SessionBody<Flags>,
+  body: InvocationBody<Flags>,
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
-    runSession(context, flags, (session) => body(session, flags, args)),
+    runInvocation(context, flags, (invocation) => body(invocation, flags, args)),
   );
 }
 
-/** Like {@link onSession}, but keeps trying while no node can be reached, as when the cluster is starting. */
-export function onRetryingSession<Flags extends ConnectionFlags>(
+/** Like {@link onInvocation}, but keeps trying while no node can be reached, as when the cluster is starting. */
+export function onRetryingInvocation<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
-  body: SessionBody<Flags>,
+  body: InvocationBody<Flags>,
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
-    runRetryingSession(context, flags, (session, left) => body(session, left, args)),
+    runRetryingInvocation(context, flags, (invocation, left) => body(invocation, left, args)),
   );
 }
 
-/** Like {@link onRetryingSession} if `--timeout` limits the wait, and like {@link onSession} otherwise. */
-export function onSessionUntilTimeout<Flags extends TimedFlags>(
+/** Like {@link onRetryingInvocation} if `--timeout` limits the wait, and like {@link onInvocation} otherwise. */
+export function onInvocationUntilTimeout<Flags extends TimedFlags>(
   context: CliContext,
   command: Command,
-  body: SessionBody<Flags>,
+  body: InvocationBody<Flags>,
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
     flags.timeout === undefined
-      ? runSession(context, flags, (session) => body(session, flags, args))
-      : runRetryingSession(context, flags, (session, left) => body(session, left, args)),
+      ? runInvocation(context, flags, (invocation) => body(invocation, flags, args))
+      : runRetryingInvocation(context, flags, (invocation, left) => body(invocation, left, args)),
   );
 }
 
-async function runRetryingSession<Flags extends ConnectionFlags>(
+async function runRetryingInvocation<Flags extends ConnectionFlags>(
   context: CliContext,
   flags: Flags,
-  body: (session: Session, left: Flags) => Promise<number>,
+  body: (invocation: Invocation, left: Flags) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
   const startMs = performance.now();
   const leftFlags = (): Flags & TimedFlags => ({ ...flags, ...remainingTimeout(flags, performance.now() - startMs) });
   for (let attempt = 0; ; attempt++) {
     try {
-      return await runSession(context, leftFlags(), (session) => body(session, leftFlags()));
+      return await runInvocation(context, leftFlags(), (invocation) => body(invocation, leftFlags()));
     } catch (error) {
       const { code, message } = error as Error & { readonly code?: unknown };
       if (code !== 'NO_ENDPOINT') throw error;
@@ -274,10 +274,10 @@ export function settingsOf(context: CliContext, flags: ConnectionFlags): Setting
 }
 
 /** Connects, runs `body`, and closes the connection. Connecting gets the full `--timeout`. */
-export async function runSession(
+export async function runInvocation(
   context: CliContext,
   flags: TimedFlags,
-  body: (session: Session, connectMs: number) => Promise<number>,
+  body: (invocation: Invocation, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
   const settings = settingsOf(context, flags);

@@ -6,7 +6,7 @@ import type { Regions } from '../cluster/call-options.ts';
 import { readClusterClock } from '../cluster/cluster-clock.ts';
 import { lagMsMax } from '../cluster/lag.ts';
 import { formatJson, visible } from '../output/format.ts';
-import type { DeadlineFlags, Session } from './command.ts';
+import type { DeadlineFlags, Invocation } from './command.ts';
 import type { ExpiryFlags } from './expiry-flags.ts';
 
 /** A protection or a freeze that a command has found by itself, before its first write. */
@@ -26,7 +26,7 @@ const regionsWaitMsMax = 250;
 /** After a command of this length, such as an import or one with a prompt, the states of the regions are read again. */
 const regionsFreshMs = 2_000;
 
-type Body<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
+type Body<Flags> = (invocation: Invocation, flags: Flags, args: readonly string[]) => Promise<number>;
 
 /**
  * Wraps the body of a command that writes keys without a rollout. It prints a refusal by a rule as JSON, refuses a deadline that has
@@ -36,22 +36,22 @@ type Body<Flags> = (session: Session, flags: Flags, args: readonly string[]) => 
 export function directWrite<
   Flags extends Partial<DeadlineFlags<Regions>> & ExpiryFlags & { readonly dryRun?: boolean },
 >(body: Body<Flags>): Body<Flags> {
-  return async (session, flags, args) => {
+  return async (invocation, flags, args) => {
     if (flags.expiresAt !== undefined && flags.allowExpired !== true)
-      await refuseIfExpired(session, [{ option: '--expires-at', expiresAtMs: flags.expiresAt }]);
+      await refuseIfExpired(invocation, [{ option: '--expires-at', expiresAtMs: flags.expiresAt }]);
     const startMs = performance.now();
-    const writing = body(session, flags, args);
-    const early = readRegions(session);
+    const writing = body(invocation, flags, args);
+    const early = readRegions(invocation);
     try {
       const code = await writing;
       const hasWritten = (code === exitCode.valid || code === exitCode.incomplete) && flags.dryRun !== true;
       if (!hasWritten || flags.waitRegions === 'all') return code;
       const isFresh = performance.now() - startMs < regionsFreshMs;
-      await warnOfLateRegions(session, [], isFresh ? early : readRegions(session));
+      await warnOfLateRegions(invocation, [], isFresh ? early : readRegions(invocation));
       return code;
     } catch (error) {
-      const json = session.output === 'json' ? refusalJson(error) : null;
-      if (json !== null) session.terminal.out(formatJson(json));
+      const json = invocation.output === 'json' ? refusalJson(error) : null;
+      if (json !== null) invocation.terminal.out(formatJson(json));
       throw error;
     } finally {
       early.request.abort();
@@ -66,7 +66,7 @@ interface Deadline {
 }
 
 /** A mistyped year or time zone would otherwise destroy the key's value, and report success. */
-export async function refuseIfExpired({ db, terminal }: Session, deadlines: readonly Deadline[]): Promise<void> {
+export async function refuseIfExpired({ db, terminal }: Invocation, deadlines: readonly Deadline[]): Promise<void> {
   if (deadlines.length === 0) return;
   // If the node does not respond, the write waits or times out as its flags say, so this machine's clock must do.
   const clock = await readClusterClock(db, { blocking: false, signal: terminal.interrupted }).catch(() => null);
@@ -85,7 +85,7 @@ interface RegionsRead {
 }
 
 /** Never rejects, because the write has succeeded or failed regardless. */
-function readRegions({ db }: Pick<Session, 'db'>): RegionsRead {
+function readRegions({ db }: Pick<Invocation, 'db'>): RegionsRead {
   const request = new AbortController();
   return { regions: db.regions({ signal: request.signal }).catch(() => []), request };
 }
@@ -95,7 +95,7 @@ function readRegions({ db }: Pick<Session, 'db'>): RegionsRead {
  * A region lags once an earlier write has waited too long for it, because a command does not wait for its own write to replicate.
  */
 export async function warnOfLateRegions(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   unreachable: readonly string[],
   read: RegionsRead = readRegions({ db }),
 ): Promise<void> {

@@ -1,35 +1,35 @@
-// Sessions for commands whose effect depends on the region that runs them, such as a restore or a change of members.
+// Invocations for commands whose effect depends on the region that runs them, such as a restore or a change of members.
 import type { Command } from 'commander';
 import { CliError } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
-import { onRun, remainingTimeout, runSession, type CliContext, type Session } from './command.ts';
+import { onRun, remainingTimeout, runInvocation, type CliContext, type Invocation } from './command.ts';
 import { homeRegionOf, resolveSettings, type ConnectionFlags } from './settings.ts';
 
-/** Like `onSession`, but the command fails if its home region is unreachable, and never continues in another region. */
-export function onRegionSession<Flags extends ConnectionFlags>(
+/** Like `onInvocation`, but the command fails if its home region is unreachable, and never continues in another region. */
+export function onRegionInvocation<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
-  body: (session: Session, flags: Flags, args: readonly string[]) => Promise<number>,
+  body: (invocation: Invocation, flags: Flags, args: readonly string[]) => Promise<number>,
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
-    runInHomeRegion(context, flags, (session, connectMs) =>
-      body(session, { ...flags, ...remainingTimeout(flags, connectMs) }, args),
+    runInHomeRegion(context, flags, (invocation, connectMs) =>
+      body(invocation, { ...flags, ...remainingTimeout(flags, connectMs) }, args),
     ),
   );
 }
 
-/** Like {@link runSession}, with the guarantee of {@link onRegionSession}. */
+/** Like {@link runInvocation}, with the guarantee of {@link onRegionInvocation}. */
 export async function runInHomeRegion(
   context: CliContext,
   flags: ConnectionFlags,
-  body: (session: Session, connectMs: number) => Promise<number>,
+  body: (invocation: Invocation, connectMs: number) => Promise<number>,
 ): Promise<number> {
   let hasConnected = false;
   try {
-    return await runSession(context, { ...flags, failover: false }, (session, connectMs) => {
+    return await runInvocation(context, { ...flags, failover: false }, (invocation, connectMs) => {
       hasConnected = true;
-      requireHome(session);
-      return body(session, connectMs);
+      requireHome(invocation);
+      return body(invocation, connectMs);
     });
   } catch (error) {
     if (hasConnected || !isTypedError(error) || error.code !== 'NO_ENDPOINT') throw error;
@@ -40,7 +40,7 @@ export async function runInHomeRegion(
 }
 
 /** Even without failover, a client connects to another region for the calls that any region can serve. */
-export function requireHome({ db: { home, connection, knownRegions } }: Session): void {
+export function requireHome({ db: { home, connection, knownRegions } }: Invocation): void {
   if (connection === null || connection.region === home) return;
   const known: readonly string[] = knownRegions.map(({ region }) => region).toSorted();
   throw new CliError(

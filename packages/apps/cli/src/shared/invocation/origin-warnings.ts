@@ -1,13 +1,13 @@
 import type { Client } from '@skerry/client';
 import type { Terminal } from '../base/terminal.ts';
-import type { ClientSession } from '../cluster/client-session.ts';
+import type { ClientInvocation } from '../cluster/client-invocation.ts';
 
 /** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
 export function originWarnings(
   db: Client,
   terminal: Terminal,
   { isGlobal = false }: { readonly isGlobal?: boolean } = {},
-): ClientSession['checkOrigin'] {
+): ClientInvocation['checkOrigin'] {
   const printed = new Set<string>();
   const warn = (text: string): void => {
     if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);

@@ -5,7 +5,7 @@ import { difference } from '../output/difference.ts';
 import { expiryText } from '../output/expiry.ts';
 import { formatJson, jsonValue, visible } from '../output/format.ts';
 import { shownJson, shownText, type Shown } from '../output/shown.ts';
-import type { Session } from './command.ts';
+import type { Invocation } from './command.ts';
 
 export const notAppliedText = 'not applied: the write had no effect and is safe to retry';
 
@@ -37,8 +37,8 @@ function nextStep({ ticket, receipt }: Answered): string {
 }
 
 /** Prints the response to a write: one line, or the full response as JSON. */
-export function printWrite(session: Session, result: KeyResult): ExitCode {
-  return printWriteResult(session, result, { json: jsonResponse(result), more: '' });
+export function printWrite(invocation: Invocation, result: KeyResult): ExitCode {
+  return printWriteResult(invocation, result, { json: jsonResponse(result), more: '' });
 }
 
 /**
@@ -46,19 +46,19 @@ export function printWrite(session: Session, result: KeyResult): ExitCode {
  * may be secret.
  */
 export async function printSwap(
-  session: Session,
+  invocation: Invocation,
   result: KeyResult,
   { key, expected }: { readonly key: string; readonly expected: Uint8Array | null },
 ): Promise<ExitCode> {
-  const code = printWrite(session, result);
-  if (result.outcome !== 'refused' || session.output === 'json') return code;
-  const isHidden = result.value !== null && (await mayBeSecret(session, key));
-  session.terminal.err(`${isHidden ? 'The value is hidden; see skerry kv get.' : difference(result.value, expected)}
+  const code = printWrite(invocation, result);
+  if (result.outcome !== 'refused' || invocation.output === 'json') return code;
+  const isHidden = result.value !== null && (await mayBeSecret(invocation, key));
+  invocation.terminal.err(`${isHidden ? 'The value is hidden; see skerry kv get.' : difference(result.value, expected)}
 `);
   return code;
 }
 
-async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
+async function mayBeSecret({ db }: Invocation, key: string): Promise<boolean> {
   if (encryptionOf(key) !== null) return true;
   try {
     const [validation] = await db.validate([{ key, value: null }], { blocking: false });
@@ -69,22 +69,22 @@ async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
 }
 
 /** Like {@link printWrite}, for a delete. Reports whether the key existed. */
-export function printDelete(session: Session, result: DeleteResult): ExitCode {
+export function printDelete(invocation: Invocation, result: DeleteResult): ExitCode {
   const { existed } = result;
   const done = existed === undefined ? {} : { done: existed ? 'deleted' : 'there was no such key' };
-  return printWriteResult(session, result, { json: jsonResponse(result), more: '', ...done });
+  return printWriteResult(invocation, result, { json: jsonResponse(result), more: '', ...done });
 }
 
 /** Like {@link printWrite}, for a change of the deadline. */
-export function printExpire(session: Session, result: KeyResult): ExitCode {
+export function printExpire(invocation: Invocation, result: KeyResult): ExitCode {
   const refused = result.outcome === 'refused' && { refused: 'the key does not exist, or has expired' };
-  return printWriteResult(session, result, { json: jsonResponse(result), more: '', ...refused });
+  return printWriteResult(invocation, result, { json: jsonResponse(result), more: '', ...refused });
 }
 
 /** Like {@link printWrite}, for a type other than a register. Includes the resulting value if the response has one. */
-export async function printUpdate(session: Session, result: ViewResult): Promise<ExitCode> {
-  const json = session.output === 'json' ? await jsonOfView(result) : {};
-  const more = result.view === null || session.output === 'json' ? '' : `\t${visible(await shownText(result.view))}`;
+export async function printUpdate(invocation: Invocation, result: ViewResult): Promise<ExitCode> {
+  const json = invocation.output === 'json' ? await jsonOfView(result) : {};
+  const more = result.view === null || invocation.output === 'json' ? '' : `\t${visible(await shownText(result.view))}`;
   // For a refused write, show the key's current value.
   const refused =
     result.outcome !== 'refused'
@@ -92,11 +92,11 @@ export async function printUpdate(session: Session, result: ViewResult): Promise
       : result.view === null
         ? 'the key does not exist'
         : await shownText(result.view);
-  return printWriteResult(session, result, { json, more, ...(refused === undefined ? {} : { refused }) });
+  return printWriteResult(invocation, result, { json, more, ...(refused === undefined ? {} : { refused }) });
 }
 
 function printWriteResult(
-  { terminal, output }: Session,
+  { terminal, output }: Invocation,
   result: Answered,
   {
     json,
@@ -126,8 +126,8 @@ function regionsText({ replicatedTo }: Pick<Answered, 'replicatedTo'>): string {
 }
 
 /** Prints only the value of a key. Text ends in a newline; with `raw`, the bytes are printed unchanged. */
-export function printValue(session: Session, result: KeyResult, raw: boolean): ExitCode {
-  const { terminal, output } = session;
+export function printValue(invocation: Invocation, result: KeyResult, raw: boolean): ExitCode {
+  const { terminal, output } = invocation;
   const failed = describeFailure(result);
   if (output === 'json') {
     terminal.out(formatJson(jsonResponse(result)));
@@ -141,7 +141,7 @@ export function printValue(session: Session, result: KeyResult, raw: boolean): E
     terminal.err('not found\n');
     return exitCode.refused;
   }
-  printDeadline(session, result);
+  printDeadline(invocation, result);
   if (raw) {
     terminal.out(result.value);
     return exitCode.valid;
@@ -157,24 +157,24 @@ export function printValue(session: Session, result: KeyResult, raw: boolean): E
 
 /** Prints the result of reading a type other than a register. `print` formats the value for table output. */
 export async function printView(
-  session: Session,
+  invocation: Invocation,
   result: ViewResult,
   print: (shown: Shown) => string | Promise<string>,
 ): Promise<ExitCode> {
-  const { terminal, output } = session;
+  const { terminal, output } = invocation;
   const failed = describeFailure(result);
   if (output === 'json') terminal.out(formatJson(await jsonOfView(result)));
   else if (failed !== null) terminal.err(`${failed.text}\n`);
   else if (result.view === null) terminal.err('not found\n');
   else {
-    printDeadline(session, result);
+    printDeadline(invocation, result);
     terminal.out(await print(result.view));
   }
   return failed?.code ?? (result.view === null ? exitCode.refused : exitCode.valid);
 }
 
 /** Uses standard error, because scripts take all of standard output for the value. */
-function printDeadline({ terminal }: Session, result: Answered): void {
+function printDeadline({ terminal }: Invocation, result: Answered): void {
   if (result.expiresAtMs !== undefined) terminal.err(`${expiryText(result)}\n`);
 }
 
@@ -188,8 +188,8 @@ function jsonResponse({ value, ...rest }: KeyResult): object {
 }
 
 /** Prints the state of a quorum-less write. */
-export function printReceipt(session: Session, result: ReceiptResult): ExitCode {
-  const { terminal, output } = session;
+export function printReceipt(invocation: Invocation, result: ReceiptResult): ExitCode {
+  const { terminal, output } = invocation;
   if (output === 'json') terminal.out(formatJson(result));
   else if (result.timeout && result.replicatedTo !== undefined)
     terminal.err(`timeout, ${result.state}: ${stillReplicating(result.replicatedTo)}\n`);

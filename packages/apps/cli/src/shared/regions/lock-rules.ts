@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import { isTypedError } from '../base/typed-error.ts';
 import { visible } from '../output/format.ts';
-import type { Session } from '../invocation/command.ts';
+import type { Invocation } from '../invocation/command.ts';
 
 /** A prefix, and its lock region or `any`. */
 export interface LockAssignment {
@@ -19,7 +19,7 @@ export function assignCommand({ prefix, region }: LockAssignment): string {
 }
 
 /** The prefixes whose lock region is `region`, or null if the connected region cannot list its rules. */
-export async function lockPrefixesOf({ db, terminal }: Session, region: RegionId): Promise<string[] | null> {
+export async function lockPrefixesOf({ db, terminal }: Invocation, region: RegionId): Promise<string[] | null> {
   try {
     const rules = await db.lockRegions({ blocking: false, timeoutMs, signal: terminal.interrupted });
     return rules.filter((rule) => rule.region === region).map(({ prefix }) => prefix);

@@ -14,7 +14,7 @@ import { isTypedError } from '../../../shared/base/typed-error.ts';
 import { confirm } from '../../shared/plan/confirm.ts';
 import { asCliError, type PlanFlags } from '../../shared/plan/planning.ts';
 import { countOf, formatJson, visible } from '../../../shared/output/format.ts';
-import type { Session } from '../../../shared/invocation/command.ts';
+import type { Invocation } from '../../../shared/invocation/command.ts';
 import type { StageFlags } from '../../shared/rollout/flags.ts';
 import { gapLines, shellWord } from '../../shared/rollout/outcome-text.ts';
 import { awaitingText } from '../../shared/rollout/progress-text.ts';
@@ -32,7 +32,7 @@ export function changesKeys({ entries }: Plan, drift: Decisions['drift']): boole
   return entries.some(({ action }) => action !== 'orphan' && (action !== 'drift' || drift !== 'keep'));
 }
 
-export async function applyInStages(session: Session, plan: Plan, staged: StagedApply): Promise<ExitCode> {
+export async function applyInStages(invocation: Invocation, plan: Plan, staged: StagedApply): Promise<ExitCode> {
   const { flags, options } = staged;
   let rollout: RolloutOutcome | null = null;
   let reason: string | null = null;
@@ -40,30 +40,34 @@ export async function applyInStages(session: Session, plan: Plan, staged: Staged
   const onGaps = (found: Gaps): void => {
     gaps = found;
     // With `--untested refuse`, the error message already lists the untested keys and instances.
-    if (flags.untested !== 'refuse') for (const line of gapLines(found)) printProgress(session, line);
+    if (flags.untested !== 'refuse') for (const line of gapLines(found)) printProgress(invocation, line);
   };
-  const onWaiting = (headcount: Headcount): void => printProgress(session, awaitingText(headcount));
+  const onWaiting = (headcount: Headcount): void => printProgress(invocation, awaitingText(headcount));
   try {
-    const id = await start(session, plan, { flags, options: { ...options, onGaps, onWaiting } });
-    rollout = await control(session, { prefix: plan.prefix, gate: flags.gate, options: { ...options, id } });
+    const id = await start(invocation, plan, { flags, options: { ...options, onGaps, onWaiting } });
+    rollout = await control(invocation, { prefix: plan.prefix, gate: flags.gate, options: { ...options, id } });
     ({ reason, gaps } = rollout);
   } catch (error) {
-    reason = reasonOf(error, session);
+    reason = reasonOf(error, invocation);
     throw asCliError(error);
   } finally {
-    if (session.output === 'json') session.terminal.out(formatJson({ ...staged.json(), rollout, reason, gaps }));
+    if (invocation.output === 'json') invocation.terminal.out(formatJson({ ...staged.json(), rollout, reason, gaps }));
   }
-  return reportOutcome(session, rollout);
+  return reportOutcome(invocation, rollout);
 }
 
-async function start(session: Session, plan: Plan, { flags, options }: Omit<StagedApply, 'json'>): Promise<string> {
-  const { terminal } = session;
+async function start(
+  invocation: Invocation,
+  plan: Plan,
+  { flags, options }: Omit<StagedApply, 'json'>,
+): Promise<string> {
+  const { terminal } = invocation;
   try {
     // These refuse an invalid or frozen plan before the user is asked.
-    requireRulesAllowRollout(session.db, plan, options);
+    requireRulesAllowRollout(invocation.db, plan, options);
     const keys = changeSetOf(plan, options, { author: null, message: null, timeMs: 0 })?.changes.length ?? 0;
     if (flags.yes !== true) await confirm(terminal, `Roll out ${countOf(keys, 'key')} under ${visible(plan.prefix)}?`);
-    return await startRollout(session.db, plan, options);
+    return await startRollout(invocation.db, plan, options);
   } catch (error) {
     if (isTypedError(error) && !error.definite)
       terminal.err(`The rollout may have started. Check with: skerry rollout status ${shellWord(plan.prefix)}\n`);

@@ -3,7 +3,7 @@ import { visible } from '../../../shared/output/format.ts';
 import { withoutLogCommands } from '../../shared/report/markup.ts';
 import { gapLines, outcomeLines, takeoverText, tallyText } from '../../shared/rollout/outcome-text.ts';
 import { awaitingText, progressLines, stagePosition } from '../../shared/rollout/progress-text.ts';
-import type { Session } from '../../../shared/invocation/command.ts';
+import type { Invocation } from '../../../shared/invocation/command.ts';
 import { LiveLines } from './live-lines.ts';
 import { outcomeOf, stateText, writtenText } from './result-text.ts';
 
@@ -11,7 +11,7 @@ const waitingText = 'waiting up to 17 s in case the controller of the open rollo
 
 /** Prints the events of an apply. Every line begins with the prefix of its target. */
 export class ApplyProgress {
-  readonly #session: Pick<Session, 'terminal' | 'output'>;
+  readonly #invocation: Pick<Invocation, 'terminal' | 'output'>;
   /** Null unless standard error is a terminal that can move its cursor. */
   readonly #screen: LiveLines | null;
   /** The live line of each running target, by prefix. */
@@ -19,14 +19,14 @@ export class ApplyProgress {
   /** The targets whose gates may be writing to the terminal. A redraw would erase that output, so there are no live lines meanwhile. */
   readonly #gating = new Set<string>();
 
-  constructor(session: Pick<Session, 'terminal' | 'output'>) {
-    const { terminal } = session;
-    this.#session = session;
+  constructor(invocation: Pick<Invocation, 'terminal' | 'output'>) {
+    const { terminal } = invocation;
+    this.#invocation = invocation;
     this.#screen = terminal.errIsTty && terminal.env['TERM'] !== 'dumb' ? new LiveLines(terminal) : null;
   }
 
   take(event: TargetEvent): void {
-    const { terminal, output } = this.#session;
+    const { terminal, output } = this.#invocation;
     const lasting = lastingTexts(event, { isLive: this.#screen !== null }).map((text) => lineOf(event, text));
     if (this.#screen === null) {
       // JSON and Markdown are documents, which progress must not become a part of.

@@ -17,7 +17,7 @@ import { countOf, formatJson } from '../../../shared/output/format.ts';
 import { choicesOf, type StageFlags } from '../../shared/rollout/flags.ts';
 import { shellGate } from '../../shared/rollout/gate.ts';
 import { reasonOf } from '../../shared/rollout/run.ts';
-import { callOptions, runSession, type CliContext, type Session } from '../../../shared/invocation/command.ts';
+import { callOptions, runInvocation, type CliContext, type Invocation } from '../../../shared/invocation/command.ts';
 import { warnOfLateRegions } from '../../../shared/invocation/direct-write.ts';
 import { resolveOutput } from '../../../shared/invocation/settings.ts';
 import type { SourceFlags } from '../../shared/repository/flags.ts';
@@ -56,36 +56,36 @@ export async function applyManifest(context: CliContext, flags: RepositoryApplyF
   };
   const repository = await loadRepository(terminal, flags, { rollout: choicesOf(flags) }).catch(refuse);
   const { drift, allowOlder, allowMassDelete, retry, bypass } = flags;
-  return runSession(context, flags, async (session) => {
+  return runInvocation(context, flags, async (invocation) => {
     const [plan, author] = await Promise.all([
-      planTargets(session, repository, {
+      planTargets(invocation, repository, {
         flags,
         predict: false,
         skipsWith: { drift, allowOlder, allowMassDelete, retry, bypass, noStages: flags.stages === false },
       }).catch(refuse),
-      tokenName(session, context),
+      tokenName(invocation, context),
     ]);
-    return applyPlanned(session, { repository, plan, flags, author });
+    return applyPlanned(invocation, { repository, plan, flags, author });
   });
 }
 
-async function applyPlanned(session: Session, planned: Planned): Promise<ExitCode> {
-  const { terminal, output } = session;
+async function applyPlanned(invocation: Invocation, planned: Planned): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const { plan, flags } = planned;
   const shown = { ...flags, noStages: flags.stages === false };
   if (output !== 'json') terminal.out(repositoryPlanText(plan, output, shown));
   else if (terminal.errIsTty && flags.yes !== true) terminal.err(repositoryPlanText(plan, 'table', shown));
-  const progress = new ApplyProgress(session);
-  const options = { ...optionsOf(session, planned), onEvent: progress.take.bind(progress) };
+  const progress = new ApplyProgress(invocation);
+  const options = { ...optionsOf(invocation, planned), onEvent: progress.take.bind(progress) };
   let results: TargetResult[] | null = null;
   let refusal: object = { reason: null };
   try {
-    const question = questionOf(prepareRepository(session.db, plan, options), flags);
+    const question = questionOf(prepareRepository(invocation.db, plan, options), flags);
     const isReviewed = question !== null && flags.yes !== true && (await confirm(terminal, question));
     terminal.trapAllSignals();
-    results = await applyRepository(session.db, plan, { ...options, isReviewed });
+    results = await applyRepository(invocation.db, plan, { ...options, isReviewed });
   } catch (error) {
-    refusal = error instanceof DeliveryError ? refusalJson(error) : { reason: reasonOf(error, session) };
+    refusal = error instanceof DeliveryError ? refusalJson(error) : { reason: reasonOf(error, invocation) };
     throw asCliError(error);
   } finally {
     progress.end();
@@ -93,7 +93,7 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
       terminal.out(formatJson({ ...repositoryPlanJson(withSkips(plan, results), flags), results, ...refusal }));
   }
   if (results.some(({ state, written }) => state === 'applied' && written > 0) && flags.waitRegions !== 'all')
-    await warnOfLateRegions(session, plan.unreachable ?? []);
+    await warnOfLateRegions(invocation, plan.unreachable ?? []);
   if (output !== 'json') terminal.out(applySummaryText(results, output));
   return exitCodeOf(results);
 }
@@ -108,7 +108,7 @@ function withSkips(plan: RepositoryPlan, results: readonly TargetResult[] | null
   return { ...plan, targets };
 }
 
-function optionsOf({ terminal }: Session, { repository, flags, author }: Planned): RepositoryApplyOptions {
+function optionsOf({ terminal }: Invocation, { repository, flags, author }: Planned): RepositoryApplyOptions {
   const { drift, atomic, allowMassDelete, skipSchema, message, abortOpen, parallel, allowOlder } = flags;
   // A gate from the manifest runs in the manifest's directory, because all paths in a manifest are relative to it.
   const directory = flags.gate === undefined ? dirname(repository.file) : undefined;

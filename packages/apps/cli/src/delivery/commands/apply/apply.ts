@@ -7,7 +7,7 @@ import { removeTarget } from './remove.ts';
 import { applyDirectory, forgetPrefix } from './write-directory.ts';
 import { settingsOf, withStages } from '../../shared/rollout/flags.ts';
 import { withBypass, withMessage } from '../../../shared/invocation/call-flags.ts';
-import { onRun, runSession, type CliContext } from '../../../shared/invocation/command.ts';
+import { onRun, runInvocation, type CliContext } from '../../../shared/invocation/command.ts';
 import { groupOptions } from '../../../shared/invocation/help.ts';
 
 interface ApplyFlags extends RepositoryApplyFlags {
@@ -90,8 +90,8 @@ Examples:
       return given.remove === undefined ? applyManifest(context, given) : removeTarget(context, given.remove, given);
     // A mistake in the flags needs no connection.
     settingsOf(flags);
-    if (flags.forget === true) return runSession(context, flags, (session) => forgetPrefix(session, flags));
+    if (flags.forget === true) return runInvocation(context, flags, (invocation) => forgetPrefix(invocation, flags));
     const source = { directory: requireDirectory(directory, 'apply'), flags };
-    return runSession(context, flags, (session) => applyDirectory(session, context, source));
+    return runInvocation(context, flags, (invocation) => applyDirectory(invocation, context, source));
   });
 }

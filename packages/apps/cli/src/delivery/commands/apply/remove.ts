@@ -15,7 +15,7 @@ import { tokenName } from '../../shared/plan/token-name.ts';
 import { countOf, formatJson, visible } from '../../../shared/output/format.ts';
 import { namesText, takeoverText } from '../../shared/rollout/outcome-text.ts';
 import { printProgress, reasonOf } from '../../shared/rollout/run.ts';
-import { callOptions, runSession, type CliContext } from '../../../shared/invocation/command.ts';
+import { callOptions, runInvocation, type CliContext } from '../../../shared/invocation/command.ts';
 import { warnOfLateRegions } from '../../../shared/invocation/direct-write.ts';
 import type { RepositoryApplyFlags } from './apply-repository.ts';
 import { loadRepository } from '../../shared/repository/load.ts';
@@ -25,9 +25,9 @@ import { printFailure, printPlan } from './write-directory.ts';
 /** Deletes what the repository once applied to a prefix. */
 export async function removeTarget(context: CliContext, prefix: string, flags: RepositoryApplyFlags): Promise<number> {
   const repository = await loadRepository(context.terminal, flags).catch(throwAsCliError);
-  return runSession(context, flags, async (session) => {
-    const { terminal, output } = session;
-    const { db } = session;
+  return runInvocation(context, flags, async (invocation) => {
+    const { terminal, output } = invocation;
+    const { db } = invocation;
     const { drift, atomic, abortOpen, allowOlder, force, bypass, message = `remove ${prefix}` } = flags;
     const options = {
       ...callOptions(flags, terminal),
@@ -45,10 +45,10 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
     };
     const [removal, author] = await Promise.all([
       planRemoval(db, repository, { ...options, prefix, allowOlder }).catch(refuse),
-      tokenName(session, context),
+      tokenName(invocation, context),
     ]);
     const { plan, instances, unreachable } = removal;
-    printPlan(session, plan, flags);
+    printPlan(invocation, plan, flags);
     if (unreachable.length > 0) terminal.err(`Warning: ${visible(unreachableWarning(unreachable))}\n`);
     if (instances.length > 0 && force === true)
       terminal.err(`Warning: these instances still use ${visible(prefix)}: ${namesText(instances)}\n`);
@@ -62,10 +62,10 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
       result = await removePrefix(db, removal, {
         ...options,
         author,
-        onAborted: (summary) => printProgress(session, takeoverText(summary)),
+        onAborted: (summary) => printProgress(invocation, takeoverText(summary)),
       });
     } catch (error) {
-      reason = reasonOf(error, session);
+      reason = reasonOf(error, invocation);
       if (reason === 'drift')
         throw new CliError(
           'refused: keys were changed outside of apply. Use --drift overwrite to delete them too, or --drift keep to leave them. Nothing was changed',
@@ -75,8 +75,8 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
     } finally {
       if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result, reason }));
     }
-    if (result.written > 0 && flags.waitRegions !== 'all') await warnOfLateRegions(session, unreachable);
-    const failure = printFailure(session, result);
+    if (result.written > 0 && flags.waitRegions !== 'all') await warnOfLateRegions(invocation, unreachable);
+    const failure = printFailure(invocation, result);
     const stay = plan.unmanaged === 0 ? '' : `. It leaves ${countOf(plan.unmanaged, 'key')} that no apply wrote`;
     if (failure === null && output !== 'json')
       terminal.out(

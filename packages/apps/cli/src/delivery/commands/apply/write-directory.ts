@@ -21,7 +21,7 @@ import { applyInStages, changesKeys } from './apply-in-stages.ts';
 import { settingsFor, type StageFlags } from '../../shared/rollout/flags.ts';
 import { takeoverText } from '../../shared/rollout/outcome-text.ts';
 import { printProgress, reasonOf } from '../../shared/rollout/run.ts';
-import { callOptions, type CliContext, type Session } from '../../../shared/invocation/command.ts';
+import { callOptions, type CliContext, type Invocation } from '../../../shared/invocation/command.ts';
 import { warnOfLateRegions } from '../../../shared/invocation/direct-write.ts';
 import { describeFailure } from '../../../shared/invocation/print-responses.ts';
 import { planWithContext, type DirectoryPlan } from '../../shared/repository/directory-plan.ts';
@@ -42,17 +42,17 @@ type DirectoryFlags = PlanFlags & WriteFlags & StageFlags;
 
 /** Applies one directory to one prefix, directly or in stages. */
 export async function applyDirectory(
-  session: Session,
+  invocation: Invocation,
   context: CliContext,
   { directory, flags }: { readonly directory: string; readonly flags: DirectoryFlags },
 ): Promise<ExitCode> {
   const [{ plan, head, isExcluded, unreachable, verdicts, json }, author] = await Promise.all([
-    planWithContext(session, directory, flags),
-    tokenName(session, context),
+    planWithContext(invocation, directory, flags),
+    tokenName(invocation, context),
   ]);
   const { drift, atomic, allowMassDelete, skipSchema, message, abortOpen } = flags;
   const options = {
-    ...callOptions(flags, session.terminal),
+    ...callOptions(flags, invocation.terminal),
     drift,
     atomic,
     allowMassDelete,
@@ -65,23 +65,23 @@ export async function applyDirectory(
     isExcluded,
     retry: flags.retry,
     statedInstances: flags.minInstances,
-    onAborted: (summary: RolloutSummary) => printProgress(session, takeoverText(summary)),
+    onAborted: (summary: RolloutSummary) => printProgress(invocation, takeoverText(summary)),
   };
-  printPlan(session, plan, flags);
+  printPlan(invocation, plan, flags);
   const settings = settingsFor(plan, flags);
   const isStaged = settings !== null && changesKeys(plan, drift);
-  const writer = { ...session, db: withBypassFallback(session.db, flags.bypass) };
+  const writer = { ...invocation, db: withBypassFallback(invocation.db, flags.bypass) };
   if (isStaged) return applyInStages(writer, plan, { flags, json, options: { ...options, settings } });
   return applyPlan(writer, plan, { flags, json, unreachable, verdicts, options });
 }
 
-export function printPlan({ terminal, output }: Session, plan: Plan, flags: WriteFlags & OutputOptions): void {
+export function printPlan({ terminal, output }: Invocation, plan: Plan, flags: WriteFlags & OutputOptions): void {
   if (output !== 'json') terminal.out(planText(plan, output, flags));
   else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, 'table', flags));
 }
 
 async function applyPlan(
-  session: Session,
+  invocation: Invocation,
   plan: Plan,
   {
     flags,
@@ -94,7 +94,7 @@ async function applyPlan(
     readonly options: ApplyOptions;
   },
 ): Promise<ExitCode> {
-  const { terminal, output } = session;
+  const { terminal, output } = invocation;
   let result: ApplyResult | null = null;
   let written = 0;
   let reason: string | null = null;
@@ -104,7 +104,7 @@ async function applyPlan(
     if (count < total) spinner.show(`Applying: ${count} of ${total} keys`);
   };
   try {
-    const parts = prepare(session.db, plan, options);
+    const parts = prepare(invocation.db, plan, options);
     requireNotRejected(parts, verdicts, { noStages: flags.stages === false, retry: flags.retry });
     const keys = parts.reduce((sum, { changes }) => sum + changes.length, 0);
     if ((keys > 0 || flags.abortOpen === true) && flags.yes !== true)
@@ -112,34 +112,34 @@ async function applyPlan(
         terminal,
         `Change ${countOf(keys, 'key')} under ${visible(plan.prefix)}${flags.abortOpen === true ? ', and abort its open rollout' : ''}?`,
       );
-    result = await apply(session.db, plan, { ...options, onProgress });
+    result = await apply(invocation.db, plan, { ...options, onProgress });
   } catch (error) {
-    reason = reasonOf(error, session);
+    reason = reasonOf(error, invocation);
     if (written === 0) throw asCliError(error);
     throw new CliError(`${visible((error as Error).message)}\n${incompleteText(written)}`, exitCode.incomplete);
   } finally {
     spinner.end();
     if (output === 'json') terminal.out(formatJson({ ...json(), result, ...(reason !== null && { reason }) }));
   }
-  if (result.written > 0 && flags.waitRegions !== 'all') await warnOfLateRegions(session, unreachable);
-  return printResult(session, result);
+  if (result.written > 0 && flags.waitRegions !== 'all') await warnOfLateRegions(invocation, unreachable);
+  return printResult(invocation, result);
 }
 
 function incompleteText(written: number): string {
   return `The apply is incomplete: at least ${countOf(written, 'key')} changed. Run the command again to finish it`;
 }
 
-function printResult(session: Session, result: ApplyResult): ExitCode {
+function printResult(invocation: Invocation, result: ApplyResult): ExitCode {
   const { outcome, total } = result;
-  const failure = printFailure(session, result);
+  const failure = printFailure(invocation, result);
   const text = total > 0 ? `changed ${countOf(total, 'key')}` : 'no key changed';
-  if (failure === null && session.output !== 'json')
-    session.terminal.out(outcome === 'unchanged' ? 'Nothing to apply\n' : `Applied: ${text}\n`);
+  if (failure === null && invocation.output !== 'json')
+    invocation.terminal.out(outcome === 'unchanged' ? 'Nothing to apply\n' : `Applied: ${text}\n`);
   return failure ?? exitCode.valid;
 }
 
 /** Explains a result that is not valid, and returns its exit code. Returns null for a valid one. */
-export function printFailure({ terminal }: Session, result: ApplyResult): ExitCode | null {
+export function printFailure({ terminal }: Invocation, result: ApplyResult): ExitCode | null {
   const { outcome, written, total } = result;
   const failed =
     outcome === 'refused'
@@ -154,11 +154,11 @@ export function printFailure({ terminal }: Session, result: ApplyResult): ExitCo
   return failed.code;
 }
 
-export async function forgetPrefix(session: Session, flags: DirectoryFlags): Promise<ExitCode> {
-  const { terminal, output } = session;
+export async function forgetPrefix(invocation: Invocation, flags: DirectoryFlags): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const prefix = visible(flags.prefix);
   if (flags.yes !== true) await confirm(terminal, `Drop the apply record of ${prefix}? Its keys stay.`);
-  const response = await forget(session.db, flags.prefix, callOptions(flags, terminal)).catch(throwAsCliError);
+  const response = await forget(invocation.db, flags.prefix, callOptions(flags, terminal)).catch(throwAsCliError);
   if (response === null) throw new CliError(`${prefix} has no apply record`, exitCode.refused);
   const failed = describeFailure(response);
   if (output === 'json') terminal.out(formatJson(response));

@@ -17,14 +17,14 @@ import { visible } from '../../../shared/output/format.ts';
 import { keyLine } from '../../../shared/output/key-text.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   parseCount,
   parseHandle,
   withConnection,
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../../shared/invocation/settings.ts';
 
@@ -78,14 +78,14 @@ Examples:
   skerry changes prod/ --follow -o json
   skerry changes prod/shop/ --key-version 01a2c4f09e3100007f3a9c2e51b4`,
     );
-  return onLongSession<ChangesFlags>(context, command, async (session, flags, [prefix = '']) => {
+  return onLongInvocation<ChangesFlags>(context, command, async (invocation, flags, [prefix = '']) => {
     if (flags.follow !== true && (flags.cursor !== undefined || flags.count !== undefined))
       throw new CliError(`${flags.cursor === undefined ? '--count' : '--cursor'} needs --follow`);
-    reportIfHomeIsDown(session);
-    await warnIfPartlyReadable(session, prefix, flags);
+    reportIfHomeIsDown(invocation);
+    await warnIfPartlyReadable(invocation, prefix, flags);
     const isResolving = flags.keyVersion !== undefined || flags.rollout !== undefined;
     try {
-      return await (isResolving ? resolve : flags.follow === true ? follow : list)(session, prefix, flags);
+      return await (isResolving ? resolve : flags.follow === true ? follow : list)(invocation, prefix, flags);
     } catch (error) {
       if (!(error instanceof DeliveryError)) throw error;
       throw new CliError(visible(error.message), error.code === 'BAD_CURSOR' ? exitCode.refused : exitCode.failure);
@@ -103,7 +103,7 @@ function parseKeyVersion(given: string): string {
 
 /** The node omits forbidden keys, which must not look like keys that have not changed. */
 async function warnIfPartlyReadable(
-  { db, checkOrigin, terminal }: Session,
+  { db, checkOrigin, terminal }: Invocation,
   prefix: string,
   flags: ChangesFlags,
 ): Promise<void> {
@@ -126,10 +126,10 @@ async function warnIfPartlyReadable(
   }
 }
 
-async function list(session: Session, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
-  const { terminal, output } = session;
+async function list(invocation: Invocation, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const since = flags.since ?? new Date(Date.now() - sinceMsDefault);
-  const lines = await readChanges(session.db, prefix, { ...callOptions(flags, terminal), since });
+  const lines = await readChanges(invocation.db, prefix, { ...callOptions(flags, terminal), since });
   for (const line of lines) {
     terminal.out(changeOutput(line, output));
     await terminal.outDrained();
@@ -139,13 +139,13 @@ async function list(session: Session, prefix: string, flags: ChangesFlags): Prom
   return exitCode.valid;
 }
 
-async function follow(session: Session, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
-  const { terminal, output } = session;
+async function follow(invocation: Invocation, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const options = { ...callOptions(flags, terminal), since: flags.since, cursor: flags.cursor || undefined };
   const onCaughtUp = (cursor: string): void => terminal.err(`waiting for changes after cursor=${cursor}\n`);
   let left = flags.count ?? Infinity;
   try {
-    for await (const line of followChanges(session.db, prefix, { ...options, onCaughtUp })) {
+    for await (const line of followChanges(invocation.db, prefix, { ...options, onCaughtUp })) {
       terminal.out(changeOutput(line, output));
       await terminal.outDrained();
       if (--left === 0) break;
@@ -156,24 +156,24 @@ async function follow(session: Session, prefix: string, flags: ChangesFlags): Pr
   return exitCode.valid;
 }
 
-async function resolve(session: Session, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
+async function resolve(invocation: Invocation, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
   const { keyVersion, rollout } = flags;
   if (!keyVersion && !rollout) throw new CliError('--key-version or --rollout must not be empty');
   const isFound = [
-    !keyVersion || (await printKeyVersion(session, prefix, { ...flags, keyVersion })),
-    !rollout || (await printRollout(session, prefix, { ...flags, rollout })),
+    !keyVersion || (await printKeyVersion(invocation, prefix, { ...flags, keyVersion })),
+    !rollout || (await printRollout(invocation, prefix, { ...flags, rollout })),
   ];
   return isFound.includes(false) ? exitCode.refused : exitCode.valid;
 }
 
 async function printKeyVersion(
-  session: Session,
+  invocation: Invocation,
   prefix: string,
   { keyVersion: version, ...flags }: ChangesFlags & { readonly keyVersion: string },
 ): Promise<boolean> {
-  const { terminal, output, db } = session;
+  const { terminal, output, db } = invocation;
   const options = { ...callOptions(flags, terminal), version };
-  const { change, lateChanges, gap } = await resolveKeyVersion(session.db, prefix, options);
+  const { change, lateChanges, gap } = await resolveKeyVersion(invocation.db, prefix, options);
   if (gap !== null) terminal.out(changeOutput(gap, output));
   if (change === null) {
     const causes = gap === null ? '; check the prefix, or try the region of the instance with --home' : '';
@@ -195,12 +195,12 @@ async function printKeyVersion(
 }
 
 async function printRollout(
-  session: Session,
+  invocation: Invocation,
   prefix: string,
   { rollout: id, ...flags }: ChangesFlags & { readonly rollout: string },
 ): Promise<boolean> {
-  const { terminal, output } = session;
-  const lines = await resolveRollout(session.db, prefix, { ...callOptions(flags, terminal), id });
+  const { terminal, output } = invocation;
+  const lines = await resolveRollout(invocation.db, prefix, { ...callOptions(flags, terminal), id });
   for (const line of lines) {
     const values = `skerry rollout diff ${shellWord(line.rollout?.prefix ?? prefix)} ${shellWord(id)}`;
     terminal.out(changeOutput(line.kind === 'rollout-started' ? { ...line, values } : line, output));

@@ -15,7 +15,13 @@ import { planWithContext, type DirectoryPlan } from '../../shared/repository/dir
 import { requireDirectory, singlePrefix, withManifest } from '../../shared/repository/flags.ts';
 import { planManifest, type RepositoryPlanFlags } from '../../shared/repository/plan.ts';
 import { settingsFor } from '../../shared/rollout/flags.ts';
-import { callOptions, onRun, runSession, type CliContext, type Session } from '../../../shared/invocation/command.ts';
+import {
+  callOptions,
+  onRun,
+  runInvocation,
+  type CliContext,
+  type Invocation,
+} from '../../../shared/invocation/command.ts';
 import { groupOptions } from '../../../shared/invocation/help.ts';
 
 export function planCommand(context: CliContext): Command {
@@ -49,13 +55,13 @@ Examples:
     const flags = singlePrefix(given, named);
     if (flags === null) return planManifest(context, given);
     const directory = requireDirectory(named, 'plan');
-    return runSession(context, flags, async (session) => {
-      const { terminal, output } = session;
-      const planned = await planWithContext(session, directory, flags);
+    return runInvocation(context, flags, async (invocation) => {
+      const { terminal, output } = invocation;
+      const planned = await planWithContext(invocation, directory, flags);
       const { plan, json } = planned;
       terminal.out(output === 'json' ? formatJson(json()) : planText(plan, output, flags));
       if (plan.problems.length > 0) return exitCode.refused;
-      await warnIfRefused(session, planned, flags);
+      await warnIfRefused(invocation, planned, flags);
       return flags.check === true && hasChanges(plan) ? exitCode.refused : exitCode.valid;
     });
   });
@@ -66,20 +72,20 @@ Examples:
  * too much, is frozen or conflicts with a rollout. Otherwise it warns of what could make a rollout fail.
  */
 async function warnIfRefused(
-  session: Session,
+  invocation: Invocation,
   { plan, head, isExcluded }: DirectoryPlan,
   flags: PlanFlags,
 ): Promise<void> {
-  const call = callOptions(flags, session.terminal);
+  const call = callOptions(flags, invocation.terminal);
   try {
-    await checkWay(session.db, plan.prefix, { ...call, head, restores: restoredKeys(plan, { isExcluded }) });
+    await checkWay(invocation.db, plan.prefix, { ...call, head, restores: restoredKeys(plan, { isExcluded }) });
     const settings = settingsFor(plan, { atomic: true, drift: 'keep' });
-    if (settings === null) prepare(session.db, plan, { drift: 'keep' });
-    else requireRulesAllowRollout(session.db, plan, { drift: 'keep', settings });
-    for (const warning of await forecastWarnings(session.db, plan, { ...call, settings }))
-      session.terminal.err(`Warning: ${visible(warning)}\n`);
+    if (settings === null) prepare(invocation.db, plan, { drift: 'keep' });
+    else requireRulesAllowRollout(invocation.db, plan, { drift: 'keep', settings });
+    for (const warning of await forecastWarnings(invocation.db, plan, { ...call, settings }))
+      invocation.terminal.err(`Warning: ${visible(warning)}\n`);
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;
-    session.terminal.err(`Warning: apply would refuse this plan: ${visible(error.message)}\n`);
+    invocation.terminal.err(`Warning: apply would refuse this plan: ${visible(error.message)}\n`);
   }
 }

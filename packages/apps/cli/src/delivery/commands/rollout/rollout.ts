@@ -25,12 +25,12 @@ import { undo } from './undo.ts';
 import { withBypass } from '../../../shared/invocation/call-flags.ts';
 import {
   callOptions,
-  onLongSession,
+  onLongInvocation,
   withConnection,
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../../shared/invocation/settings.ts';
 
@@ -65,23 +65,27 @@ Examples:
   skerry rollout abort shop/ -m "latency is up"
   skerry rollout undo shop/ -m "checkout errors since the release"`,
   );
-  const add = (name: string, about: string, body: (session: Session, call: Call) => Promise<ExitCode>): Command => {
+  const add = (
+    name: string,
+    about: string,
+    body: (invocation: Invocation, call: Call) => Promise<ExitCode>,
+  ): Command => {
     const command = withDeadline(withConnection(new Command(name))).description(about);
     if (name !== 'ls') command.argument('<prefix>', 'the prefix that was applied');
     rollout.addCommand(command);
-    return onLongSession<RolloutFlags>(context, command, async (session, flags, [prefix = '', id]) => {
+    return onLongInvocation<RolloutFlags>(context, command, async (invocation, flags, [prefix = '', id]) => {
       const isRead = name === 'ls' || name === 'status' || name === 'diff';
-      const author = isRead ? null : await tokenName(session, context);
+      const author = isRead ? null : await tokenName(invocation, context);
       const options = {
-        ...callOptions(flags, session.terminal),
+        ...callOptions(flags, invocation.terminal),
         author,
         skipSchema: flags.skipSchema,
         bypass: flags.bypass,
       };
-      return body(session, { prefix, id, flags, options }).catch(async (error: unknown) => {
-        if (name !== 'ls' && mayBeMistyped(error)) await suggestPrefix(session, { prefix, options });
-        if (session.output === 'json' && !isRead)
-          session.terminal.out(formatJson({ prefix, reason: reasonOf(error, session) }));
+      return body(invocation, { prefix, id, flags, options }).catch(async (error: unknown) => {
+        if (name !== 'ls' && mayBeMistyped(error)) await suggestPrefix(invocation, { prefix, options });
+        if (invocation.output === 'json' && !isRead)
+          invocation.terminal.out(formatJson({ prefix, reason: reasonOf(error, invocation) }));
         throw asCliError(error);
       });
     });
@@ -120,8 +124,8 @@ Examples:
   return rollout;
 }
 
-async function list(session: Session, call: Call): Promise<ExitCode> {
-  const { db } = session;
+async function list(invocation: Invocation, call: Call): Promise<ExitCode> {
+  const { db } = invocation;
   const { author: _, ...options } = call.options;
   const { prefixes } = await readOverview(db, { ...options, namesUnhealthy: true });
   const overviews = new Map(prefixes.map((row) => [row.prefix, row]));
@@ -146,57 +150,62 @@ async function list(session: Session, call: Call): Promise<ExitCode> {
     });
   }
   const missing = rows.flatMap((row) => [missingLine(row.prefix, row.headcount), ...troubleLines(row)]).join('');
-  if (session.output !== 'json') session.terminal.out(summariesText(rows) + missing);
-  else session.terminal.out(formatJson({ rollouts: rows, freezes: await readFreezes(db, options) }));
+  if (invocation.output !== 'json') invocation.terminal.out(summariesText(rows) + missing);
+  else invocation.terminal.out(formatJson({ rollouts: rows, freezes: await readFreezes(db, options) }));
   return exitCode.valid;
 }
 
-async function status(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
-  const { db } = session;
+async function status(invocation: Invocation, { prefix, flags, options }: Call): Promise<ExitCode> {
+  const { db } = invocation;
   const { storedDigests } = await import('@skerry/config');
-  const storedDigestOf = storedDigests(db, callOptions(flags, session.terminal));
+  const storedDigestOf = storedDigests(db, callOptions(flags, invocation.terminal));
   const query = { ...options, showSecrets: flags.showSecrets === true, withLatestChange: true, storedDigestOf };
   const found = await rolloutStatus(db, prefix, query);
-  session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
-  if (looksUnused(found)) await suggestPrefix(session, { prefix, options });
+  invocation.terminal.out(
+    invocation.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags),
+  );
+  if (looksUnused(found)) await suggestPrefix(invocation, { prefix, options });
   return exitCode.valid;
 }
 
-async function diff(session: Session, { prefix, id = '', flags, options }: Call): Promise<ExitCode> {
+async function diff(invocation: Invocation, { prefix, id = '', flags, options }: Call): Promise<ExitCode> {
   const query = { ...options, id, showSecrets: flags.showSecrets === true };
-  const changes = await rolloutChanges(session.db, prefix, query);
+  const changes = await rolloutChanges(invocation.db, prefix, query);
   if (changes === null) {
-    await suggestPrefix(session, { prefix, options });
+    await suggestPrefix(invocation, { prefix, options });
     throw new CliError(`not found: ${prefix} has no rollout ${id}, or no longer keeps its values`, exitCode.refused);
   }
   const text = (): string => changesText(changes, { from: 'stored', to: 'candidate' }, flags);
-  session.terminal.out(
-    session.output === 'json' ? formatJson({ prefix, id, changes: changesJson(changes, flags) }) : text(),
+  invocation.terminal.out(
+    invocation.output === 'json' ? formatJson({ prefix, id, changes: changesJson(changes, flags) }) : text(),
   );
   return exitCode.valid;
 }
 
-function print(session: Session, outcome: RolloutOutcome): ExitCode {
-  if (session.output === 'json') session.terminal.out(formatJson(outcome));
-  return reportOutcome(session, outcome);
+function print(invocation: Invocation, outcome: RolloutOutcome): ExitCode {
+  if (invocation.output === 'json') invocation.terminal.out(formatJson(outcome));
+  return reportOutcome(invocation, outcome);
 }
 
-async function resume(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
-  return print(session, await control(session, { prefix, gate: flags.gate, options }));
+async function resume(invocation: Invocation, { prefix, flags, options }: Call): Promise<ExitCode> {
+  return print(invocation, await control(invocation, { prefix, gate: flags.gate, options }));
 }
 
-async function promote(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
+async function promote(invocation: Invocation, { prefix, flags, options }: Call): Promise<ExitCode> {
   const { force = false, untested } = flags;
   const onAdded = (names: readonly string[]): void =>
-    printProgress(session, `the instances have changed since the last stage; waiting for ${namesText(names)} to bake`);
-  return print(session, await promoteRollout(session.db, prefix, { ...options, force, untested, onAdded }));
+    printProgress(
+      invocation,
+      `the instances have changed since the last stage; waiting for ${namesText(names)} to bake`,
+    );
+  return print(invocation, await promoteRollout(invocation.db, prefix, { ...options, force, untested, onAdded }));
 }
 
-async function abort(session: Session, { prefix, flags: { message }, options }: Call): Promise<ExitCode> {
-  const outcome = await abortRollout(session.db, prefix, {
+async function abort(invocation: Invocation, { prefix, flags: { message }, options }: Call): Promise<ExitCode> {
+  const outcome = await abortRollout(invocation.db, prefix, {
     ...options,
     ...(message !== undefined && { reason: message }),
   });
-  print(session, outcome);
+  print(invocation, outcome);
   return outcome.state === 'aborted' ? exitCode.valid : exitCode.refused;
 }

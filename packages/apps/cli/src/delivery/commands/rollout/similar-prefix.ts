@@ -9,7 +9,7 @@ import {
 import { hasTrouble } from '@skerry/delivery-records';
 import { isTypedError } from '../../../shared/base/typed-error.ts';
 import { visible } from '../../../shared/output/format.ts';
-import type { Session } from '../../../shared/invocation/command.ts';
+import type { Invocation } from '../../../shared/invocation/command.ts';
 import { namesText } from '../../shared/rollout/outcome-text.ts';
 
 /** True if nothing shows that the prefix was ever used, which is how a mistyped one looks. */
@@ -27,7 +27,7 @@ export function mayBeMistyped(error: unknown): boolean {
 
 /** Suggests the prefixes that were probably meant, on standard error. It prints nothing if the prefix exists. */
 export async function suggestPrefix(
-  { db, terminal }: Session,
+  { db, terminal }: Invocation,
   { prefix, options }: { readonly prefix: string; readonly options: RolloutOptions },
 ): Promise<void> {
   try {

@@ -3,7 +3,7 @@ import { exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../../shared/plan/confirm.ts';
 import type { OutputOptions } from '../../shared/plan/plan-wording.ts';
 import { countOf, formatJson, visible } from '../../../shared/output/format.ts';
-import type { Session } from '../../../shared/invocation/command.ts';
+import type { Invocation } from '../../../shared/invocation/command.ts';
 import { warnOfLateRegions } from '../../../shared/invocation/direct-write.ts';
 import { changesJson, changesText } from '../../shared/rollout/changes-text.ts';
 import { namesText } from '../../shared/rollout/outcome-text.ts';
@@ -16,9 +16,9 @@ interface UndoCall {
 }
 
 /** Shows what a promotion replaced, asks on a terminal, and restores it. */
-export async function undo(session: Session, { prefix, id, flags, options }: UndoCall): Promise<ExitCode> {
-  const { terminal, output } = session;
-  const { db } = session;
+export async function undo(invocation: Invocation, { prefix, id, flags, options }: UndoCall): Promise<ExitCode> {
+  const { terminal, output } = invocation;
+  const { db } = invocation;
   const plan = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
   if (output !== 'json') terminal.out(planText(plan, flags));
   else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, flags));
@@ -34,7 +34,7 @@ export async function undo(session: Session, { prefix, id, flags, options }: Und
   const text = `undone: restored ${countOf(result.keys.length, 'key')}${schemas}. The next plan shows that as drift\n`;
   const json = { ...result, reason: 'undone', changes: changesJson(changes, flags), unreachable };
   terminal.out(output === 'json' ? formatJson(json) : text);
-  await warnOfLateRegions(session, unreachable);
+  await warnOfLateRegions(invocation, unreachable);
   return exitCode.valid;
 }
 

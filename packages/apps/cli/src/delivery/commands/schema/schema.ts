@@ -17,11 +17,17 @@ import { Spinner } from '../../../shared/output/spinner.ts';
 import { SchemaApi } from '../../shared/rules/schema-api.ts';
 import { readSchemaFile } from './schema-file.ts';
 import { confirmationOf, printWarnings, unconfirmedWarnings } from '../../shared/rules/confirmation.ts';
-import { onRun, runSession, settingsOf, withConnection, type CliContext } from '../../../shared/invocation/command.ts';
+import {
+  onRun,
+  runInvocation,
+  settingsOf,
+  withConnection,
+  type CliContext,
+} from '../../../shared/invocation/command.ts';
 import { ApiError } from '../../../shared/invocation/http-api.ts';
 import type { ConnectionFlags } from '../../../shared/invocation/settings.ts';
 
-interface SchemaSession {
+interface SchemaInvocation {
   readonly schemas: SchemaApi;
   readonly terminal: Terminal;
   readonly output: OutputFormat;
@@ -56,7 +62,7 @@ Examples:
 function onSchemas<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
-  body: (session: SchemaSession, flags: Flags, args: readonly string[]) => Promise<ExitCode>,
+  body: (invocation: SchemaInvocation, flags: Flags, args: readonly string[]) => Promise<ExitCode>,
 ): Command {
   return onRun<Flags>(context, withConnection(command), (flags, args) => {
     const { terminal } = context;
@@ -83,8 +89,8 @@ function setCommand(context: CliContext): Command {
     )
     .option('--secret', 'hide the values in tables, diffs and errors; this is not access control')
     .option('--allow-existing', 'set the schema even if stored values violate it');
-  return onSchemas<SetFlags>(context, command, async (session, flags, [name = '', file]) => {
-    const { schemas, terminal, output } = session;
+  return onSchemas<SetFlags>(context, command, async (invocation, flags, [name = '', file]) => {
+    const { schemas, terminal, output } = invocation;
     const { keys, format = null, secret = false, allowExisting = false } = flags;
     const schema = file === undefined ? null : await readSchemaFile(file, terminal);
     let stored: HttpSchemaResponse;
@@ -92,7 +98,7 @@ function setCommand(context: CliContext): Command {
       stored = await showingTime(terminal, schemas.set(name, { keys, format, schema, secret }, { allowExisting }));
     } catch (error) {
       if (!(error instanceof ApiError) || error.problem.code !== 'SCHEMA_VIOLATION') throw error;
-      return printRefusal(session, error.problem);
+      return printRefusal(invocation, error.problem);
     }
     if (output !== 'json') terminal.out(schemaTable([stored]));
     const { violating } = allowExisting ? await check(schemas.violations(name, true), terminal) : { violating: 0 };
@@ -111,8 +117,8 @@ function setCommand(context: CliContext): Command {
 async function regionWarnings(context: CliContext, flags: ConnectionFlags): Promise<string[]> {
   let unconfirmed: readonly string[] | null = null;
   try {
-    await runSession(context, flags, async (session) => {
-      ({ unconfirmed } = await confirmationOf(session, {}, {}));
+    await runInvocation(context, flags, async (invocation) => {
+      ({ unconfirmed } = await confirmationOf(invocation, {}, {}));
       return exitCode.valid;
     });
   } catch (error) {
@@ -135,7 +141,7 @@ async function showingTime<Result>(terminal: Terminal, request: Promise<Result>)
   }
 }
 
-function printRefusal({ terminal, output }: SchemaSession, problem: ApiError['problem']): ExitCode {
+function printRefusal({ terminal, output }: SchemaInvocation, problem: ApiError['problem']): ExitCode {
   const { code, detail = '', violations = [] } = problem;
   const { countMin, count = countMin } = problem.details ?? {};
   // The detail ends with the first violation, which the list repeats.
@@ -176,8 +182,8 @@ function checkCommand(context: CliContext): Command {
     .description('validate the stored values that the token may read; exit code 2 if one violates a schema')
     .argument('[name]', 'check only this schema')
     .option('--local', 'read from a single node, without a quorum; the result may be stale');
-  return onSchemas<ConnectionFlags & { local?: boolean }>(context, command, async (session, flags, [name]) => {
-    const { schemas, terminal, output } = session;
+  return onSchemas<ConnectionFlags & { local?: boolean }>(context, command, async (invocation, flags, [name]) => {
+    const { schemas, terminal, output } = invocation;
     const violations: HttpViolation[] = [];
     const { checked, violating } = await check(schemas.violations(name, flags.local !== true), terminal, (found) => {
       if (output === 'json') violations.push(...found);

@@ -14,7 +14,7 @@ import {
   withDeadline,
   withWaitRegions,
   type DeadlineFlags,
-  type Session,
+  type Invocation,
 } from '../../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../../shared/invocation/settings.ts';
 
@@ -56,8 +56,8 @@ export function parsePrefix(text: string): string {
 }
 
 /** Reads the directory and plans it, with progress on a terminal. */
-export async function planDirectory(session: Session, directory: string, flags: PlanFlags): Promise<Plan> {
-  const { db, terminal } = session;
+export async function planDirectory(invocation: Invocation, directory: string, flags: PlanFlags): Promise<Plan> {
+  const { db, terminal } = invocation;
   const spinner = new Spinner(terminal);
   const executables: string[] = [];
   let result: Plan;
@@ -83,7 +83,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
     spinner.end();
   }
   if (executables.length > 0) terminal.err(`Warning: ${visible(executableWarning(executables))}\n`);
-  warnOfFailover(session, result.region);
+  warnOfFailover(invocation, result.region);
   for (const { message } of findClashes(result).slice(0, detailsShownMax))
     terminal.err(`Warning: ${visible(message)}\n`);
   if (result.behind)
@@ -91,10 +91,10 @@ export async function planDirectory(session: Session, directory: string, flags: 
   return result;
 }
 
-export function warnOfFailover(session: Session, region: string | null): void {
-  const { home } = session.db;
+export function warnOfFailover(invocation: Invocation, region: string | null): void {
+  const { home } = invocation.db;
   if (region !== null && region !== home)
-    session.terminal.err(
+    invocation.terminal.err(
       `Warning: ${home} is unreachable, so this plan is for ${region} (use --no-failover to wait)\n`,
     );
 }

@@ -1,10 +1,10 @@
 import { request, urlUnder } from '@skerry/sockets';
-import type { CliContext, Session } from '../../../shared/invocation/command.ts';
+import type { CliContext, Invocation } from '../../../shared/invocation/command.ts';
 
 const timeoutMs = 2_000;
 
 /** The name that the history shows for the command's token. It is null without a token, or if a proxy passes only WebSockets. */
-export async function tokenName({ db, terminal }: Session, { credentials }: CliContext): Promise<string | null> {
+export async function tokenName({ db, terminal }: Invocation, { credentials }: CliContext): Promise<string | null> {
   const endpoint = db.connection?.url ?? null;
   if (endpoint === null || credentials?.accessToken === undefined) return null;
   try {

@@ -14,7 +14,7 @@ import { planJson } from '../plan/plan-output.ts';
 import { planDirectory, type PlanFlags } from '../plan/planning.ts';
 import { hasChanges } from '../plan/plan-wording.ts';
 import { visible } from '../../../shared/output/format.ts';
-import { callOptions, type Session } from '../../../shared/invocation/command.ts';
+import { callOptions, type Invocation } from '../../../shared/invocation/command.ts';
 
 /** The plan of one directory, and what `plan` and `apply` need to know beyond its keys. */
 export interface DirectoryPlan {
@@ -30,15 +30,19 @@ export interface DirectoryPlan {
 }
 
 /** Plans a directory, and warns of a manifest that manages its prefix, of unreachable regions, and of earlier verdicts on its changes. */
-export async function planWithContext(session: Session, directory: string, flags: PlanFlags): Promise<DirectoryPlan> {
-  const { terminal } = session;
-  const [db, call] = [session.db, callOptions(flags, terminal)];
+export async function planWithContext(
+  invocation: Invocation,
+  directory: string,
+  flags: PlanFlags,
+): Promise<DirectoryPlan> {
+  const { terminal } = invocation;
+  const [db, call] = [invocation.db, callOptions(flags, terminal)];
   const [head, unreachable, isExcluded] = await Promise.all([
     readHead(directory),
     unreachableRegions(db, flags.prefix, call),
     excluding(flags.exclude ?? []),
   ]);
-  const plan = await planDirectory(session, directory, flags);
+  const plan = await planDirectory(invocation, directory, flags);
   const verdicts = await earlierVerdicts(db, plan, { ...call, commit: head?.hash });
   const warnings = [
     ...manifestWarnings(plan),

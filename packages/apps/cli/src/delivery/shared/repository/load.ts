@@ -11,7 +11,7 @@ import { warnOfFailover } from '../plan/planning.ts';
 import { executableWarning } from '../../../shared/files/report.ts';
 import { countOf, visible } from '../../../shared/output/format.ts';
 import { Spinner } from '../../../shared/output/spinner.ts';
-import { callOptions, type Session } from '../../../shared/invocation/command.ts';
+import { callOptions, type Invocation } from '../../../shared/invocation/command.ts';
 import type { SourceFlags } from './flags.ts';
 
 /** The files are read before the command connects, so that a mistake shows at once. The plan then applies the cluster's own limit. */
@@ -39,17 +39,17 @@ export async function loadRepository(
 
 /** Plans all selected targets, with progress on a terminal. */
 export async function planTargets(
-  session: Session,
+  invocation: Invocation,
   repository: Repository,
   { flags, ...predictions }: { readonly flags: SourceFlags } & Pick<RepositoryPlanOptions, 'predict' | 'skipsWith'>,
 ): Promise<RepositoryPlan> {
-  const { terminal } = session;
+  const { terminal } = invocation;
   const spinner = new Spinner(terminal);
-  const plan = await planRepository(session.db, repository, {
+  const plan = await planRepository(invocation.db, repository, {
     ...callOptions(flags, terminal),
     ...predictions,
     onProgress: (count) => spinner.show(`Planning: ${count} of ${countOf(repository.targets.length, 'target')}`),
   }).finally(() => spinner.end());
-  for (const region of new Set(plan.targets.map((one) => one.plan.region))) warnOfFailover(session, region);
+  for (const region of new Set(plan.targets.map((one) => one.plan.region))) warnOfFailover(invocation, region);
   return plan;
 }

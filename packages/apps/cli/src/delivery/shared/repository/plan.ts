@@ -2,7 +2,7 @@ import { checkRepository, DeliveryError, errorReason, RolloutRefusal, type Repos
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { asCliError } from '../plan/planning.ts';
 import { formatJson } from '../../../shared/output/format.ts';
-import { runSession, type CliContext } from '../../../shared/invocation/command.ts';
+import { runInvocation, type CliContext } from '../../../shared/invocation/command.ts';
 import { resolveOutput } from '../../../shared/invocation/settings.ts';
 import type { SourceFlags } from './flags.ts';
 import { loadRepository, planTargets } from './load.ts';
@@ -48,9 +48,9 @@ async function checkOffline({ terminal }: CliContext, flags: RepositoryPlanFlags
 
 async function planOnline(context: CliContext, flags: RepositoryPlanFlags): Promise<number> {
   const repository = await loadRepository(context.terminal, flags);
-  return runSession(context, flags, async (session) => {
-    const { terminal, output } = session;
-    const plan = await planTargets(session, repository, { flags, predict: true });
+  return runInvocation(context, flags, async (invocation) => {
+    const { terminal, output } = invocation;
+    const plan = await planTargets(invocation, repository, { flags, predict: true });
     terminal.out(
       output === 'json' ? formatJson(repositoryPlanJson(plan, flags)) : repositoryPlanText(plan, output, flags),
     );

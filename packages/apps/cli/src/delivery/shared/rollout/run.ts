@@ -12,7 +12,7 @@ import { isAdmitRefusal, isRuleRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../../shared/base/typed-error.ts';
 import { Spinner } from '../../../shared/output/spinner.ts';
-import type { Session } from '../../../shared/invocation/command.ts';
+import type { Invocation } from '../../../shared/invocation/command.ts';
 import { shellGate } from './gate.ts';
 import { outcomeText, shellWord, tallyText } from './outcome-text.ts';
 import { progressLines } from './progress-text.ts';
@@ -36,7 +36,7 @@ class Interruption extends CliError {
 }
 
 /** The `reason` in JSON output of a command that failed. */
-export function reasonOf(error: unknown, { terminal }: Session): CommandReason {
+export function reasonOf(error: unknown, { terminal }: Invocation): CommandReason {
   if (error instanceof RolloutRefusal || error instanceof Interruption) return error.reason;
   if (terminal.interrupted.aborted) return 'interrupted';
   if (error instanceof DeliveryError || isTypedError(error)) return errorReason(error.code);
@@ -44,26 +44,26 @@ export function reasonOf(error: unknown, { terminal }: Session): CommandReason {
 }
 
 /** With JSON output, progress goes to standard error. */
-export function printProgress({ terminal, output }: Session, line: string): void {
+export function printProgress({ terminal, output }: Invocation, line: string): void {
   if (output === 'json') terminal.err(`${line}\n`);
   else terminal.out(`${line}\n`);
 }
 
 /** Runs the controller in this process, and prints its progress. */
-export async function control(session: Session, { prefix, gate, options }: RunInput): Promise<RolloutOutcome> {
-  const { terminal } = session;
+export async function control(invocation: Invocation, { prefix, gate, options }: RunInput): Promise<RolloutOutcome> {
+  const { terminal } = invocation;
   const spinner = new Spinner(terminal);
   const onProgress = (progress: RolloutProgress): void => {
     for (const line of progressLines(progress)) {
       spinner.end();
-      printProgress(session, line);
+      printProgress(invocation, line);
     }
     if (['stage', 'tally', 'queue'].includes(progress.event)) spinner.show(`  ${tallyText(progress)}`);
   };
   terminal.trapAllSignals();
   try {
     const gating = gate === undefined ? {} : { gate: shellGate(gate, { prefix, terminal }) };
-    return await runRollout(session.db, prefix, { ...options, ...gating, onProgress });
+    return await runRollout(invocation.db, prefix, { ...options, ...gating, onProgress });
   } catch (error) {
     if (!isTypedError(error)) throw error;
     const word = shellWord(prefix);
@@ -74,7 +74,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
       `Continue it with: skerry rollout resume ${word}${gate === undefined ? '' : ' --gate COMMAND'}${bypass}`,
       `Or end it with:   skerry rollout abort ${word}`,
     ];
-    throw new Interruption(lines.join('\n'), failureCode(error.code), reasonOf(error, session));
+    throw new Interruption(lines.join('\n'), failureCode(error.code), reasonOf(error, invocation));
   } finally {
     spinner.end();
   }
@@ -86,7 +86,7 @@ function failureCode(code: string): ExitCode {
 }
 
 /** Prints the outcome unless the output is JSON, and returns the exit code of a command that wanted the rollout to succeed. */
-export function reportOutcome({ terminal, output }: Session, outcome: RolloutOutcome): ExitCode {
+export function reportOutcome({ terminal, output }: Invocation, outcome: RolloutOutcome): ExitCode {
   if (output !== 'json') terminal.out(outcomeText(outcome));
   return outcome.state === 'aborted' || outcome.state === 'undone' ? exitCode.refused : exitCode.valid;
 }

@@ -4,7 +4,7 @@ import type { Terminal } from '../../../shared/base/terminal.ts';
 import { isTypedError } from '../../../shared/base/typed-error.ts';
 import type { CallOptions } from '../../../shared/cluster/call-options.ts';
 import { formatJson, visible } from '../../../shared/output/format.ts';
-import { callOptions, type DeadlineFlags, type Session } from '../../../shared/invocation/command.ts';
+import { callOptions, type DeadlineFlags, type Invocation } from '../../../shared/invocation/command.ts';
 import { describeFailure } from '../../../shared/invocation/print-responses.ts';
 
 /** How long the regions that are up may take to confirm a rule, unless `--timeout` is given. */
@@ -20,13 +20,13 @@ interface RuleChange {
 }
 
 /** Sets or deletes a rule, and prints which regions have confirmed that. A region enforces only the rules that it knows (I31). */
-export async function changeRule(session: Session, flags: DeadlineFlags, change: RuleChange): Promise<ExitCode> {
-  const { terminal, output } = session;
+export async function changeRule(invocation: Invocation, flags: DeadlineFlags, change: RuleChange): Promise<ExitCode> {
+  const { terminal, output } = invocation;
   const response = await change.write(callOptions(flags, terminal));
   const failed = describeFailure({ ...response, version: null });
   const isStored = response.outcome === 'applied';
   const { confirmed, unconfirmed } = isStored
-    ? await confirmationOf(session, flags, response)
+    ? await confirmationOf(invocation, flags, response)
     : { confirmed: [], unconfirmed: null };
   // An undecided write may still take effect.
   const warnings = isStored || response.outcome === 'undecided' ? change.warnings : [];
@@ -52,7 +52,7 @@ export function unconfirmedWarnings(unconfirmed: readonly string[] | null): stri
 
 /** `unconfirmed` is null if the node does not list the regions. It does not wait for a region that is down. */
 export async function confirmationOf(
-  { db, checkOrigin, terminal }: Session,
+  { db, checkOrigin, terminal }: Invocation,
   { timeout = confirmMsDefault, waitRegions }: Partial<DeadlineFlags>,
   { region, replicatedTo = [] }: Partial<ChangeRuleResponse>,
 ): Promise<{ readonly confirmed: readonly string[]; readonly unconfirmed: readonly string[] | null }> {

@@ -17,13 +17,13 @@ import {
   callOptions,
   collect,
   onRun,
-  onSession,
-  runSession,
+  onInvocation,
+  runInvocation,
   withConnection,
   withDeadline,
   withWaitRegions,
   type CliContext,
-  type Session,
+  type Invocation,
 } from '../../../shared/invocation/command.ts';
 import { changeRule, printWarnings } from './confirmation.ts';
 import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
@@ -85,8 +85,8 @@ export function onSet<Flags extends ScopeFlags>(
     const rule = ruleOf({ name, keys, except, message }, flags);
     const problem = changeRuleProblem(rule);
     if (problem !== null) throw new CliError(`invalid ${changeRuleNouns[rule.kind]}: ${problem}`);
-    return runSession(context, flags, async (session) => {
-      const namesakes = (await rulesOf(session, commandKindOf(rule), flags)).filter((one) => one.name === name);
+    return runInvocation(context, flags, async (invocation) => {
+      const namesakes = (await rulesOf(invocation, commandKindOf(rule), flags)).filter((one) => one.name === name);
       const before = namesakes.find(({ kind }) => kind === rule.kind) ?? null;
       // The write would add a rule where the user expects to replace one, and no write satisfies both kinds of protection.
       if (before === null && namesakes[0] !== undefined)
@@ -94,13 +94,13 @@ export function onSet<Flags extends ScopeFlags>(
           `Adding or omitting --global cannot replace ${safeguardText(namesakes[0])}. Choose another name, or first run skerry protect rm ${name}`,
           exitCode.refused,
         );
-      const code = await changeRule(session, flags, {
-        write: (options) => session.db.setChangeRule(rule, options).then(session.checkOrigin),
+      const code = await changeRule(invocation, flags, {
+        write: (options) => invocation.db.setChangeRule(rule, options).then(invocation.checkOrigin),
         text: `set ${safeguardText(rule)}`,
         json: ruleJson(rule),
         warnings: safeguardWarnings({ before, after: rule }, Date.now()),
       });
-      if (code === exitCode.valid) printWarnings(session.terminal, await unmatchedPatternWarnings(session, rule));
+      if (code === exitCode.valid) printWarnings(invocation.terminal, await unmatchedPatternWarnings(invocation, rule));
       return code;
     });
   });
@@ -109,31 +109,36 @@ export function onSet<Flags extends ScopeFlags>(
 export function removeCommand(context: CliContext, kind: Kind): Command {
   const command = changeCommand('rm', `delete a ${kind}; exit code 2 if it does not exist`).alias('del');
   if (kind === 'protection') command.option('--global', 'delete only the global protection of this name');
-  return onSession<CallFlags & { readonly global?: boolean }>(context, command, async (session, flags, [name = '']) => {
-    // Other tools can give both kinds of protection one name. The protection by rollouts is listed last, and is then the default.
-    const rule = (await rulesOf(session, kind, flags)).findLast(
-      (one) => one.name === name && (flags.global !== true || one.kind === 'global'),
-    );
-    if (rule === undefined) {
-      if (session.output === 'json')
-        session.terminal.out(formatJson({ kind, name, valid: false, reason: 'not-found' }));
-      throw new CliError(
-        `this region has no ${flags.global === true ? changeRuleNouns.global : kind} ${JSON.stringify(name)} that the token may see; see skerry ${commandNames[kind]} ls`,
-        exitCode.refused,
+  return onInvocation<CallFlags & { readonly global?: boolean }>(
+    context,
+    command,
+    async (invocation, flags, [name = '']) => {
+      // Other tools can give both kinds of protection one name. The protection by rollouts is listed last, and is then the default.
+      const rule = (await rulesOf(invocation, kind, flags)).findLast(
+        (one) => one.name === name && (flags.global !== true || one.kind === 'global'),
       );
-    }
-    return changeRule(session, flags, {
-      write: (options) => session.db.deleteChangeRule({ kind: rule.kind, name }, options).then(session.checkOrigin),
-      text: `deleted ${nameText(rule)}`,
-      json: ruleJson(rule),
-      warnings: safeguardWarnings({ before: rule, after: null }, Date.now()),
-    });
-  });
+      if (rule === undefined) {
+        if (invocation.output === 'json')
+          invocation.terminal.out(formatJson({ kind, name, valid: false, reason: 'not-found' }));
+        throw new CliError(
+          `this region has no ${flags.global === true ? changeRuleNouns.global : kind} ${JSON.stringify(name)} that the token may see; see skerry ${commandNames[kind]} ls`,
+          exitCode.refused,
+        );
+      }
+      return changeRule(invocation, flags, {
+        write: (options) =>
+          invocation.db.deleteChangeRule({ kind: rule.kind, name }, options).then(invocation.checkOrigin),
+        text: `deleted ${nameText(rule)}`,
+        json: ruleJson(rule),
+        warnings: safeguardWarnings({ before: rule, after: null }, Date.now()),
+      });
+    },
+  );
 }
 
 type ListFlags = CallFlags & { readonly local?: boolean };
 
-async function rulesOf({ db, terminal }: Session, kind: Kind, flags: ListFlags): Promise<ChangeRule[]> {
+async function rulesOf({ db, terminal }: Invocation, kind: Kind, flags: ListFlags): Promise<ChangeRule[]> {
   const { regions: _, ...call } = callOptions(flags, terminal);
   const rules = await db.changeRules({ ...call, consistent: flags.local !== true });
   return rules.filter((rule) => commandKindOf(rule) === kind);
@@ -148,9 +153,9 @@ export function listCommand<Rule extends ChangeRule>(
   const command = withDeadline(withConnection(new Command('ls')))
     .description(`list the ${kind}s of the keys that the token may read or write`)
     .option('--local', 'read from a single node, without a quorum; the result may be stale');
-  return onSession<ListFlags>(context, command, async (session, flags): Promise<ExitCode> => {
-    const { terminal, output } = session;
-    const rules = (await rulesOf(session, kind, flags)) as Rule[];
+  return onInvocation<ListFlags>(context, command, async (invocation, flags): Promise<ExitCode> => {
+    const { terminal, output } = invocation;
+    const rules = (await rulesOf(invocation, kind, flags)) as Rule[];
     if (output === 'json') terminal.out(formatJson(rules.map(ruleJson)));
     else if (rules.length === 0) terminal.err(`No ${kind} covers a key that the token may read or write.\n`);
     else

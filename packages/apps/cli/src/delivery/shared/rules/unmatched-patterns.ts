@@ -1,10 +1,10 @@
 import { unmatchedWarnings, type KeyLister, type RuleScope } from '@skerry/delivery-records';
 import { isTypedError } from '../../../shared/base/typed-error.ts';
-import type { Session } from '../../../shared/invocation/command.ts';
+import type { Invocation } from '../../../shared/invocation/command.ts';
 
 /** A mistyped pattern leaves production open or freezes a kill switch, and nobody would notice until the rule is needed. */
 export async function unmatchedPatternWarnings(
-  { db, checkOrigin, terminal }: Session,
+  { db, checkOrigin, terminal }: Invocation,
   { keys, except }: RuleScope,
 ): Promise<string[]> {
   const call = { blocking: false, signal: terminal.interrupted, consistent: true, keysOnly: true };

@@ -7,22 +7,22 @@ export interface Origin {
   readonly behind?: boolean | undefined;
 }
 
-/** The part of a command's session that calls the cluster. */
-export interface ClientSession {
+/** The part of a command's invocation that calls the cluster. */
+export interface ClientInvocation {
   readonly db: Client;
   /** Warns the user if a response does not come from the home region, or is marked `behind`. Returns the response. */
   readonly checkOrigin: <Response extends Origin>(response: Response) => Response;
 }
 
 /** Returns the nodes of the connected region, with a warning if that is not the home region. */
-export function connectedMembers({ db, checkOrigin }: ClientSession): readonly Member[] {
+export function connectedMembers({ db, checkOrigin }: ClientInvocation): readonly Member[] {
   checkOrigin({ region: db.connection?.region });
   return db.members;
 }
 
 /** Ends without an error when the signal is aborted, because an interrupt is the normal end of a watch command. */
 export async function* watchUntilAborted(
-  { db, checkOrigin }: ClientSession,
+  { db, checkOrigin }: ClientInvocation,
   key: string,
   options: WatchOptions<'bytes'> & { readonly signal: AbortSignal },
 ): AsyncGenerator<WatchBatch<Uint8Array>> {
