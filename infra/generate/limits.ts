@@ -21,13 +21,13 @@ import { mapDepthMax } from '../../packages/store/api/src/map-json.ts';
 import { programLimits } from '../../packages/store/api/src/program.ts';
 import { restoreLimits } from '../../packages/store/api/src/restore.ts';
 import { differenceBytesMax } from '../../packages/store/api/src/rollback.ts';
-import { operationsMax as consulOperationsMax } from '../../packages/store/consul/src/txn-body.ts';
 import { documentDepthMax } from '../../packages/store/crdt/src/types/document/content.ts';
 import { defaultLimits as valueLimits } from '../../packages/store/crdt/src/limits.ts';
 import { operationsMax as etcdOperationsMax } from '../../packages/store/etcd/src/services/txn.ts';
 import { defaultLimits } from '../../packages/store/replica/src/node/core-api.ts';
 import { readCacheBytesMax, resultBytesMax } from '../../packages/store/replica/src/reads/read-cache.ts';
 import { defaultMapBytesMax } from '../../packages/store/storage-lmdb/src/open-folder.ts';
+import { operationsMax as consulOperationsMax } from '../../packages/store/consul/src/txn.ts';
 
 const dayMs = 86_400_000;
 /** Each change of a restored counter adds at most 2^53 - 1. */

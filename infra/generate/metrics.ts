@@ -1,5 +1,5 @@
-import { agentMetricHelp } from '../../packages/delivery/agent/src/metric-help.ts';
 import { metricGroups } from '../../packages/apps/server/src/runtime/metric-help.ts';
+import { agentMetricHelp } from '../../packages/delivery/agent/src/metrics.ts';
 
 /** The text of `docs/reference/metrics.md`. */
 export function describeMetrics(): string {

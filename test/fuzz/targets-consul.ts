@@ -6,8 +6,8 @@ import { parseReadOptions } from '../../packages/store/consul/src/read-options.t
 import { detailsOf, parseSession, settingsOf } from '../../packages/store/consul/src/session-body.ts';
 import { sessionIdProblem } from '../../packages/store/consul/src/session-id.ts';
 import { cleanLocation, parseTarget } from '../../packages/store/consul/src/target.ts';
-import { parseTransaction } from '../../packages/store/consul/src/txn-body.ts';
 import { ofBytes, ofText, type Target } from './lib/target.ts';
+import { parseTransaction } from '../../packages/store/consul/src/txn.ts';
 
 const isConsulError = (error: unknown): boolean => error instanceof ConsulError;
 const never = (): boolean => false;

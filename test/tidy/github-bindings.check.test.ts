@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { BindingIndex } from '../../packages/apps/node/src/callers/jwt/bindings.ts';
 import type { BindingRecord } from '../../packages/apps/node/src/callers/jwt/records.ts';
 import { bindingRisks } from '../../packages/apps/node/src/callers/jwt/risks.ts';
 import { commandsOf } from './documents.ts';
 import { readSource } from './source.ts';
+import { BindingIndex } from '../../packages/apps/node/src/callers/jwt/issuers.ts';
 
 /** The bindings that a page creates for the issuer `github`. */
 function bindingsOf(page: string): BindingRecord[] {

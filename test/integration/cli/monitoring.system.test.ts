@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { agentMetricHelp } from '../../../packages/delivery/agent/src/metric-help.ts';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
+import { agentMetricHelp } from '../../../packages/delivery/agent/src/metrics.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const read = (path: string): string => readFileSync(root + path, 'utf8');

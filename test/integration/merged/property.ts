@@ -168,7 +168,13 @@ async function restoreInto(cli: TestCli, backup: string, mode: RestoreMode): Pro
   const terminal = testTerminal({ input: backup });
   const call = { blocking: true, consistent: true, signal: terminal.interrupted };
   const input = { name: 'the backup', bytes: () => terminal.input() };
-  const counts = await restore(input, await cli.invocation(terminal), { mode, prefix: '', isNew: false, keys: 0, call });
+  const counts = await restore(input, await cli.invocation(terminal), {
+    mode,
+    prefix: '',
+    isNew: false,
+    keys: 0,
+    call,
+  });
   expect(terminal.errors()).toBe('');
   return counts;
 }

@@ -5,8 +5,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Metrics, type MetricSources } from '../../../packages/apps/server/src/admin/metrics.ts';
 import { metricGroups } from '../../../packages/apps/server/src/runtime/metric-help.ts';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
-import { agentMetricHelp } from '../../../packages/delivery/agent/src/metric-help.ts';
-import { serveMetrics, type AgentStatus } from '../../../packages/delivery/agent/src/metrics.ts';
+import { serveMetrics, type AgentStatus, agentMetricHelp } from '../../../packages/delivery/agent/src/metrics.ts';
 import { freePorts } from '../../support/ports.ts';
 import { repository } from '../packages/project.ts';
 

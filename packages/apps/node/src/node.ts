@@ -1,6 +1,15 @@
 import { nodeId, regionId } from '@skerry/base';
 import { isRenewal, isWrite } from '@skerry/protocol';
-import type { DirectoryEntry, NodeLimits, NodeTiming, RequestHandle } from '@skerry/replica';
+import {
+  type DirectoryEntry,
+  type NodeLimits,
+  type NodeTiming,
+  type RequestHandle,
+  hasRule,
+  previousRelease,
+  releaseText,
+  type Release,
+} from '@skerry/replica';
 import { ClientGateway } from './clients/gateway.ts';
 import type { ClientLimits } from './clients/limits.ts';
 import { RuleFreshness } from './delivery/checks/change-rules/freshness.ts';
@@ -11,7 +20,6 @@ import { RecordPurges } from './delivery/purge/record-purges.ts';
 import { RuleLogWriter } from './delivery/rule-log/rule-log-writer.ts';
 import { ReportSweep } from './delivery/purge/report-sweep.ts';
 import { untilCaughtUp } from './lifecycle/catch-up.ts';
-import { migrationWarnings } from './lifecycle/migration-log.ts';
 import {
   awaitsCopies,
   joining,
@@ -28,6 +36,8 @@ import { NodeAccess, type AccessParts, type AccessSettings } from './policies/no
 import type { CacheStorage } from './policies/rules-cache.ts';
 import type { RequestTarget } from './requests/request-target.ts';
 import { OpenRequests, timersOf } from './requests/requests.ts';
+import type { RoleRecord } from './callers/records.ts';
+import { bypassWarnings } from './callers/warnings.ts';
 
 /** The server's settings of the same names. A reload changes the objects of limits in place. */
 export interface NodeSettings extends AccessSettings {
@@ -306,4 +316,12 @@ export class SkerryNode {
     if (this.#regionRemoval === null) log.info('the region was added to its cluster again, and accepts writes');
     else log.warn({ code: 'REGION_REMOVED' }, `not ready: ${this.#regionRemoval.detail}`);
   }
+}
+
+/** The lines that a node logs once it has migrated data from the cluster version `from`. */
+function migrationWarnings(from: Release, roles: readonly ({ readonly name: string } & RoleRecord)[]): string[] {
+  return [
+    `the data was migrated from cluster version ${releaseText(from)} to ${releaseText(previousRelease)}; this cannot be undone`,
+    ...(hasRule({ release: from }, 'bypassNeedsNoWrite') ? [] : bypassWarnings(roles)),
+  ];
 }

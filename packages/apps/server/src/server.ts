@@ -26,7 +26,6 @@ import { configuredRelease } from './config/cluster-version.ts';
 import { ConfigError, type ServerConfig } from './config/config.ts';
 import { accessControlProblem, peerHost } from './config/exposure.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
-import { defaultNameWarning } from './lifecycle/cluster-name.ts';
 import { lostDataDirectory, outdatedDataDirectory } from './lifecycle/directory-reasons.ts';
 import { claimDataDirectory, DataDirectoryMismatchError } from './lifecycle/owner.ts';
 import {
@@ -52,6 +51,7 @@ import { cryptoRandom } from './runtime/random.ts';
 import { linkHasLog, loadLink } from './links/region-link.ts';
 import { reload } from './node/reload.ts';
 import { NodeApplyWatch } from './watchdog/node-apply-watch.ts';
+import { defaultClusterName } from './config/fields.ts';
 
 /** A node that has started. */
 export interface RunningServer extends Urls, FrontEndUrls {
@@ -391,4 +391,13 @@ function coreOptions(config: ServerConfig, storage: NodeStorage, urls: Urls): Co
     timing: config.timing,
     limits: config.limits,
   };
+}
+
+/** The warning for a node that creates a region, or null. A data directory keeps its cluster's name, so later is too late. */
+function defaultNameWarning(cluster: string): string | null {
+  if (cluster !== defaultClusterName) return null;
+  return (
+    `creating a region with the default cluster name "${cluster}", so clients and agents cannot tell this cluster from others ` +
+    'with that name. For a new cluster, start all nodes with empty data directories and a unique --cluster NAME'
+  );
 }

@@ -1,6 +1,5 @@
 import { clusterOfMemory, type FollowPrefixOptions, type InstanceStatus, type PrefixVersion } from '@skerry/config';
 import { decryptedName } from '@skerry/delivery-records';
-import { requireNoCiphertext } from './ciphertext.ts';
 import type { CommandOutput } from './command-output.ts';
 import { digestOf, fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
@@ -9,7 +8,7 @@ import type { Log } from './log.ts';
 import { filesOf, isDecryptedAlike, type Content } from './recorded-secrets.ts';
 import type { Reloader } from './reloader.ts';
 import { describeSaved } from './saved-version.ts';
-import { secretWarnings } from './secret-warnings.ts';
+import { secretWarnings, requireNoCiphertext } from './secret-warnings.ts';
 import type { CachedVersion, VersionCache } from './version-cache.ts';
 import type { Origin, VersionedDirectory } from './versioned-directory.ts';
 

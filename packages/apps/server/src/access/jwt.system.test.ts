@@ -11,7 +11,7 @@ import { bootstrapToken, outcomeOf, SecureRegion, setOf } from '../testing/secur
 import { TestClient } from '../testing/test-client.ts';
 import { TestKey } from '../../../node/src/testing/test-issuers.ts';
 import { until } from '../testing/until.ts';
-import { fetchKeys } from './issuer-discovery.ts';
+import { fetchKeys } from '../node/access-parts.ts';
 
 const rules = [{ prefix: 'shop/', allow: ['read', 'write', 'watch'] }];
 const inSeconds = (seconds: number): number => Date.now() / 1_000 + seconds;

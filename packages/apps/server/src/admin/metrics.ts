@@ -1,15 +1,17 @@
 import { isLagKnown } from '@skerry/protocol';
-import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
-import { timerMsMax } from '@skerry/base';
+import { Counter, collectDefaultMetrics, Gauge, Registry, type Metric } from 'prom-client';
+import { timerMsMax, type Latencies, type Latency } from '@skerry/base';
 import { EventLoopLag } from './event-loop-lag.ts';
 import type { NodeStatus, OutOfServiceReplica, RegionStatus, CoreStatus } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
 import type { Rights } from '@skerry/node';
-import { histogramOf, type LatencySource } from './histograms.ts';
 import { keysText, visibleTo } from './out-of-service.ts';
 import { helpOf } from '../runtime/metric-help.ts';
 import type { PrefixCensus } from '../delivery/services/metrics/rollout-census.ts';
 import { RolloutMetrics } from '../delivery/services/metrics/rollout-metrics.ts';
+
+/** Latencies by operation, or a single one, which is absent until the node has started. */
+type LatencySource = () => Latencies | Latency | undefined;
 
 /** The sources of the metrics. They are read on each scrape, so collection costs nothing in between. */
 export interface MetricSources {
@@ -159,4 +161,29 @@ export class Metrics {
     counter.remove(labels);
     counter.inc(labels, value);
   }
+}
+
+/**
+ * Exposes Skerry's own latency histograms as a prom-client metric. They are cheaper than prom-client's, which looks up
+ * the labels for every observation.
+ */
+function histogramOf(name: string, source: LatencySource, prefix: string): Metric {
+  const fullName = prefix + name;
+  const help = helpOf(name);
+  const valuesOf = ([value, latency]: readonly [string, Latency]): object[] => {
+    const labels = value === '' ? {} : { operation: value };
+    const { upTo, sumSeconds } = latency.read();
+    return [
+      ...upTo.map(([le, count]) => ({ metricName: `${fullName}_bucket`, labels: { ...labels, le }, value: count })),
+      { metricName: `${fullName}_sum`, labels, value: sumSeconds },
+      { metricName: `${fullName}_count`, labels, value: upTo.at(-1)?.[1] ?? 0 },
+    ];
+  };
+  const read = (): Iterable<readonly [string, Latency]> => {
+    const found = source();
+    return found === undefined ? [] : 'entries' in found ? found.entries() : [['', found]];
+  };
+  const get = (): Promise<object> =>
+    Promise.resolve({ name: fullName, help, type: 'histogram', values: Array.from(read(), valuesOf).flat() });
+  return { name: fullName, help, get } as unknown as Metric;
 }

@@ -1,14 +1,21 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { errorEntry, knowsRemovalHeader, type ErrorCode } from '@skerry/protocol';
-import { refusalHeader, type IncomingUpgrade } from '@skerry/sockets';
-import { WebSocketServer } from 'ws';
-import { rejectWithGoodbye, type Caller, type ClientGateway } from '@skerry/node';
+import { refusalHeader, type IncomingUpgrade, writeNow } from '@skerry/sockets';
+import { WebSocketServer, type WebSocket } from 'ws';
+import { rejectWithGoodbye, type Caller, type ClientGateway, type ClientSocket } from '@skerry/node';
 import { tokenOf } from '../http/callers.ts';
 import { foreignOriginMessage, type Origins } from '../network/origins.ts';
 import { originForm, pathOf } from '../network/request-path.ts';
 import { untilDrained } from '../runtime/drain.ts';
-import { ShortMessageFramer } from './short-messages.ts';
+
+/** The first byte of a frame that holds an unfragmented binary message (RFC 6455, section 5.2). */
+const finalBinary = 0x82;
+/**
+ * A payload length below this value fits in the frame's second byte. This value means that the length is in the next
+ * two bytes.
+ */
+const twoByteLength = 126;
 
 /**
  * `ws` rejects a frame from its header if it exceeds the limit by this factor. A smaller oversized frame gets a goodbye
@@ -95,4 +102,33 @@ function refuseUpgrade(
       (isShown ? `${refusalHeader}: ${detail}\r\n` : '') +
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
+}
+
+/**
+ * Frames short messages for the sockets of one node. `ws` frames a message for each socket, and writes header and
+ * payload as two buffers. When one change goes to thousands of sockets, that is the largest cost after the system call.
+ */
+class ShortMessageFramer {
+  #data: Uint8Array | null = null;
+  #frame: Buffer = Buffer.alloc(0);
+
+  /**
+   * Adds `sendShort` to `webSocket`. Compression must be off, because `ws` would then queue frames and short messages
+   * would overtake them.
+   */
+  extend(webSocket: WebSocket, socket: Duplex): ClientSocket {
+    return Object.assign(webSocket, { sendShort: (data: Uint8Array) => writeNow(socket, this.#frameOf(data)) });
+  }
+
+  #frameOf(data: Uint8Array): Buffer {
+    if (data === this.#data) return this.#frame;
+    const start = data.length < twoByteLength ? 2 : 4;
+    const frame = Buffer.allocUnsafe(start + data.length);
+    frame[0] = finalBinary;
+    frame[1] = Math.min(data.length, twoByteLength);
+    if (start === 4) frame.writeUInt16BE(data.length, 2);
+    frame.set(data, start);
+    this.#data = data;
+    return (this.#frame = frame);
+  }
 }

@@ -1,14 +1,48 @@
-import { regionId, type NodeId } from '@skerry/base';
-import type { FrontEndHost, FrontEndRaft, RegionStatus, RunningFrontEnd } from '@skerry/protocol';
+import { regionId, type NodeId, Backoff } from '@skerry/base';
+import type { FrontEndHost, FrontEndRaft, RegionStatus, RunningFrontEnd, ClientRequest } from '@skerry/protocol';
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
-import type { ServerTls } from '@skerry/sockets';
+import type { ServerTls, ListenAddress } from '@skerry/sockets';
 import { pollUntil, type NodeAccess, type NotReadyReason, type ClientApi, type OpenRequests } from '@skerry/node';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Logger } from 'pino';
 import type { NodeServerParts } from '../lifecycle/node-parts.ts';
 import { foreignOriginMessage, type OriginRequest, type Origins } from '../network/origins.ts';
 import { untilDrained } from '../runtime/drain.ts';
 import { FrontEndCalls, type FrontEndCallsOptions } from './calls.ts';
-import { prepareRegion } from './prepare.ts';
-import { protocols, type ProtocolName } from './protocols.ts';
+import { cryptoRandom } from '../runtime/random.ts';
+
+type ProtocolName = 'etcd' | 'consul';
+
+interface FrontEndAddress extends ListenAddress {
+  readonly tls: ServerTls | null;
+}
+
+interface Protocol {
+  readonly name: ProtocolName;
+  /**
+   * Starts a front end: a listener that translates the etcd or Consul API into calls to `host`, which is this node.
+   * Imports the package lazily, so that a node without this front end starts faster. Rejects if the port cannot be
+   * opened.
+   */
+  readonly start: (host: FrontEndHost, address: FrontEndAddress) => Promise<RunningFrontEnd>;
+}
+
+const protocols: readonly Protocol[] = [
+  { name: 'etcd', start: async (host, address) => (await import('@skerry/etcd')).startEtcd(host, address) },
+  { name: 'consul', start: async (host, address) => (await import('@skerry/consul')).startConsul(host, address) },
+];
+
+interface Preparation {
+  readonly requests: Pick<OpenRequests, 'ask'>;
+  readonly log: Logger;
+  readonly signal: AbortSignal;
+}
+
+/** The operations that prepare a region for the front ends. Each is idempotent. */
+const operations: readonly ClientRequest['operation'][] = [{ kind: 'setHistory', enabled: true }];
+
+/** A node that has just started is not connected to its peers yet, so failures in this period are not logged. */
+const quietMs = 10_000;
 
 /** The parts of a node that its front ends use. */
 export interface FrontEndSources extends Pick<
@@ -183,4 +217,26 @@ function raftOf({ status, isRegionRemoved }: FrontEndSources): FrontEndRaft {
   if (group === undefined) return { term: 0, leader: null, commitIndex: 0, appliedIndex: 0 };
   const { term, leader, quorum, commit, applied } = group;
   return { term, leader: quorum && !isRegionRemoved() ? leader : null, commitIndex: commit, appliedIndex: applied };
+}
+
+/** Sends each operation until it succeeds, which in a rolling upgrade takes until the last node is upgraded. Rejects when aborted. */
+async function prepareRegion({ requests, log, signal }: Preparation): Promise<void> {
+  const backoff = new Backoff({ minMs: 50, maxMs: 2_000 }, cryptoRandom());
+  const quietUntilMs = performance.now() + quietMs;
+  let reported = '';
+  for (const operation of operations) {
+    for (;;) {
+      const answer = await requests.ask({ operation, timeoutMs: null }, null).answer;
+      if (answer.kind === 'historyStatus' && answer.partitions.length > 1)
+        log.error(
+          `the etcd and Consul APIs require one partition, but this region has ${answer.partitions.length}; remove etcdPort and consulPort, or restore a backup into a new cluster`,
+        );
+      if (answer.kind !== 'error') break;
+      if (performance.now() > quietUntilMs && answer.detail !== reported) {
+        reported = answer.detail;
+        log.warn({ code: answer.code }, `the etcd and Consul APIs cannot serve yet: ${answer.detail}`);
+      }
+      await pause(backoff.nextMs(), null, { signal });
+    }
+  }
 }

@@ -6,7 +6,6 @@ import { untilCaughtUp, pollUntil, systemRuntime, type OpenRequests } from '@ske
 import type { NodeServerParts } from '../lifecycle/node-parts.ts';
 import type { PeerHello } from '../peers/handshake.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
-import { untilBacklogIsApplied } from './catch-up.ts';
 import { AutoJoinAdmitter } from './auto-join-admitter.ts';
 import { formatPresence, readPresence, type Presence } from './presence.ts';
 import {
@@ -16,6 +15,9 @@ import {
   partitionsNeedingThisNode,
   type RegionView,
 } from './rules.ts';
+
+/** A consistent read that takes at most this long shows that the node has no backlog. */
+const promptMs = 200;
 
 const pollMs = 100;
 /** The time for nodes that were signaled together to learn that the others are stopping too. */
@@ -218,4 +220,20 @@ function fingerprintOf({ config, version, certificates }: NodeServerParts): Buff
   const { peers, advertisePeerUrl, peerPort, peerLimits, timing } = config;
   const parts = [version, peers, advertisePeerUrl, peerPort, peerLimits, timing, certificates?.current.ca];
   return createHash('sha256').update(JSON.stringify(parts)).digest();
+}
+
+/**
+ * Resolves once a started node has worked off its backlog. `read` makes one consistent read, which waits for the entries
+ * that were committed when it began. More are committed meanwhile, so the reads repeat until one is prompt, as in section
+ * 4.2.1 of the Raft thesis. They also end when they stop getting faster, because latency or load then explains their time.
+ */
+export async function untilBacklogIsApplied(read: () => Promise<void>, nowMs: () => number): Promise<void> {
+  let previousMs = Number.POSITIVE_INFINITY;
+  for (;;) {
+    const startMs = nowMs();
+    await read();
+    const tookMs = nowMs() - startMs;
+    if (tookMs <= promptMs || tookMs >= previousMs) return;
+    previousMs = tookMs;
+  }
 }

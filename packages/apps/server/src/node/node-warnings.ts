@@ -1,4 +1,4 @@
-import type { OutOfServiceReplica, UpgradeStatus } from '@skerry/replica';
+import type { OutOfServiceReplica, UpgradeStatus, Release } from '@skerry/replica';
 import { keyWarnings, type NodeAccess, type NodeCoreLike, type Warning } from '@skerry/node';
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { differingPeersWarnings } from '../admin/differing-peers.ts';
@@ -7,8 +7,7 @@ import { mismatchWarnings } from '../admin/mismatch-warning.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
 import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
-import { peerWarning, upgradeWarnings } from '../admin/upgrade.ts';
-import { configuredRelease } from '../config/cluster-version.ts';
+import { configuredRelease, minorOf } from '../config/cluster-version.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { lowMemoryWarnings } from '../runtime/low-memory.ts';
 import type { OpenFiles } from '../runtime/open-files.ts';
@@ -50,4 +49,34 @@ export function nodeWarnings(
     ...lowMemoryWarnings(config.node, memoryLimitBytes),
     ...keyWarnings(access.table.issuers, access.nowMs()),
   ];
+}
+
+function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
+  return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };
+}
+
+/** The warnings that `skerry status` and the console show about an incomplete upgrade. */
+function upgradeWarnings(status: UpgradeStatus | null, configured: Release | null): Warning[] {
+  if (status === null) return [];
+  const rejected: Warning[] = status.regions.flatMap(({ region, rejection }) =>
+    rejection === null
+      ? []
+      : {
+          id: `rejected region ${region}`,
+          title: `The version of ${region} does not match`,
+          what: `Replication with ${region} is stopped: ${rejection}.`,
+          todo: 'See docs/upgrading.md.',
+        },
+  );
+  if (configured !== null && configured < minorOf(status.clusterVersion))
+    rejected.push({
+      what: `The setting clusterVersion has no effect, because the region is finalized at ${status.clusterVersion}.`,
+      todo: 'Remove the setting.',
+    });
+  if (status.state !== 'waiting') return rejected;
+  const waiting = {
+    what: `The upgrade to ${status.release} waits to be finalized.`,
+    todo: `Once all nodes run ${status.release} and you do not need to go back, run skerry upgrade finalize.`,
+  };
+  return [...rejected, waiting];
 }

@@ -1,8 +1,11 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { wallMsMaxFor } from '@skerry/base';
-import { cpuMsOf } from './cpu-time.ts';
+import { readFileSync } from 'node:fs';
 import type { JobOutcome, WorkerReport } from './reports.ts';
+
+/** Linux reports CPU time in ticks of `USER_HZ`, which is 100 on all of its current architectures. */
+const msPerTick = 10;
 
 const startMsMax = 30_000;
 const mebibyte = 2 ** 20;
@@ -119,5 +122,20 @@ export class WorkerProcess {
     if (this.#isAlive && this.#child.pid !== undefined) this.#child.kill('SIGKILL');
     this.#isAlive = false;
     this.#settle?.(outcome);
+  }
+}
+
+/** The CPU time that another process has used, or null where the system does not report it in `/proc`. */
+function cpuMsOf(pid: number | undefined): number | null {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    // The fields follow the program's name, which is in parentheses and may contain spaces.
+    const [userTicks, systemTicks] = stat
+      .slice(stat.lastIndexOf(')') + 2)
+      .split(' ')
+      .slice(11, 13);
+    return (Number(userTicks) + Number(systemTicks)) * msPerTick;
+  } catch {
+    return null;
   }
 }

@@ -1,12 +1,13 @@
-import { assertPresent } from '@skerry/base';
-import type { WholeWatch } from '@skerry/client';
+import { assertPresent, compareText } from '@skerry/base';
+import type { WholeWatch, WatchedChange } from '@skerry/client';
 import type { InstanceReport } from '@skerry/delivery-records';
+import { noVersion } from '@skerry/protocol';
 import type { FeedBatch } from './feed.ts';
 import { keyVersionOf } from './key-version.ts';
 import { encodeMemory, type Memory } from './memory.ts';
-import { PendingValues } from './pending-values.ts';
 import { lostValue, noKnowledge, StoreState, type Knowledge, type LayerState } from './store-state.ts';
 import { entriesOf, pendingOver, versionOf, type Pending, type Version } from './version.ts';
+import { rawOfEvent, type Raw } from './entries.ts';
 
 /** The stored values of a binding, and the layers that they come from. */
 export interface Layered {
@@ -250,4 +251,35 @@ function isUnrelated({ coverage }: FeedBatch): boolean {
 
 function named(keys: readonly string[]): string {
   return (keys.length > keysNamedMax ? [...keys.slice(0, keysNamedMax), '…'] : keys).join(', ');
+}
+
+/**
+ * The pending writes that a node shows to an instance with `consistent: false`. They are kept apart from the stored values, so that
+ * they reach neither the cache nor the memory, and so that a key returns to its stored value when its write loses.
+ */
+class PendingValues {
+  /** `raw` is null for a delete. */
+  readonly #byKey = new Map<string, { readonly raw: Raw | null; readonly version: string }>();
+
+  /** Returns the committed events of the batch. */
+  async take({ events, isState, coverage }: FeedBatch): Promise<readonly WatchedChange<Uint8Array>[]> {
+    if (isState) this.#byKey.clear();
+    // The writes of another cluster wait until the instance has accepted that cluster.
+    const isOwn = coverage !== 'unrelated' && coverage !== 'replaced';
+    for (const event of events) {
+      if (event.pending !== true) this.#byKey.delete(event.key);
+      else if (isOwn) this.#byKey.set(event.key, { raw: await rawOfEvent(event), version: event.version });
+    }
+    return events.filter(({ pending, version }) => pending !== true && version !== noVersion);
+  }
+
+  /** The values that replace stored ones, by whole key. A write that is older than what the instance holds is bound to lose. */
+  over(layers: readonly (readonly [target: string, known: Knowledge])[]): Map<string, Raw | null> {
+    const values = new Map<string, Raw | null>();
+    for (const [key, { raw, version }] of this.#byKey) {
+      const stored = layers.flatMap(([, { held, deleted }]) => held.get(key)?.version ?? deleted.get(key) ?? []);
+      if (stored.every((one) => compareText(one, version) <= 0)) values.set(key, raw);
+    }
+    return values;
+  }
 }

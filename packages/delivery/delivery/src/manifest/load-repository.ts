@@ -12,11 +12,20 @@ import { Mistakes } from './mistakes.ts';
 import { manifestType } from './options.ts';
 import { Exclusions, matchesAny, matchesAnyPattern, selectorOf } from './patterns.ts';
 import { requireStages, rolloutOf, statedInstancesOf } from './rollout-choices.ts';
-import { inspectTargets, type LoadedTarget } from './target-checkout.ts';
 import { FileReader } from './target-files.ts';
 import { SchemaReader } from './target-schemas.ts';
 import { matcherOf } from './templates.ts';
 import { parseDocument } from './yaml-document.ts';
+import { coverOf, Inspection, type Findings, type Reading } from '../worktree/inspection.ts';
+import type { WorkTree } from '../worktree/work-tree.ts';
+import { withoutPlaintext } from './target-secrets.ts';
+
+/** A target as the disk has it. */
+interface LoadedTarget {
+  readonly target: Target;
+  readonly reading: Reading;
+  readonly requiresEncryption: (path: string) => boolean;
+}
 
 /** Implements `readRepository`. Each step continues after a mistake with the parts of the manifest that are intact. */
 export async function loadRepository(file: string, options: RepositoryOptions): Promise<Repository> {
@@ -103,4 +112,40 @@ function requireSelection(only: readonly string[], outlines: readonly Outline[])
       return printable(`--only ${quoted(pattern)} matches no prefix; ${remedy}`, 1_000);
     });
   if (details.length > 0) throw new DeliveryError('BAD_MANIFEST', '--only names a target that does not exist', details);
+}
+
+/** Compares the targets with the commit, and checks their secrets. */
+function inspectTargets(tree: WorkTree, loaded: readonly LoadedTarget[]): Target[] {
+  const inspection = new Inspection(
+    tree,
+    loaded.map(({ reading }) => reading),
+  );
+  return loaded.map(({ target, reading, requiresEncryption }) =>
+    withoutPlaintext(withFindings(target, inspection.findingsOf(reading)), requiresEncryption),
+  );
+}
+
+/**
+ * Applies the comparison with the commit to a target. A refused path becomes a problem, and its key is neither planned nor pruned.
+ * A generated file and a private key become secrets.
+ */
+function withFindings(target: Target, { refused, generated, privateKeys, warnings }: Findings): Target {
+  const { prefix } = target;
+  const isRefused = coverOf(refused);
+  const isHidden = (path: string): boolean => generated.has(path) || privateKeys.has(path);
+  return {
+    ...target,
+    generated,
+    privateKeys,
+    warnings,
+    files: new Map([...target.files].filter(([path]) => !isRefused(path))),
+    problems: [
+      ...refused.map(({ path, message, reason }) => ({ key: prefix + (path ?? ''), message, reason })),
+      // A placeholder may also be binary or a broken link, which is only a symptom.
+      ...target.problems.filter(({ key }) => !isRefused(key.slice(prefix.length))),
+    ],
+    isExcluded: (path) => isRefused(path) || target.isExcluded(path),
+    isSecret: (path) => isHidden(path) || target.isSecret(path),
+    check: (path, value, options) => target.check(path, value, isHidden(path) ? { secret: true } : options),
+  };
 }

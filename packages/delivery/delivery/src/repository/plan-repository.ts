@@ -1,22 +1,30 @@
 import { forEachLimited } from '@skerry/base';
 import type { CallOptions, Page } from '@skerry/client';
-import { isInForce, parseRecordKey, recordsUnder, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import {
+  isInForce,
+  parseRecordKey,
+  recordsUnder,
+  RuleMatcher,
+  type ChangeRule,
+  rolloutKeys,
+} from '@skerry/delivery-records';
 import { prefixInterval } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
 import type { RolloutClient, RolloutOptions } from '../rollout/records/store.ts';
-import { unreachableRegions } from '../rollout/records/unreachable.ts';
+import { unreachableRegions, unreachableWarning } from '../rollout/records/unreachable.ts';
 import { readRules } from '../rules.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { markGoneGenerated } from '../worktree/generated.ts';
-import { readCheckout, type Checkout } from './checkout.ts';
+import { readCheckout, type Checkout, commitText } from './checkout.ts';
 import { headOfPlan, olderCommitText } from './decisions.ts';
 import { planTarget } from './plan-target.ts';
 import type { Repository, Target } from './repository-types.ts';
 import type { RepositoryPlan, TargetPlan } from './run-types.ts';
 import { withPredictions, type SkipDecisions } from './predictions.ts';
-import { withSharedReads } from './shared-reads.ts';
-import { runWarnings } from './warnings.ts';
+import { listText } from '../rollout/records/reasons.ts';
+
+type Read = (key: string, options?: object) => Promise<unknown>;
 
 /** The calls of a client that a repository uses. */
 export type RepositoryClient = Store & RolloutClient;
@@ -135,4 +143,59 @@ async function appliedPrefixes(db: Store, call: CallOptions): Promise<string[]> 
     after = page.next;
   }
   return prefixes.filter((prefix) => prefix !== '');
+}
+
+/**
+ * Returns a client for one plan, which makes these reads only once: the current rollout of a prefix, which several predictions need, and
+ * the listings of other prefixes' apply records and reports, which every target needs. An apply must not use it, because it reads again
+ * in order to notice changes.
+ */
+function withSharedReads<Db extends RolloutClient>(db: Db): Db {
+  const get = shared(db.get.bind(db), (key) => key === rolloutKeys(parseRecordKey(key)?.prefix ?? '').current);
+  const list = shared(
+    db.list.bind(db),
+    (under) => under === recordsUnder('report', '') || under.startsWith(recordsUnder('apply', '')),
+  );
+  return new Proxy(db, {
+    get: (target, name): unknown => {
+      if (name === 'get') return get;
+      if (name === 'list') return list;
+      const member: unknown = Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
+
+function shared(read: Read, isShared: (key: string) => boolean): Read {
+  const responses = new Map<string, Promise<unknown>>();
+  return (key, options) => {
+    if (!isShared(key)) return read(key, options);
+    const request = key + JSON.stringify(options, ['after', 'limit', 'keysOnly', 'as']);
+    const response = responses.get(request) ?? read(key, options);
+    responses.set(request, response);
+    return response;
+  };
+}
+
+/** The ways in which a plan may differ from what its reader expects. None of them stops an apply. */
+function runWarnings(
+  { targets, unreachable = [] }: Pick<RepositoryPlan, 'targets' | 'unreachable'>,
+  checkout: Checkout | null,
+): string[] {
+  const warnings = unreachable.length === 0 ? [] : [unreachableWarning(unreachable)];
+  const diverged = targets.filter(
+    ({ order, plan }) => order === 'diverged' && (plan.entries.length > 0 || plan.schemas !== undefined),
+  );
+  const applied = diverged[0]?.plan.record?.commit;
+  if (applied !== undefined)
+    warnings.push(
+      `the history of this checkout lacks the commit ${JSON.stringify(commitText(applied))}, which was applied to ${listText(diverged.map(({ target }) => target.prefix))}, so this plan may revert it; if it is from this repository, pull or rebase first`,
+    );
+  if (checkout !== null && checkout.ignored.length > 0)
+    warnings.push(
+      `git ignores these files, but they become keys unless "exclude" matches them: ${listText(checkout.ignored)}`,
+    );
+  if (targets.some(({ plan }) => plan.behind))
+    warnings.push('the region is behind, so this plan may lack recent writes; see skerry status');
+  return warnings;
 }

@@ -1,9 +1,13 @@
 import { addTo } from '@skerry/base';
 import { nodeFs, nodePath } from '../node-modules.ts';
-import { exportGaps } from './exported.ts';
 import { absentSubmodule, gapsOf, staleSubmodule, unreadableRepository, type Gap, type Refusal } from './gaps.ts';
 import { GitRepository } from './git-repository.ts';
 import { GitError } from './run-git.ts';
+
+/* An export such as that of `git archive` leaves out all submodules. Without git, only its `.gitmodules` shows that. */
+
+const text =
+  'is a submodule according to .gitmodules, but has no files, as after git archive; add its files, or use a checkout with submodules';
 
 /** A repository, and its state by absolute path. */
 interface Layer<Repository = GitRepository | null> {
@@ -207,4 +211,32 @@ export function checkoutAround(directory: string): string | null {
 /** A relative path with forward slashes, as git and keys have them. */
 export function relativePath(from: string, to: string): string {
   return nodePath().relative(from, to).replaceAll(nodePath().sep, '/');
+}
+
+/** The submodules without files that the `.gitmodules` in this directory lists, including those of the other submodules. */
+function exportGaps(directory: string): Gap[] {
+  return [...new Set(submodulePaths(directory))].flatMap((name) => {
+    const path = nodePath().resolve(directory, name);
+    if (!path.startsWith(nodePath().join(directory, nodePath().sep)) || path === directory) return [];
+    try {
+      // A link could lead back to this directory.
+      if (!nodeFs().lstatSync(path).isDirectory()) return [];
+      if (nodeFs().readdirSync(path).length > 0) return exportGaps(path);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return [];
+    }
+    return { path, isDirectory: true, reason: 'submodule', text };
+  });
+}
+
+function submodulePaths(directory: string): string[] {
+  let settings: string;
+  try {
+    settings = nodeFs().readFileSync(nodePath().join(directory, '.gitmodules'), 'utf8');
+  } catch {
+    return [];
+  }
+  // Git quotes a path that contains the start of a comment.
+  const lines = settings.matchAll(/^[ \t]*path[ \t]*=[ \t]*(?:"(.*)"|([^#;\r\n]*))/gim);
+  return Array.from(lines, ([, quoted, plain = '']) => (quoted ?? plain.trim()).replaceAll(/\\(["\\])/g, '$1'));
 }

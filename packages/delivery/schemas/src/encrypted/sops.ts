@@ -1,13 +1,14 @@
 import type { SopsType } from '@skerry/delivery-records';
-import { lineAt, ParseError } from '../parsing/document.ts';
+import { endOfJsonString } from '@skerry/base';
+import { lineAt, ParseError, depthMax, tooDeep } from '../parsing/document.ts';
 import { decodeValue } from '../parsing/parse.ts';
 import { printable } from '../wording.ts';
 import { dotenvTree, iniTree } from './flat-trees.ts';
 import { GoPatterns } from './go-pattern.ts';
-import { jsonTree } from './json-tree.ts';
 import { selectiveRules, SopsRule } from './sops-rule.ts';
 import { metadataKey, type Branch, type Entry, type Leaf, type Tree } from './tree.ts';
 import { yamlTrees } from './yaml-tree.ts';
+import { parseJsonSyntax } from '../parsing/json.ts';
 
 export interface SopsDescription {
   /** The paths of the values, such as `db.hosts[0]`, each once and in the file's order. */
@@ -241,4 +242,36 @@ function isListedComment(entry: Entry): entry is Leaf & { readonly key: number }
 
 function isListedBranch(entry: Entry): boolean {
   return entry.kind === 'branch' && typeof entry.key === 'number';
+}
+
+/** `JSON.parse` would hide the first of two values with the same key. */
+function jsonTree(text: string): Tree {
+  parseJsonSyntax(text);
+  const token = /[^\s,:[\]{}"]+|[[\]{}"]/g;
+  const next = (): { readonly word: string; readonly offset: number } => {
+    const { 0: word, index: offset } = token.exec(text) as RegExpExecArray;
+    if (word !== '"') return { word, offset };
+    token.lastIndex = endOfJsonString(text, offset) + 1;
+    return { word: text.slice(offset, token.lastIndex), offset };
+  };
+  const entriesUntil = (closer: string, depth: number): Entry[] => {
+    if (depth > depthMax) throw tooDeep(lineAt(text, token.lastIndex));
+    const entries: Entry[] = [];
+    for (let first = next(); first.word !== closer; first = next()) {
+      const { offset } = first;
+      const key = closer === '}' ? scalarText(first.word) : entries.length;
+      const { word } = closer === '}' ? next() : first;
+      if (word === '{' || word === '[')
+        entries.push({ kind: 'branch', key, offset, children: entriesUntil(word === '{' ? '}' : ']', depth + 1) });
+      else entries.push({ kind: 'leaf', key, offset, text: scalarText(word) });
+    }
+    return entries;
+  };
+  if (next().word !== '{') throw new ParseError('is not a JSON object');
+  return entriesUntil('}', 1);
+}
+
+function scalarText(word: string): string {
+  if (word.startsWith('"')) return JSON.parse(word) as string;
+  return word === 'null' ? '' : word;
 }

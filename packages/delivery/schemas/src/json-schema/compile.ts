@@ -5,10 +5,9 @@ import { quoted } from '../wording.ts';
 import { CompiledSchema } from './compiled-schema.ts';
 import { defaultDraft, draftNames, draftOf, metaSchemasOf, metaSchemaUris, type Draft } from './drafts.ts';
 import { findingOf, pathOf } from './findings.ts';
-import { checkRecursion } from './recursion.ts';
 import { References, type Subschema } from './references.ts';
 import { SchemaError } from './schema-error.ts';
-import { rewrite } from './units.ts';
+import { rewrite, type Keywords, type Rules, type Unit } from './units.ts';
 import { forMetaSchema } from './values.ts';
 
 export type Compilation =
@@ -64,4 +63,25 @@ function checkAgainstMetaSchema({ schema, path, draft }: Subschema): void {
   // Where the meta-schema has alternatives, the deepest finding belongs to the one that the author meant.
   const finding = findings.reduce((deepest, each) => (each.path.length > deepest.path.length ? each : deepest));
   throw new SchemaError([...path, ...finding.path], `${finding.text} (JSON Schema draft ${draftNames[draft]})`);
+}
+
+/** Refuses a schema whose references lead back to themselves without descending into the value, because its validation would not end. */
+function checkRecursion(units: readonly Unit[]): void {
+  const states = new Map<Unit, 'open' | 'checked'>();
+  const visit = (unit: Unit | undefined): void => {
+    if (unit === undefined || states.get(unit) === 'checked') return;
+    if (states.has(unit)) throw new SchemaError(unit.path, 'refers to itself without end');
+    states.set(unit, 'open');
+    for (const index of calledInPlace(unit.rules)) visit(units[index]);
+    states.set(unit, 'checked');
+  };
+  for (const unit of units) visit(unit);
+}
+
+/** The units that these rules apply to the same value. */
+function calledInPlace(rules: Rules | undefined): number[] {
+  if (typeof rules !== 'object') return [];
+  const { unit, probe, anyOf = [], oneOf = [], allOf = [], dependentSchemas = {} }: Keywords = rules;
+  const nested = [...allOf, ...Object.values(dependentSchemas), rules.not, rules.if, rules.then, rules.else];
+  return [unit ?? [], probe ?? [], anyOf, oneOf, nested.flatMap(calledInPlace)].flat();
 }

@@ -1,4 +1,4 @@
-import { hasTypedSteps, type Operation, type TxnOperation } from '@skerry/protocol';
+import { hasTypedSteps, type Operation, type TxnOperation, type Compare } from '@skerry/protocol';
 import { expect } from '../answers.ts';
 import { wrongKind } from '../arguments.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
@@ -6,11 +6,22 @@ import { registerExpiryOf } from '../expiry.ts';
 import type { TxnOptions } from '../types.ts';
 import type { CheckOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
-import { conditionNames, toCompares } from './txn-conditions.ts';
 import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
 import type { Txn, TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 import { toTypedOperation, typedStepNames, typedValueOf } from './txn-steps.ts';
-import { checkKey, toBytes, toEntry } from '../values.ts';
+import { checkKey, toBytes, toEntry, toBytesOrNull } from '../values.ts';
+import type { OptionNames } from '../option-names.ts';
+
+/* Converts the conditions of a transaction. A malformed one throws, because a guard that tests something else lets its write through. */
+
+const conditionNames: OptionNames = new Set(['key', 'value', 'version', 'relation']);
+
+interface Fields {
+  readonly key: string;
+  readonly value?: string | Uint8Array | null;
+  readonly version?: unknown;
+  readonly relation?: unknown;
+}
 
 /**
  * Builds a transaction: `db.txn().if(…).then(…).else(…).commit()`. You can call `if`, `then` and `else` more than once.
@@ -164,4 +175,35 @@ function toTxnOperation(step: TxnStep): TxnOperation {
     ...(flags !== undefined && { flags }),
     ...(expiry && { expiry }),
   };
+}
+
+/** A condition with both a value and a version needs both to hold. */
+function toCompares(condition: TxnCompare): Compare[] {
+  if (typeof condition !== 'object' || condition === null)
+    throw wrongKind('a condition of a transaction', 'an object', condition);
+  const { value, version, relation = null }: Fields = condition;
+  const key = checkKey(condition.key);
+  const place = `the condition on ${JSON.stringify(key)}`;
+  const compares: Compare[] = [];
+  if ('value' in condition) compares.push({ kind: 'value', key, equals: toBytesOrNull(value as string, 'value') });
+  if (version !== undefined) compares.push(versionCompare(key, { version, relation: relation ?? '=' }, place));
+  else if (compares.length === 0)
+    throw new TypeError(
+      `${place} has no value or version; use version: null for a missing key, and add relation: '>' for an existing one`,
+    );
+  else if (relation !== null && relation !== '=')
+    throw new TypeError(`${place} has a relation but no version; a value can only be tested for equality`);
+  return compares;
+}
+
+function versionCompare(
+  key: string,
+  { version, relation }: Pick<Fields, 'version' | 'relation'>,
+  place: string,
+): Compare {
+  if (version !== null && typeof version !== 'string')
+    throw wrongKind(`${place}: version`, 'a string, or null for a missing key', version);
+  if (relation !== '<' && relation !== '=' && relation !== '>')
+    throw wrongKind(`${place}: relation`, "'<', '=' or '>'", relation);
+  return { kind: 'version', key, relation, version };
 }

@@ -48,7 +48,6 @@ import {
 } from './parts.ts';
 import { documentOperations, documentSchemas } from './documents.ts';
 import { transactionPaths, transactionSchemas } from './transactions.ts';
-import { jsonSchemaOf } from './json-schema.ts';
 import { statusAnswerSchema } from './status-schema.ts';
 import { rulePaths, ruleSchemas } from './rules.ts';
 import { schemaPaths, schemaSchemas } from './schemas.ts';
@@ -359,4 +358,9 @@ function value({ name, shows, does, method, type }: ValueRoute): JsonObject {
 function withoutDialect(schema: JsonObject): JsonObject {
   const { $schema: _, ...rest } = schema;
   return rest;
+}
+
+/** The JSON Schema of the input of `schema`. */
+function jsonSchemaOf(schema: z.ZodType): Record<string, unknown> {
+  return z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }) as Record<string, unknown>;
 }

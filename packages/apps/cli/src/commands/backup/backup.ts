@@ -15,7 +15,6 @@ import { findAllNodes } from './all-nodes.ts';
 import { collectionPaths, saveAllNodes } from './collect.ts';
 import { isEmpty, requireEmptyCluster } from './empty-cluster.ts';
 import { backupInput, rereadableInput } from './input.ts';
-import { restoreLockRegions } from './lock-regions.ts';
 import { mergeBackups } from './merge.ts';
 import {
   readBackup,
@@ -26,8 +25,7 @@ import {
   type BackupKey,
   type BackupSchema,
 } from './read.ts';
-import { restore, type RestoreMode, type RestoreCounts } from './restore.ts';
-import { skipEarlierRevisions } from './revisions.ts';
+import { restore, type RestoreMode, type RestoreCounts, skipEarlierRevisions, restoreLockRegions } from './restore.ts';
 import { backupChunks } from './save.ts';
 import { gapsOf, localBackupChunks } from './save-local.ts';
 import { isTypedError } from '../../shared/base/typed-error.ts';

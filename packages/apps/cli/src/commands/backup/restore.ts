@@ -1,6 +1,7 @@
 import { forEachLimited } from '@skerry/base';
 import type { Page } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
+import { isRuleRefusal } from '@skerry/delivery-records';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import type { Terminal } from '../../shared/base/terminal.ts';
 import { deleteKey, createTogether } from '../types/conditional-writes.ts';
@@ -10,14 +11,25 @@ import { withExpiresAt } from '../types/deadline-writes.ts';
 import { applyStored, type Applied, type ApplyContext, type ApplyOptions } from '../types/apply-record.ts';
 import { lockKeySkipReason } from '../../shared/files/lock-keys.ts';
 import { ValueWriter } from '../types/value-writer.ts';
-import { countOf } from '../../shared/output/format.ts';
+import { countOf, visible } from '../../shared/output/format.ts';
 import { Spinner } from '../../shared/output/spinner.ts';
 import type { ExportedKey } from '../types/records.ts';
 import { batchesOf, writeTogether } from './batches.ts';
-import { Failures } from './failures.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';
 import { requireUncovered } from './rules.ts';
-import { requireValid } from './violations.ts';
+import { requireValid, skipAdvice } from './violations.ts';
+import { refusalOf } from '../../shared/files/refusal.ts';
+import { AdminRefusal, type AdminConnection } from '../../shared/cluster/admin.ts';
+import { requestRegion } from '../../shared/regions/own-region.ts';
+import type { Invocation } from '../../shared/invocation/command.ts';
+import { assignCommand, type LockAssignment } from '../../shared/regions/lock-rules.ts';
+
+interface SkipOptions {
+  readonly savedAtMs: number;
+  readonly isNew: boolean;
+  /** Continues although a region refuses to skip. */
+  readonly reuseRevisions: boolean;
+}
 
 /**
  * - `merge`: restores missing keys, and keeps existing keys, whether they are newer or older.
@@ -242,4 +254,103 @@ function isWrongType(error: unknown): boolean {
 
 function timedOut(): CliError {
   return new CliError('timeout: the restore is incomplete. Run the same command again to resume', exitCode.timeout);
+}
+
+/** Names and counts the keys that the cluster refuses, so that a restore can continue with the others (I33). */
+class Failures {
+  readonly #terminal: Terminal;
+  readonly #spinner: Spinner;
+  count = 0;
+
+  constructor(terminal: Terminal, spinner: Spinner) {
+    this.#terminal = terminal;
+    this.#spinner = spinner;
+  }
+
+  /** Runs the write of one key. It throws only the errors that concern the whole restore. */
+  async tolerate(key: string, write: () => Promise<void>): Promise<void> {
+    try {
+      await write();
+    } catch (error) {
+      const reason = reasonOf(error);
+      if (reason === null) throw error;
+      this.count++;
+      this.#spinner.end();
+      this.#terminal.err(`cannot restore ${visible(key)}: ${visible(reason)}\n`);
+    }
+  }
+}
+
+/** Schemas and rules were checked before the first write, but may have changed since, or be unreadable for this token. */
+function reasonOf(error: unknown): string | null {
+  if (!isTypedError(error) || !error.definite) return null;
+  const { code, detail } = error;
+  if (code === 'SCHEMA_VIOLATION') return `${code}: ${detail}. To restore it anyway, ${skipAdvice}`;
+  if (isRuleRefusal(code) || code === 'FORBIDDEN' || code === 'NOT_FOUND') return `${code}: ${detail}`;
+  return refusalOf(error)?.reason ?? null;
+}
+
+/**
+ * Makes an empty region skip the revisions from before the backup, from which etcd and Consul clients would otherwise
+ * resume. Each region counts its own revisions, so in a new cluster (`isNew`), all of them skip.
+ */
+export async function skipEarlierRevisions(
+  { db, terminal }: Invocation,
+  { savedAtMs, isNew, reuseRevisions }: SkipOptions,
+  credentials: AdminConnection['credentials'],
+): Promise<void> {
+  const signal = terminal.interrupted;
+  const request = { path: '/admin/backup/restore', body: { savedAtMs } };
+  const regions = (await db.regions({ signal })).filter(
+    ({ state }) => state === 'self' || (isNew && state !== 'evicted'),
+  );
+  await Promise.all(
+    regions.map((one) =>
+      requestRegion(one, request, { db, signal, credentials }).catch(async (error: Error) => {
+        signal.throwIfAborted();
+        // Only a region with one partition serves watches by revision.
+        if ((await db.status({ signal })).partitions.length > 1) return;
+        const risk = `${one.state === 'self' ? 'the region' : one.region} may reuse revisions from before the backup (${visible(error.message)})`;
+        if (error instanceof AdminRefusal && !reuseRevisions)
+          throw new CliError(
+            `${risk}, so its etcd and Consul clients could miss changes. Nothing was restored. Fix that cause, or pass --reuse-revisions and restart those clients`,
+            exitCode.refused,
+          );
+        terminal.err(`Warning: ${risk}. Restart its etcd and Consul clients\n`);
+      }),
+    ),
+  );
+}
+
+/**
+ * Restores the saved lock-region rules of the prefixes that have none, and returns how many. It never changes a rule,
+ * because the prefix may have been moved for a reason. For each skipped rule, such as one whose region is not added
+ * yet, it prints the command that sets it.
+ */
+export async function restoreLockRegions(
+  saved: readonly LockAssignment[],
+  { db, terminal }: Invocation,
+  call: ApplyOptions,
+): Promise<number> {
+  if (saved.length === 0) return 0;
+  const reasonOf = (error: unknown): string => {
+    if (!isTypedError(error) || terminal.interrupted.aborted) throw error;
+    return error.message;
+  };
+  const present = await db.lockRegions(call).catch(reasonOf);
+  let restored = 0;
+  for (const rule of saved) {
+    const current = typeof present === 'string' ? null : present.find(({ prefix }) => prefix === rule.prefix)?.region;
+    if (current === rule.region) continue;
+    let problem: string | null = typeof present === 'string' ? present : null;
+    if (current != null) problem = `it is now ${current}`;
+    problem ??= await db.setLockRegion(rule.prefix, rule.region, call).then(() => null, reasonOf);
+    if (problem === null) restored++;
+    else
+      terminal.err(
+        `${visible(`Warning: the lock region of ${JSON.stringify(rule.prefix)} was not restored: ${problem}`)}\n` +
+          `  To restore it later, run: ${assignCommand(rule)}\n`,
+      );
+  }
+  return restored;
 }

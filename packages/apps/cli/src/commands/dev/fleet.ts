@@ -1,6 +1,10 @@
 import { CliError, exitCode } from '@skerry/processes';
-import { readAdded, writeAdded } from './added-nodes.ts';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { planDevCluster, addableNodes, type DevNode, type DevOptions, type DevRegion } from './layout.ts';
+
+/** This file is in the data directory of a dev cluster. */
+const fileName = 'added-nodes.json';
 
 /** The nodes of a dev cluster: its initial nodes, and the nodes added in this run or an earlier one. */
 export class Fleet {
@@ -59,4 +63,19 @@ export class Fleet {
     this.#regions = planDevCluster(this.#options, added);
     writeAdded(this.#options.dataDir, added);
   }
+}
+
+/** Returns the names of the nodes that were added at run time and still have data. They start with the other nodes. */
+function readAdded(dataDir: string): string[] {
+  try {
+    const names = JSON.parse(readFileSync(join(dataDir, fileName), 'utf8')) as unknown;
+    if (!Array.isArray(names)) return [];
+    return names.filter((name) => typeof name === 'string' && existsSync(join(dataDir, name)));
+  } catch {
+    return [];
+  }
+}
+
+function writeAdded(dataDir: string, names: readonly string[]): void {
+  writeFileSync(join(dataDir, fileName), `${JSON.stringify(names)}\n`, { mode: 0o600 });
 }

@@ -21,7 +21,7 @@ import { Spinner } from '../../shared/output/spinner.ts';
 import { fetchLoadFromMetrics, autoscale, chaosOf } from './autoscaling.ts';
 import { saveBasePort, requireSamePorts } from './base-port.ts';
 import { startControl } from './control.ts';
-import { firstCommands } from './first-commands.ts';
+import { firstCommands, consoleUrl, openInBrowser } from './first-commands.ts';
 import { Fleet } from './fleet.ts';
 import { FleetResizer } from './fleet-resizer.ts';
 import {
@@ -42,7 +42,6 @@ import { assignDefaultLockRegion } from './lock-region.ts';
 import { fetchMembersFromStatus, type MembersQuery } from './membership.ts';
 import { DevNats, findNatsServer } from './nats.ts';
 import type { NodeExit } from './node-process.ts';
-import { consoleUrl, openInBrowser } from './open.ts';
 import { requireFreePorts } from './ports.ts';
 import { isReadyByStatus, waitUntilReady } from './readiness.ts';
 import type { Bounds } from './scaler.ts';

@@ -11,9 +11,9 @@ import type { Credentials } from '../cluster/credentials.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
 import { inGroup, sharedGroups } from './help.ts';
-import { localTimeNotices } from './local-times.ts';
 import { originWarnings } from './origin-warnings.ts';
 import { allEndpointsOf, homeRegionOf, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
+import { localTimeNotices } from './expiry-flags.ts';
 
 export interface ConnectOptions extends Credentials {
   /**

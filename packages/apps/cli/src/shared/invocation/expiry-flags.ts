@@ -1,6 +1,7 @@
-import { timestampOf } from '@skerry/processes';
+import { timestampOf, localTimestampOf } from '@skerry/processes';
 import { deadlineOfTimeText, expiryOfDurationText } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
+import { utcText } from '@skerry/delivery-records';
 import type { ExpiryOptions } from '../cluster/call-options.ts';
 import { inGroup } from './help.ts';
 
@@ -56,4 +57,20 @@ function parseExpiresAt(text: string): number {
   throw new InvalidArgumentError(
     'It must be a timestamp from 1973 to 9999, such as 2027-12-24T09:00Z, or milliseconds (not seconds) since the Unix epoch.',
   );
+}
+
+/**
+ * Collects a notice for each timestamp without a zone that the command is given. Skerry prints UTC, so a time that is copied without its
+ * `Z` means another moment. It covers every option whose value is named `<time>` or `<point>`. The list fills during parsing.
+ */
+export function localTimeNotices(command: Command): string[] {
+  const notices: string[] = [];
+  for (const option of command.options.filter(({ flags }) => /<(?:time|point)>/.test(flags)))
+    command.on(`option:${option.name()}`, (given: string) => {
+      const text = given.trim();
+      const time = localTimestampOf(text);
+      if (time !== null)
+        notices.push(`${text} has no time zone, so it is this machine's local time: ${utcText(time.getTime())}\n`);
+    });
+  return notices;
 }

@@ -1,9 +1,13 @@
 import { isBroken, ledBy, type LinkView, type NodeView, type RegionView } from '@skerry/diagnosis';
-import type { JSX } from 'preact';
-import { around, between, type Point } from '../../model/chart.ts';
+import type { JSX, RefObject } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { numberText } from '../../model/text.ts';
-import { useWidth } from '../../parts/width.ts';
 import { linkStates } from './links.tsx';
+
+interface Point {
+  readonly x: number;
+  readonly y: number;
+}
 
 const islandRadius = 44;
 const heightOf = (width: number, count: number): number => (count < 3 ? 150 : width < 480 ? 290 : 270);
@@ -120,4 +124,41 @@ function Island({ region, at, isOnTop }: IslandProps): JSX.Element {
       </text>
     </g>
   );
+}
+
+/** Places `count` points on an ellipse, starting at the top. Two points are placed side by side. */
+function around(
+  count: number,
+  { middle, rx, ry }: { readonly middle: Point; readonly rx: number; readonly ry: number },
+): Point[] {
+  if (count === 1) return [middle];
+  const from = count === 2 ? Math.PI : -Math.PI / 2;
+  const angles = Array.from({ length: count }, (_, i) => from + (2 * Math.PI * i) / count);
+  // With an odd count, no point is at the bottom, so the ellipse is stretched to fill its box.
+  const lowest = count === 2 ? 1 : Math.max(...angles.map(Math.sin));
+  return angles.map((angle) => ({
+    x: middle.x + rx * Math.cos(angle),
+    y: middle.y + ry * (((Math.sin(angle) + 1) / (lowest + 1)) * 2 - 1),
+  }));
+}
+
+/** The line from `a` to `b`, shortened by `gap` at both ends. */
+function between(a: Point, b: Point, gap: number): readonly [Point, Point] {
+  const length = Math.hypot(b.x - a.x, b.y - a.y);
+  const part = Math.min(0.5, gap / length);
+  const at = (share: number): Point => ({ x: a.x + (b.x - a.x) * share, y: a.y + (b.y - a.y) * share });
+  return [at(part), at(1 - part)];
+}
+
+/** Tracks an element's width in CSS pixels. The width is `first` until it has been measured. */
+function useWidth<E extends HTMLElement>(first: number): readonly [RefObject<E | null>, number] {
+  const element = useRef<E>(null);
+  const [width, setWidth] = useState(first);
+  useEffect(() => {
+    if (element.current === null) return undefined;
+    const observer = new ResizeObserver(([entry]) => setWidth(Math.round(entry?.contentRect.width ?? first)));
+    observer.observe(element.current);
+    return () => observer.disconnect();
+  }, []);
+  return [element, width];
 }

@@ -4,8 +4,8 @@ import { useRef, useState } from 'preact/hooks';
 import { type RolloutCommand, type RolloutSource, sendCommand } from '../../io/rollouts.ts';
 import { Confirmation } from './confirmation.tsx';
 import { GapList, hasGaps } from './gaps.tsx';
-import { Outcome } from './outcome.tsx';
 import { type Problem, ProblemAlert } from './problem.tsx';
+import { Names } from '../../parts/names.tsx';
 
 type Kind = RolloutCommand['kind'];
 
@@ -90,5 +90,31 @@ export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element
       {problem !== null && <ProblemAlert prefix={prefix} {...problem} />}
       {outcome !== null && <Outcome outcome={outcome} />}
     </>
+  );
+}
+
+/** What the instances had reported when this page's abort or promotion finished. */
+function Outcome({ outcome }: { readonly outcome: RolloutOutcome }): JSX.Element {
+  const { state, returned, returning, stuck, unknown, stopped, unchecked, gaps } = outcome;
+  return (
+    <div role="status" aria-label="Outcome">
+      {state === 'aborted' ? (
+        <>
+          <Names label="Back on the stored values after the abort" names={returned} />
+          <Names label="Returning to the stored values" names={returning} />
+          <div class="caveats wrong">
+            <Names label="Stuck after the abort" names={stuck.map(({ name, reason }) => `${name} (${reason})`)} />
+            <Names label="Not known to be back" names={unknown} />
+          </div>
+        </>
+      ) : (
+        <>
+          {/* The untested keys are omitted here, because the summary lists them. */}
+          <GapList gaps={{ keys: [], instances: gaps.instances }} />
+          <Names label="Counted without a health check" names={unchecked} />
+        </>
+      )}
+      <Names label="Stopped cleanly during the rollout" names={stopped} />
+    </div>
   );
 }

@@ -5,9 +5,9 @@ import { whyOf } from '../../parts/asked.ts';
 import { State } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { secondsText, timeText } from '../../model/text.ts';
-import { Arrivals } from './arrivals.ts';
 import { Failover } from './failover.tsx';
 import type { DemonstrationProps } from './props.ts';
+import type { Databases } from '../../io/databases.ts';
 
 const key = 'console/replication';
 
@@ -136,4 +136,42 @@ function Arrival({ node, run, slowest }: ArrivalProps): JSX.Element | null {
       <meter min={0} max={slowest} value={ms} aria-hidden="true" /> {secondsText(Math.max(1, Math.round(ms)) / 1_000)}
     </span>
   );
+}
+
+/** Watches a key on every node, over separate connections, and reports when each node delivers a value. */
+class Arrivals {
+  readonly #databases: Databases;
+  readonly #key: string;
+  readonly #onShown: (node: string, value: string) => void;
+  readonly #watched = new Map<string, AbortController>();
+
+  constructor(databases: Databases, key: string, onShown: (node: string, value: string) => void) {
+    this.#databases = databases;
+    this.#key = key;
+    this.#onShown = onShown;
+  }
+
+  /** Starts a watch on each node that does not have one yet. */
+  watch(nodes: readonly NodeFact[]): void {
+    for (const node of nodes) {
+      if (this.#watched.has(node.name)) continue;
+      const abort = new AbortController();
+      this.#watched.set(node.name, abort);
+      void this.#follow(node, abort.signal)
+        .catch(() => {})
+        // Forget a watch that has ended, so that the node is watched again when it returns.
+        .finally(() => this.#watched.delete(node.name));
+    }
+  }
+
+  end(): void {
+    for (const abort of this.#watched.values()) abort.abort();
+  }
+
+  async #follow(node: NodeFact, signal: AbortSignal): Promise<void> {
+    const db = await this.#databases.ofNode(node);
+    for await (const { events } of db.watch(this.#key, { cursor: '', signal })) {
+      for (const { value } of events) if (value !== null) this.#onShown(node.name, value);
+    }
+  }
 }

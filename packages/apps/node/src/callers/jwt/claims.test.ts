@@ -1,9 +1,9 @@
 import { isJwt, jwtExpiryMs } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { BindingIndex } from './bindings.ts';
 import { mismatchOf, quote } from './claims.ts';
 import { parseJwt, timeRefusal } from './jwt.ts';
+import { BindingIndex } from './issuers.ts';
 
 const claims = JSON.parse(`{
   "sub": "alice", "groups": ["platform", 7], "id": 42, "huge": 9007199254740993, "verified": true, "none": null,

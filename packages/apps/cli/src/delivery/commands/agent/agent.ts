@@ -1,9 +1,8 @@
 import { resolve } from 'node:path';
 import type { Client } from '@skerry/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { isUrl, runAgent, layersProblem, splitLayers, type LayoutName } from '@skerry/agent';
+import { isUrl, runAgent, layersProblem, splitLayers, type LayoutName, type Log } from '@skerry/agent';
 import { CliError } from '@skerry/processes';
-import { logTo } from './log.ts';
 import {
   commandWordsOf,
   restartOptionsOf,
@@ -30,6 +29,7 @@ import {
   resolveSettings,
   type ConnectionFlags,
 } from '../../../shared/invocation/settings.ts';
+import { formatJson, visible, type OutputFormat } from '../../../shared/output/format.ts';
 
 interface AgentFlags extends ConnectionFlags, RestartFlags {
   readonly prefix: string;
@@ -253,4 +253,12 @@ function parseProbe(text: string): string {
   if (!isUrl(text)) return parseText(text);
   if (URL.canParse(text) && new URL(text).username + new URL(text).password === '') return text;
   throw new InvalidArgumentError('It must be a valid URL without credentials, or a command.');
+}
+
+/** Writes one line for each event. */
+function logTo(write: (line: string) => void, output: OutputFormat): Log {
+  return (event, message, fields) => {
+    const time = new Date().toISOString();
+    write(output === 'json' ? formatJson({ time, event, message, ...fields }) : `${time} ${visible(message)}\n`);
+  };
 }

@@ -7,6 +7,8 @@ import {
   wholePrefixAdvice,
   type ChangeRule,
   type RuleScope,
+  unmatchedWarnings,
+  type KeyLister,
 } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
@@ -26,7 +28,7 @@ import {
   type Invocation,
 } from '../../../shared/invocation/command.ts';
 import { changeRule, printWarnings } from './confirmation.ts';
-import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
+import { isTypedError } from '../../../shared/base/typed-error.ts';
 
 /* The subcommands that `skerry protect` and `skerry freeze` share. */
 
@@ -170,4 +172,23 @@ export function listCommand<Rule extends ChangeRule>(
       );
     return exitCode.valid;
   });
+}
+
+/** A mistyped pattern leaves production open or freezes a kill switch, and nobody would notice until the rule is needed. */
+async function unmatchedPatternWarnings(
+  { db, checkOrigin, terminal }: Invocation,
+  { keys, except }: RuleScope,
+): Promise<string[]> {
+  const call = { blocking: false, signal: terminal.interrupted, consistent: true, keysOnly: true };
+  const list: KeyLister = async ({ prefix, ...query }) => {
+    try {
+      const page = checkOrigin(await db.list(prefix, { ...call, ...query }));
+      return page.timeout ? null : page;
+    } catch (error) {
+      // The rule is stored, which a failed query must not hide.
+      if (!isTypedError(error)) throw error;
+      return null;
+    }
+  };
+  return [...(await unmatchedWarnings('--keys', keys, list)), ...(await unmatchedWarnings('--except', except, list))];
 }

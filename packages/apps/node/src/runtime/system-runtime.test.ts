@@ -1,6 +1,6 @@
 import type { TimeSlice } from '@skerry/replica';
 import { expect, it } from 'vitest';
-import { turnBudget } from './turn-budget.ts';
+import { turnBudget } from './system-runtime.ts';
 
 /** The steps that each kind of work takes, if a step lasts 1 ms. */
 function stepsAfter(eventsMs: number): number[] {

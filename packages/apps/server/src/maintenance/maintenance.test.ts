@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { untilBacklogIsApplied } from './catch-up.ts';
+import { untilBacklogIsApplied } from './maintenance.ts';
 
 test.each([
   ['a node without a backlog needs one read', [5, 5], 1],
