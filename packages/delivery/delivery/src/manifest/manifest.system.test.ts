@@ -73,7 +73,7 @@ describe('manifests as people save them', () => {
 
   test('all rollout and schema options of the manifest are passed to the target', async () => {
     const text = withOption(`schemas: { b: { format: text, secret: true }, a: { file: ./services/cart/schema.json } }
-rollout: { stages: 2, bake: 1.5s, deadline: 1h, tolerate: 10%, gate: ./gate, hold: true, untested: warn, includeUnhealthy: true }`);
+rollout: { stages: 2, bake: 1.5s, deadline: 59m60s, tolerate: 10%, gate: ./gate, hold: true, untested: warn, includeUnhealthy: true }`);
     const [target] = (await readText(text)).targets;
     expect(target?.rollout).toEqual({
       stages: [{ count: 2 }],
@@ -123,7 +123,7 @@ describe('mistakes in a manifest', () => {
     [withOption('schemas: [a.json]'), 1, 'a mapping from patterns to schemas'],
     [withOption('schemas: { a: { format: yml } }'), 1, 'did you mean "yaml"?'],
     [edited('2m', '120'), 3, 'needs a unit, as in 120s'],
-    [edited('2m', '2min'), 3, 'one of the units'],
+    [edited('2m', '2min'), 3, 'with the units'],
     [edited('2m', '0s'), 3, 'a positive duration'],
     [edited('25%', '0.25'), 3, 'the stage "0.25" must be'],
     [edited('bake: 2m', 'tolerate: -1'), 3, 'a count, or a percentage'],

@@ -1,4 +1,4 @@
-import { isWellFormed, parseQuantity } from '@skerry/base';
+import { isWellFormed, parseQuantity, durationMsOf } from '@skerry/base';
 import { patternProblem } from '@skerry/delivery-records';
 import { alternatives, isRecord, quoted } from '@skerry/schemas';
 import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/records/settings.ts';
@@ -141,15 +141,16 @@ export const ignorePattern: OptionType<Template> = {
 };
 
 export const duration: OptionType<number> = {
-  schema: { type: 'string', pattern: '^\\s*[0-9.]*[1-9][0-9.]* ?(ms|s|m|h|d)\\s*$' },
+  schema: { type: 'string', pattern: '^(?=.*[1-9])\\s*([0-9.]+ ?(ms|s|m|h|d))+\\s*$' },
   read: (place) => {
-    const expected = 'a duration with one of the units ms, s, m, h or d, as in 30s or 5m';
+    const expected = 'a duration with the units ms, s, m, h or d, as in 30s or 1h30m';
     const text = readText(place, expected);
     if (text === undefined) return undefined;
     // A bare number would be milliseconds, and a bake time of 30 ms proves nothing.
     if (/^[\d.\s]+$/.test(text)) return place.refuse(`"${place.name}" needs a unit, as in ${text}s or ${text}m`);
-    if (!/^\s*(?:\d+\.?\d*|\.\d+) ?(?:ms|s|m|h|d)\s*$/.test(text)) return refuseType(place, expected);
-    const ms = parseQuantity('duration', text);
+    const isOnePart = /^\s*(?:\d+\.?\d*|\.\d+) ?(?:ms|s|m|h|d)\s*$/.test(text);
+    const ms = isOnePart ? parseQuantity('duration', text) : durationMsOf(text.trim());
+    if (ms === null) return refuseType(place, expected);
     return ms > 0 && ms <= Number.MAX_SAFE_INTEGER ? ms : refuseType(place, 'a positive duration');
   },
 };
