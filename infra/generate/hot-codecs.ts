@@ -13,7 +13,7 @@ export function writeHotCodecs(): string {
 // number of elements that follow. It returns null if the layout does not allow that number.
 import type { ByteWriter } from '@skerry/base';
 import { fieldAt, hotLayouts } from './hot-layouts.ts';
-import { writeArrayHead, writeWire, type WireReader } from './wire.ts';
+import { writeArrayHead, writeWire, type WireReader } from './message-pack.ts';
 
 type Fields = Record<string, unknown>;
 

@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { collectedKinds, firstDue, type RetentionTask } from './due-work.ts';
-import { expirePostponedMsMax, type ExpirySchedule } from './retention-schedule.ts';
+import { expirePostponedMsMax, type RetentionSchedule } from './retention-schedule.ts';
 import type { LeaseExpiry } from '../leases/lease-expiry.ts';
 
 /** `leases` is the removal of expired leases, and `revocations` that of revoked leases with many keys. */
@@ -30,14 +30,14 @@ export class HousekeepingMonitor {
   stalls: readonly HousekeepingStall[] = [];
   readonly #replica: ReplicaContext;
   readonly #leaseExpiry: LeaseExpiry;
-  readonly #schedule: ExpirySchedule;
+  readonly #schedule: RetentionSchedule;
   /** The first due work of each task that has any, and the monotonic time since which that has not changed. */
   #due: Map<RetentionTask, { readonly work: string | number; readonly sinceMs: number }> = new Map();
   /** After a pause of the process, a lease is overdue for a moment, which is no stall. */
   #wasLeaseOverdue = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(replica: ReplicaContext, leaseExpiry: LeaseExpiry, schedule: ExpirySchedule) {
+  constructor(replica: ReplicaContext, leaseExpiry: LeaseExpiry, schedule: RetentionSchedule) {
     this.#replica = replica;
     this.#leaseExpiry = leaseExpiry;
     this.#schedule = schedule;

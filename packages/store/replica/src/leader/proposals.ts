@@ -1,7 +1,7 @@
 import { ByteReader, type ClientId, type NodeId } from '@skerry/base';
 import { ClientSequenceMap } from '../node/client-sequence-map.ts';
 import { ProposalBatching } from './proposal-batching.ts';
-import { ExpirySchedule } from './retention-schedule.ts';
+import { RetentionSchedule } from './retention-schedule.ts';
 import { HousekeepingMonitor } from './housekeeping-monitor.ts';
 import { HistoryUpkeep } from '../history/history-upkeep.ts';
 import { LeaseExpiry } from '../leases/lease-expiry.ts';
@@ -74,7 +74,7 @@ export class Proposals implements ProposalQueue {
   readonly #batching = new ProposalBatching();
   readonly #lostLeases: LostLeases;
   readonly #leaseExpiry: LeaseExpiry;
-  readonly #expirySchedule: ExpirySchedule;
+  readonly #retentionSchedule: RetentionSchedule;
   readonly #history: HistoryUpkeep;
   /** Commands that `LeaseExpiry` holds back until their leases are gone. They count toward `#outboxBytes`. */
   #heldBack: QueuedCommand[] = [];
@@ -88,8 +88,8 @@ export class Proposals implements ProposalQueue {
     this.renewalWait = new RenewalWait(replica, 'entry');
     this.#lostLeases = new LostLeases(replica);
     this.#leaseExpiry = new LeaseExpiry(replica);
-    this.#expirySchedule = new ExpirySchedule(replica, this.#leaseExpiry);
-    this.housekeeping = new HousekeepingMonitor(replica, this.#leaseExpiry, this.#expirySchedule);
+    this.#retentionSchedule = new RetentionSchedule(replica, this.#leaseExpiry);
+    this.housekeeping = new HousekeepingMonitor(replica, this.#leaseExpiry, this.#retentionSchedule);
     this.#history = new HistoryUpkeep(replica, (command) => this.proposeTogether([command]));
   }
 
@@ -97,7 +97,7 @@ export class Proposals implements ProposalQueue {
   get hasWork(): boolean {
     const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
     if (this.#toFloor.length > 0) return true;
-    return this.#isOutboxDue || this.#lostLeases.isScanning || this.#expirySchedule.hasBacklog || isRunning || isNew;
+    return this.#isOutboxDue || this.#lostLeases.isScanning || this.#retentionSchedule.hasBacklog || isRunning || isNew;
   }
 
   get #isOutboxDue(): boolean {
@@ -162,7 +162,7 @@ export class Proposals implements ProposalQueue {
     if (tookMs !== null) nodeContext.counters.commitLatency.observe(tookMs);
     this.#leaseExpiry.recordResults(results);
     for (const command of commands) {
-      if (command.kind === 'expire' || command.kind === 'expireLagging') this.#expirySchedule.onApplied();
+      if (command.kind === 'expire' || command.kind === 'expireLagging') this.#retentionSchedule.onApplied();
       if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.onApplied();
       if (!('id' in command)) continue;
       this.#pendingIds.get(command.kind)?.delete(command.id);
@@ -195,7 +195,7 @@ export class Proposals implements ProposalQueue {
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
     this.renewalWait.recordSend();
-    this.#expirySchedule.stop();
+    this.#retentionSchedule.stop();
     this.housekeeping.stop();
     this.#leaseExpiry.stop();
     this.#pendingIds.clear();
@@ -363,7 +363,7 @@ export class Proposals implements ProposalQueue {
     const { state, renewals } = this.#replica;
     // An expiry never overtakes a waiting renewal.
     if (state.leases.hasExpired(this.clusterMs())) renewals.submit();
-    this.#expirySchedule.tick();
+    this.#retentionSchedule.tick();
   }
 
   /**

@@ -16,7 +16,7 @@ export const expirePostponedMsMax = 60_000;
 const lookAheadMs = 60_000;
 
 /** Runs on the leader, and decides when to remove expired leases and records. */
-export class ExpirySchedule {
+export class RetentionSchedule {
   readonly #replica: ReplicaContext;
   readonly #leaseExpiry: LeaseExpiry;
   readonly #backoff = new StallBackoff();

@@ -27,7 +27,7 @@ export interface HistoryMeta {
   /** The first revision and the cluster time of the oldest stored chunk, or of an earlier one, while `bytes` is above 0. */
   firstStored: number;
   firstStoredClusterMs: number;
-  /** A scrub is one pass over the log; see `scrub.ts`. One is due while `scrubsDone` is below `scrubsWanted`. */
+  /** A scrub is one pass over the log; see `commands.ts`. One is due while `scrubsDone` is below `scrubsWanted`. */
   scrubsDone: number;
   scrubsWanted: number;
   /**

@@ -5,7 +5,7 @@ import type { HistoryMeta } from './meta.ts';
 
 /**
  * The limits of one step of history *upkeep*: trimming, which deletes old changes from the chunks (stored batches of changes),
- * and the scrub, which erases purged values and the keys that a split moved (`scrub.ts`). Every replica runs the same
+ * and the scrub, which erases purged values and the keys that a split moved (`commands.ts`). Every replica runs the same
  * steps at the same Raft log positions. One step takes a few milliseconds.
  */
 export const upkeepStepBytes: number = 512 * 1_024;
