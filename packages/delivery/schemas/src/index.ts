@@ -1,6 +1,6 @@
 export { JobRunner } from './job-runner.ts';
 export type * from './jobs.ts';
-export { childOf, isRecord, ParseError, type ParsedDocument } from './parsing/document.ts';
+export { childOf, ParseError, type ParsedDocument } from './parsing/document.ts';
 export { dotenvVariables, environmentBytesMax, environmentBytesOf } from './parsing/dotenv.ts';
 export { parseJson } from './parsing/json.ts';
 export { decodeValue } from './parsing/parse.ts';

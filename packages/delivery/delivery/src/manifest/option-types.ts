@@ -1,6 +1,6 @@
-import { isWellFormed, parseQuantity, durationMsOf } from '@skerry/base';
+import { isWellFormed, parseQuantity, durationMsOf, isRecord } from '@skerry/base';
 import { patternProblem } from '@skerry/delivery-records';
-import { alternatives, isRecord, quoted } from '@skerry/schemas';
+import { alternatives, quoted } from '@skerry/schemas';
 import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/records/settings.ts';
 import type { Place } from './mistakes.ts';
 import { parseTemplate, type Template } from './templates.ts';

@@ -1,5 +1,5 @@
+import { isRecord } from '@skerry/base';
 import { valueFormats } from '@skerry/protocol';
-import { isRecord } from '@skerry/schemas';
 import type {
   EntrySection,
   Manifest,

@@ -1,4 +1,4 @@
-import { isRecord } from '@skerry/schemas';
+import { isRecord } from '@skerry/base';
 import type { RolloutChoices } from '../repository/repository-types.ts';
 import { bakeMsDefault, deadlineMarginMs, settingsProblem } from '../rollout/records/settings.ts';
 import type { Mistakes } from './mistakes.ts';

@@ -1,5 +1,5 @@
-import { spellingOf } from '@skerry/base';
-import { alternatives, isRecord, quoted } from '@skerry/schemas';
+import { spellingOf, isRecord } from '@skerry/base';
+import { alternatives, quoted } from '@skerry/schemas';
 import type { Place } from './mistakes.ts';
 import { refuseType, type JsonSchema, type OptionType } from './option-types.ts';
 

@@ -1,5 +1,6 @@
 import type { ValidateFunction } from 'ajv';
-import { childOf, isRecord, ParseError, type ParsedDocument } from '../parsing/document.ts';
+import { isRecord } from '@skerry/base';
+import { childOf, ParseError, type ParsedDocument } from '../parsing/document.ts';
 import { parseSchema } from '../parsing/parse.ts';
 import { quoted } from '../wording.ts';
 import { CompiledSchema } from './compiled-schema.ts';

@@ -1,4 +1,5 @@
-import { childOf, isRecord } from '../parsing/document.ts';
+import { isRecord } from '@skerry/base';
+import { childOf } from '../parsing/document.ts';
 import { printable, stepsOf, type Path } from '../wording.ts';
 import { draftOf, type Draft } from './drafts.ts';
 import { SchemaError } from './schema-error.ts';

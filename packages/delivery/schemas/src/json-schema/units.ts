@@ -1,4 +1,4 @@
-import { isRecord } from '../parsing/document.ts';
+import { isRecord } from '@skerry/base';
 import { quoted, type Path } from '../wording.ts';
 import { compilePattern } from './patterns.ts';
 import type { MetaSchemaReference, Subschema, References } from './references.ts';

@@ -1,5 +1,5 @@
 import type { KeywordDefinition } from 'ajv';
-import { isRecord } from '../parsing/document.ts';
+import { isRecord } from '@skerry/base';
 import { decimalOf, isNumeric, type Numeric } from '../parsing/numbers.ts';
 
 /* Replacements for the keywords of Ajv that compare values. */

@@ -1,4 +1,4 @@
-import { placeAt } from '@skerry/base';
+import { placeAt, partitionPoint } from '@skerry/base';
 import { printable, quoted, type Path } from '../wording.ts';
 
 /** Deeper values could overflow the stack during validation. */
@@ -65,19 +65,9 @@ export function lineAt(text: string, offset: number): number {
 export function lineFinder(text: string): (offset: number) => number {
   let ends: number[] | undefined;
   return (offset) => {
-    ends ??= Array.from(text.matchAll(/\n/g), ({ index }) => index);
-    let [low, high] = [0, ends.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((ends[middle] as number) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low + 1;
+    const found = (ends ??= Array.from(text.matchAll(/\n/g), ({ index }) => index));
+    return partitionPoint(found.length, (at) => (found[at] as number) < offset) + 1;
   };
-}
-
-export function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Returns an own property or an array item, or undefined. */

@@ -1,8 +1,8 @@
-import { placeAt } from '@skerry/base';
+import { placeAt, isRecord } from '@skerry/base';
 import { Composer, CST, isAlias, isMap, isPair, isScalar, Lexer, Parser } from 'yaml';
 import type { Alias, Pair, ParsedNode, Scalar } from 'yaml';
 import { codePointName, quoted, type Path } from '../wording.ts';
-import { childOf, depthMax, duplicateKey, isRecord, lineAt, lineFinder, ParseError, tooDeep } from './document.ts';
+import { childOf, depthMax, duplicateKey, lineAt, lineFinder, ParseError, tooDeep } from './document.ts';
 import type { ParsedDocument } from './document.ts';
 import { exactNumber } from './numbers.ts';
 import { checkCharacters, checkDirectives, checkNode, standardTag } from './yaml-rules.ts';

@@ -1,4 +1,4 @@
-import { assert, compareText, hashText, type NodeId } from '@skerry/base';
+import { assert, compareText, hashText, type NodeId, partitionPoint } from '@skerry/base';
 
 /** A node that can host replicas. */
 export interface PlaceMember {
@@ -115,12 +115,5 @@ function capacitiesOf(members: readonly PlaceMember[], copies: number): number[]
 
 /** Returns the index of the first point at or after `position`, wrapping around at the end of the ring. */
 function firstAfter(ring: readonly Point[], position: number): number {
-  let low = 0;
-  let high = ring.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ring[middle] as Point).at < position) low = middle + 1;
-    else high = middle;
-  }
-  return low % Math.max(1, ring.length);
+  return partitionPoint(ring.length, (at) => (ring[at] as Point).at < position) % Math.max(1, ring.length);
 }

@@ -1,4 +1,4 @@
-import { compareText } from '@skerry/base';
+import { compareText, partitionPoint } from '@skerry/base';
 import { inInterval, isEmptyInterval, prefixEnd, type KeyInterval } from '@skerry/api';
 import { PrefixTable } from './prefix-table.ts';
 
@@ -102,16 +102,12 @@ class IntervalTable<T> {
   }
 
   #find(key: string, end: string): { readonly at: number; readonly group: Group<T> | null } {
-    let [low, high] = [0, this.#groups.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const group = this.#groups[middle] as Group<T>;
-      const order = compareText(group.key, key) || compareText(group.end, end);
-      if (order === 0) return { at: middle, group };
-      if (order < 0) low = middle + 1;
-      else high = middle;
-    }
-    return { at: low, group: null };
+    const orderAt = (index: number): number => {
+      const group = this.#groups[index] as Group<T>;
+      return compareText(group.key, key) || compareText(group.end, end);
+    };
+    const at = partitionPoint(this.#groups.length, (index) => orderAt(index) < 0);
+    return { at, group: at < this.#groups.length && orderAt(at) === 0 ? (this.#groups[at] as Group<T>) : null };
   }
 }
 

@@ -1,5 +1,5 @@
 import { isEmptyInterval, type KeyInterval } from '@skerry/api';
-import { compareText } from '@skerry/base';
+import { compareText, partitionPoint } from '@skerry/base';
 import type { HistoryMeta } from './meta.ts';
 
 type Interval = Required<KeyInterval>;
@@ -156,13 +156,7 @@ export class KeyBlocks {
   }
 
   #indexOf(key: string): number {
-    let [low, high] = [0, this.#blocks.length];
-    while (high - low > 1) {
-      const middle = (low + high) >>> 1;
-      if (compareText((this.#blocks[middle] as Block).from, key) <= 0) low = middle;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#blocks.length - 1, (at) => compareText((this.#blocks[at + 1] as Block).from, key) <= 0);
   }
 }
 

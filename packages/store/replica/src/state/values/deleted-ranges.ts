@@ -1,4 +1,4 @@
-import { compareText } from '@skerry/base';
+import { compareText, partitionPoint } from '@skerry/base';
 import { isTombstone, stampZero, type Value } from '@skerry/crdt';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
 import { decodeKeyRecord, viewKeyRecord, publishedValue, writeKeyRecord, type KeyRecord } from './key-record.ts';
@@ -138,13 +138,6 @@ export class DeletedRanges {
   }
 
   #firstEndingAfter(key: string): number {
-    let low = 0;
-    let high = this.#ranges.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareText((this.#ranges[middle] as Range).to, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#ranges.length, (at) => compareText((this.#ranges[at] as Range).to, key) <= 0);
   }
 }
