@@ -56,8 +56,9 @@ export function startHttp2Session(
     if (byteCount > headerBytesMax) setImmediate(() => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM));
     else onStream(stream, headers);
   });
-  // The sockets of an HTTP/1.1 server stay half open when the client ends its side.
-  socket.once('end', () => session.destroy());
+  // The sockets of an HTTP/1.1 server stay half open when the client ends its side. After a protocol violation, Node 22.3 also keeps
+  // the streams of a closed socket.
+  for (const event of ['end', 'close']) socket.once(event, () => session.destroy());
   closeWhenSilent(session, socket);
   return session;
 }

@@ -50,7 +50,7 @@ export interface CallOptions {
  * One call, from its headers until the client has its last byte. It passes requests to the service and applies backpressure in both
  * directions. A subclass supplies the encoding.
  */
-export abstract class Call<Transport extends Exchange = Exchange>
+export abstract class Call
   implements UnaryCall<unknown, unknown>, StreamCall<unknown>, FrontEndReceiver, ExchangeListener
 {
   readonly route: Route;
@@ -61,7 +61,7 @@ export abstract class Call<Transport extends Exchange = Exchange>
   hasToken: boolean;
   /** The request of a unary call, once it has arrived. */
   request: unknown = null;
-  protected readonly exchange: Transport;
+  protected readonly exchange: Exchange;
   readonly #id = ++lastId;
   readonly #reader: RequestReader;
   readonly #calls: OpenCalls<Call>;
@@ -87,7 +87,7 @@ export abstract class Call<Transport extends Exchange = Exchange>
   #stalledMs = 0;
   #leaderlessMs = 0;
 
-  constructor(exchange: Transport, options: CallOptions, reader: RequestReader) {
+  constructor(exchange: Exchange, options: CallOptions, reader: RequestReader) {
     this.exchange = exchange;
     this.route = options.route;
     this.connection = options.connection;

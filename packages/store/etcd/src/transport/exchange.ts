@@ -60,7 +60,7 @@ interface Http2Client extends Pick<OriginRequest, 'socket'> {
  */
 const requestEndMsMax = 1_000;
 
-const withBody = { sendDate: false };
+const withBody = { sendDate: false, endStream: false };
 const withTrailers = { sendDate: false, waitForTrailers: true };
 const withoutBody = { sendDate: false, endStream: true };
 

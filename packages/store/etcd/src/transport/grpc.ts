@@ -37,7 +37,8 @@ function trailersOf(error: EtcdError | null): ResponseHeaders {
   return { 'grpc-status': error.code, 'grpc-message': headerText(error.message), ...detailHeaders(error) };
 }
 
-class GrpcCall extends Call<Http2Exchange> {
+class GrpcCall extends Call {
+  declare protected readonly exchange: Http2Exchange;
   #isStreaming = false;
 
   constructor(exchange: Http2Exchange, options: CallOptions) {
