@@ -43,7 +43,7 @@ import { Members } from '../../packages/store/replica/src/state/members/members.
 import { decodeReceipts } from '../../packages/store/replica/src/state/offline/receipts.ts';
 import { decodeEntryList, decodeRegionEntry } from '../../packages/store/replica/src/state/regions/region-entry.ts';
 import { decodeResult } from '../../packages/store/replica/src/state/result.ts';
-import { Sessions } from '../../packages/store/replica/src/state/retries/retry-table.ts';
+import { RetryTable } from '../../packages/store/replica/src/state/retries/retry-table.ts';
 import type { Corpus } from './lib/corpus.ts';
 import { ofBytes, type Target } from './lib/target.ts';
 
@@ -122,8 +122,8 @@ function keptTargets(records: ReadonlyMap<string, Uint8Array>): Target[] {
   };
   const last = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
   return [
-    reads('session', /^s\/0000\/[01]\/c\/[^/]+$/, (store, key) =>
-      new Sessions(keys, store, () => false).find(clientId(last(key))),
+    reads('retry record', /^s\/0000\/[01]\/c\/[^/]+$/, (store, key) =>
+      new RetryTable(keys, store, () => false).find(clientId(last(key))),
     ),
     reads('lease', /^s\/0000\/[01]\/e\//, (store, key) =>
       new Leases(keys, store, { owns: () => true, clusterMs: 0 }).find(last(key)),
