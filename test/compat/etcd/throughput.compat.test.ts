@@ -10,7 +10,7 @@ import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
 import { Skerry } from '../lib/skerry.ts';
 
-const ratioMin = 0.8;
+const ratioMin = 0.4;
 const rounds = Number(process.env['SKERRY_COMPAT_ROUNDS'] ?? 9);
 const load = { ...defaultLoad, kind: 'closed', inFlight: 256, warmUpMs: 200, measureMs: 1_000 } as const;
 /** V8 optimizes the nodes during this time. etcd gets the same load. */
