@@ -127,7 +127,7 @@ test('a file that kv import would skip, such as a broken link, makes apply fail 
   checkout.write('wide.txt', Buffer.from('\ufeffa', 'utf16le'));
   symlinkSync('missing', join(checkout.directory, 'link'));
   expect(await checkout.run('apply --prune')).toMatchObject(
-    ended(2, 'err', /link: a broken symbolic link\n.*wide.txt: not UTF-8/),
+    ended(2, 'err', /link: a broken symbolic link\n.*wide.txt: line 1 is not UTF-8/),
   );
   expect(await checkout.run('apply --bytes --exclude link')).toMatchObject(ended(0, 'out', 'Binary values differ'));
 });

@@ -94,7 +94,7 @@ test.each([
   ['x -', ' \n', 'standard input is empty'],
   ['x -', Buffer.from(`\ufeff${yaml}`, 'utf16le'), 'save it as UTF-8'],
   ['x -', Buffer.from('title: Zürich', 'latin1'), 'save it as UTF-8'],
-  ['x -', '{"type":', 'the schema cannot be used'],
+  ['x -', '{"type":', 'from standard input: BAD_REQUEST: the schema cannot be used: line 1'],
   ['x /nonexistent.json', '', 'cannot read /nonexistent.json'],
   ['.. -', json, 'invalid schema name'],
 ])('schema set %s with %j names the cause', async (words, input, cause) => {

@@ -1,4 +1,4 @@
-import { readProblem, utf8Decode } from '@skerry/base';
+import { firstInvalidLine, readProblem, utf8Decode } from '@skerry/base';
 import { encryptionOf } from '@skerry/delivery-records';
 import { DeliveryError, tooManyFiles } from './errors.ts';
 import { nodeFs } from './node-modules.ts';
@@ -57,7 +57,7 @@ export function walkDirectory(directory: string, options: DirectoryOptions): Wal
     else {
       if (content.isExecutable) onExecutable?.(key);
       if (!bytes && !isUsableWithoutBytes(key, content))
-        problems.set(key, `${name}: ${encodingProblem('use --bytes')}`);
+        problems.set(key, `${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
       files.set(key, { name, path, bytes: content.bytes });
     }
     onProgress?.(files.size);
@@ -100,6 +100,6 @@ export function readContent(path: string, bytesMax: number): Content | string {
 }
 
 /** Describes a file that is not UTF-8. `allowBytes` names the flag or option that allows such files. */
-export function encodingProblem(allowBytes: string): string {
-  return `not UTF-8 (save it as UTF-8, or ${allowBytes} to store it as it is)`;
+export function encodingProblem(bytes: Uint8Array, allowBytes: string): string {
+  return `line ${firstInvalidLine(bytes, { allowsNull: true })} is not UTF-8 (save it as UTF-8, or ${allowBytes} to store it as it is)`;
 }

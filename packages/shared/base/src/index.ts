@@ -49,6 +49,7 @@ export {
   placeAt,
   readText,
   TextError,
+  firstInvalidLine,
   utf8Decode,
   utf8Encode,
   utf8Length,

@@ -7,7 +7,7 @@ interface Quantity {
 const plain: Quantity = { units: {}, form: 'a number' };
 const duration: Quantity = {
   units: { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 },
-  form: 'a number of milliseconds, or a duration with the unit ms, s, m, h or d',
+  form: 'a number of milliseconds, or a duration with the units ms, s, m, h or d, as in 1h30m',
 };
 const size: Quantity = {
   units: { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40, kB: 1e3, KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 },

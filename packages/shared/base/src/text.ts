@@ -32,12 +32,17 @@ export class TextError extends Error {
  * that was saved as UTF-16 is valid UTF-8, and would otherwise be read as a different token or name.
  */
 export function readText(bytes: Uint8Array, { allowsNull = false }: { readonly allowsNull?: boolean } = {}): string {
-  const decode = (part: Uint8Array): string | null => (allowsNull || !part.includes(0) ? utf8Decode(part) : null);
-  const text = decode(bytes);
-  if (text !== null) return withoutMark(text);
+  const text = allowsNull || !bytes.includes(0) ? utf8Decode(bytes) : null;
+  if (text === null) throw new TextError(firstInvalidLine(bytes, { allowsNull }));
+  return withoutMark(text);
+}
+
+/** The number of the line that keeps `bytes` from being text. */
+export function firstInvalidLine(bytes: Uint8Array, { allowsNull }: { readonly allowsNull: boolean }): number {
   for (let line = 1, start = 0; ; line++) {
     const end = bytes.indexOf(lineFeed, start);
-    if (end === -1 || decode(bytes.subarray(start, end)) === null) throw new TextError(line);
+    const part = bytes.subarray(start, end);
+    if (end === -1 || (!allowsNull && part.includes(0)) || utf8Decode(part) === null) return line;
     start = end + 1;
   }
 }

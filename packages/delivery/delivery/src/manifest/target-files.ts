@@ -72,7 +72,7 @@ export class FileReader {
         if (content.isExecutable) executables.push(path);
         continue;
       }
-      const reason = typeof content === 'string' ? content : encodingProblem('set "bytes: true"');
+      const reason = typeof content === 'string' ? content : encodingProblem(content.bytes, 'set "bytes: true"');
       problems.push({ key: prefix + path, message: `${source}: ${reason}; to leave it out, add it to "exclude"` });
       unusable.add(path).add(`${path}/`);
     }

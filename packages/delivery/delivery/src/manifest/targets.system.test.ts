@@ -168,7 +168,7 @@ describe('files', () => {
       'one/sites': '',
       'two/big': 'x'.repeat(300),
       'two/gone': { link: 'nowhere' },
-      'two/latin': Uint8Array.of(0xe9),
+      'two/latin': Uint8Array.of(0x0a, 0xe9),
       'two/replaced': '',
       'two/sites/a': '',
     };
@@ -176,7 +176,7 @@ describe('files', () => {
     expect(target.problems.map(({ key, message }) => `${key} ${message}`)).toEqual([
       'a/big two/big: too large (300 bytes, limit 299); to leave it out, add it to "exclude"',
       expect.stringContaining('a/gone two/gone: a broken symbolic link'),
-      expect.stringMatching(/^a\/latin two\/latin: not UTF-8 .*"bytes: true"/),
+      expect.stringMatching(/^a\/latin two\/latin: line 2 is not UTF-8 .*"bytes: true"/),
       'a/sites one/sites is a file, but two/sites/a makes sites a directory; rename one of them',
     ]);
     expect(target.files.has('big')).toBe(false);

@@ -145,7 +145,7 @@ describe('a usage error exits with 1, explains the mistake and sends no request'
     [['get', 'a', 'b'], 'too many arguments'],
     [['get', 'a', '--colour'], "unknown option '--colour'"],
     [['get', 'a', '--timeout', '0'], 'It must be an integer of at least 1 ms.'],
-    [['get', 'a', '--timeout', '5 weeks'], 'or a duration with the unit ms, s, m, h or d'],
+    [['get', 'a', '--timeout', '5 weeks'], 'with the units ms, s, m, h or d, as in 1h30m'],
     [['get', 'a', '--views', '2'], '--views requires --local'],
     [['set', 'a', '1', '--copies', '2'], '--copies requires --local'],
     [['swap', 'a', '1'], 'swap needs the new and the old value'],

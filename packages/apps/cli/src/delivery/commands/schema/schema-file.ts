@@ -10,7 +10,7 @@ const bytesMax = 16 * 1_024 * 1_024;
 
 /** The text of a schema in a file, or on standard input for `-`. The node parses it. */
 export async function readSchemaFile(file: string, terminal: Terminal): Promise<string> {
-  const name = file === '-' ? 'standard input' : file;
+  const name = inputName(file);
   let text: string;
   try {
     text = file === '-' ? await readInput(terminal) : readTextFile(file, bytesMax);
@@ -23,6 +23,10 @@ export async function readSchemaFile(file: string, terminal: Terminal): Promise<
       `${name} has no JSON Schema keyword, such as "type", so it would accept every value. Check that the shell did not expand --keys. To check only the syntax of values, omit the file`,
     );
   return text;
+}
+
+export function inputName(file: string): string {
+  return file === '-' ? 'standard input' : file;
 }
 
 async function readInput(terminal: Terminal): Promise<string> {

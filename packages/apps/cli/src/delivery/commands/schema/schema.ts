@@ -15,7 +15,7 @@ import { isTypedError } from '../../../shared/base/typed-error.ts';
 import { countOf, formatJson, formatTable, visible, type OutputFormat } from '../../../shared/output/format.ts';
 import { Spinner } from '../../../shared/output/spinner.ts';
 import { SchemaApi } from '../../shared/rules/schema-api.ts';
-import { readSchemaFile } from './schema-file.ts';
+import { inputName, readSchemaFile } from './schema-file.ts';
 import { confirmationOf, printWarnings, unconfirmedWarnings } from '../../shared/rules/confirmation.ts';
 import {
   onRun,
@@ -97,8 +97,11 @@ function setCommand(context: CliContext): Command {
     try {
       stored = await showingTime(terminal, schemas.set(name, { keys, format, schema, secret }, { allowExisting }));
     } catch (error) {
-      if (!(error instanceof ApiError) || error.problem.code !== 'SCHEMA_VIOLATION') throw error;
-      return printRefusal(invocation, error.problem);
+      if (!(error instanceof ApiError)) throw error;
+      if (error.problem.code === 'SCHEMA_VIOLATION') return printRefusal(invocation, error.problem);
+      if (error.problem.code === 'BAD_REQUEST' && file !== undefined)
+        error.message = `cannot set the schema from ${inputName(file)}: ${error.message}`;
+      throw error;
     }
     if (output !== 'json') terminal.out(schemaTable([stored]));
     const { violating } = allowExisting ? await check(schemas.violations(name, true), terminal) : { violating: 0 };

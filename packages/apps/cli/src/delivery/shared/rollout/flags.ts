@@ -89,7 +89,7 @@ export function withStages(command: Command): Command {
 
 /** A bare number would be milliseconds, and a bake time of 30 ms proves nothing. */
 function parseWithUnit(text: string): number {
-  if (/\d\s*$/.test(text)) throw new InvalidArgumentError('It needs a unit, as in 30s or 5m.');
+  if (/\d\s*$/.test(text)) throw new InvalidArgumentError('Each number needs a unit, as in 30s or 1h30m.');
   return parseDuration(text);
 }
 
