@@ -29,7 +29,7 @@ describe('an import', () => {
       err: 'left out 1: the deadline has passed\n',
     });
     await cli.cluster.advance(1_000);
-    expect(await deadlinesIn(cli)).toEqual({ invocation: later, cart: later, draft: later });
+    expect(await deadlinesIn(cli)).toEqual({ session: later, cart: later, draft: later });
     expect((await cli.db.setOf('cart').values()).value).toEqual(['a', 'b']);
   });
 
