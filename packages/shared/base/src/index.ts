@@ -98,3 +98,4 @@ export { wallMsMaxFor } from './cpu-limit.ts';
 export { closeReason } from './close-reason.ts';
 export { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 export { nearest, spellingOf } from './nearest.ts';
+export { adviceOnOption, checkOptions, unknownOptionError, unknownOptionOf, type OptionNames } from './options.ts';
