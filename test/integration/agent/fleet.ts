@@ -97,7 +97,7 @@ export class Fleet {
   /** The reports that the first region has. */
   async reports(prefix = this.prefix): Promise<InstanceReport[]> {
     const { entries } = await this.#db.list(rolloutKeys(prefix).report(''), { as: 'bytes' });
-    return entries.flatMap(({ value }) => readInstanceReport(value) ?? []);
+    return entries.flatMap(({ value = null }) => readInstanceReport(value) ?? []);
   }
 
   /** Waits for a report of the host with these fields. */

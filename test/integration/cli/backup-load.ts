@@ -180,7 +180,9 @@ export async function loadedValues(db: Client): Promise<Map<string, KeyValue>> {
         found.set(key, ((await view.read()) as { lines: string[] }).lines);
         break;
       case 'register':
-        throw new Error(`${key} is no text`);
+      case 'map':
+      case 'boundedCounter':
+        throw new Error(`the load wrote no such ${view.type} to ${key}`);
     }
   }
   return found;

@@ -230,7 +230,7 @@ describe('the command line', () => {
       err: expect.stringContaining('has no history of pasword') as string,
     });
     const entries = await historyOf('password');
-    expect(entries).toMatchObject([{ value: 'rotated' }, { value: null, purged: true }]);
+    expect(entries).toMatchObject([{ value: 'rotated' }, { purged: true }]);
     for (const line of [`kv get password --revision ${entries[1]?.revision}`, 'kv rollback password'])
       expect((await run(line)).err).toContain('purged');
     expect((await run('kv diff password')).out).toMatch(/, purged\)\n.*\n\+rotated\n$/);

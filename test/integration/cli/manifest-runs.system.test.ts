@@ -52,7 +52,9 @@ function ended(code: number, stream: 'out' | 'err', text: string): object {
 }
 
 async function valuesUnder(prefix: string): Promise<Texts> {
-  return Object.fromEntries((await db.list(prefix)).entries.map(({ key, value }) => [key.slice(prefix.length), value]));
+  return Object.fromEntries(
+    (await db.list(prefix)).entries.map(({ key, value = null }) => [key.slice(prefix.length), value]),
+  );
 }
 
 async function startInstance(prefix: string): Promise<void> {

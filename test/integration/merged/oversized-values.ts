@@ -1,5 +1,5 @@
 /* Values of every type that stay within the limits in each of three regions, and exceed them once they have merged. */
-import type { Client, Entry } from '@skerry/client';
+import type { Client, WatchedChange } from '@skerry/client';
 import { loadDocumentEngine } from '../../../packages/store/crdt/src/index.ts';
 
 /** What one region writes while it is disconnected. */
@@ -65,19 +65,22 @@ export function contentOf({
   value,
   view,
   expiresAtMs,
-}: Pick<Entry<Uint8Array>, 'value' | 'view' | 'expiresAtMs'>): unknown {
+}: Pick<WatchedChange<Uint8Array>, 'value' | 'view' | 'expiresAtMs'>): unknown {
   const text = (all: readonly Uint8Array[]): string[] => all.map((one) => Buffer.from(one).toString('latin1'));
   switch (view?.type) {
     case undefined:
       return { value: value && text([value]), expiresAtMs };
     case 'register':
-      return { map: text([view.value]), expiresAtMs };
+      return { value: text([view.value]), expiresAtMs };
+    case 'map':
+      return { map: view.map, expiresAtMs };
     case 'set':
       return { elements: text(view.elements), expiresAtMs };
     case 'multiRegister':
       return { values: text(view.values), expiresAtMs };
     case 'counter':
-      return { total: view.total, type: view.actual?.type, expiresAtMs };
+    case 'boundedCounter':
+      return { total: view.total, type: view.type, expiresAtMs };
     case 'flag':
       return { enabled: view.enabled, expiresAtMs };
     case 'document':

@@ -81,7 +81,7 @@ export class Callers {
     for (const node of this.#region.nodes) {
       const db = await this.#region.pinned(node);
       const found: Record<string, string | null> = {};
-      for await (const { key, value } of db.entries('load/', { consistent: false })) found[key] = value;
+      for await (const { key, value = null } of db.entries('load/', { consistent: false })) found[key] = value;
       expect(found, node.name).toEqual(this.#written);
       expect((await db.counter('rounds').get({ consistent: false })).value, node.name).toBe(total);
       await this.#expectValues(db, total);

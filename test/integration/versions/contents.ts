@@ -1,4 +1,4 @@
-import type { Client } from '@skerry/client';
+import { notText, type Client, type View } from '@skerry/client';
 import { expect } from 'vitest';
 import type { Region } from '../../support/harness/region.ts';
 import { readJson } from './folders.ts';
@@ -13,7 +13,7 @@ export interface Contents {
 export async function contentsOf(db: Client): Promise<Contents> {
   const keys = [];
   for await (const { key, version, value, view } of db.entries('', { consistent: false }))
-    keys.push({ key, version, value, view: view ?? null });
+    keys.push({ key, version, value: value ?? null, view: view ?? null });
   const { entries } = await db.conflicts('');
   const conflicts = entries.map(({ key, loser, loserVersion, winner, winnerVersion }) => ({
     key,
@@ -36,9 +36,17 @@ export async function expectContents(region: Region, fixture: string): Promise<v
   }
 }
 
+/** The fixtures hold each view as the client of 0.8 showed it. */
+function asRecorded(view: View | null): object | null {
+  const bytes = notText(view);
+  if (bytes !== null) return { type: 'notText', bytes };
+  if (view?.type === 'map') return { type: 'register', value: JSON.stringify(view.map), map: view.map };
+  return view?.type === 'boundedCounter' ? { type: 'counter', total: view.total, actual: view } : view;
+}
+
 function toJson(name: string, value: unknown): unknown {
-  // The clients that recorded the fixtures lack this field. `actual` and `map` hold the same fact.
   if (name === 'valueType') return undefined;
+  if (name === 'view' || name === 'loser' || name === 'winner') return asRecorded(value as View | null);
   if (typeof value === 'bigint') return String(value);
   return value instanceof Uint8Array ? { hex: Buffer.from(value).toString('hex') } : value;
 }

@@ -9,7 +9,7 @@ async function valuesOf(db: Client, key: string): Promise<(string | null)[]> {
   const values: (string | null)[] = [];
   for (let before: { before?: string } | null = {}; before !== null;) {
     const { entries, next }: HistoryPage = await db.history(key, before);
-    values.push(...entries.map(({ value }) => value));
+    values.push(...entries.map(({ value = null }) => value));
     before = next === null ? null : { before: next };
   }
   return values;

@@ -14,7 +14,9 @@ test.each(fixtures)('the maps of %s are read from a data directory, a backup and
   const db = await region.client();
   const expectMaps = async (): Promise<void> => {
     const { entries } = await db.list('');
-    expect(entries.map(({ key, view, expiresAtMs }) => [key, JSON.stringify(view?.map), expiresAtMs])).toEqual([
+    expect(
+      entries.map(({ key, view, expiresAtMs }) => [key, view?.type === 'map' && JSON.stringify(view.map), expiresAtMs]),
+    ).toEqual([
       ['cart', '{"tea":2}', deadlineMs],
       ['empty', '{}', undefined],
       ['user', '{"__proto__":[1],"name":"Ana","plan":{"tier":"pro"}}', undefined],

@@ -131,7 +131,7 @@ class Claims {
       })) {
         if (reset !== undefined && this.returned > 0)
           this.problems.push('the watch started over: a change may be missing');
-        for (const { value } of events) if (value !== null) this.#note(totalOf(value));
+        for (const { value = null } of events) if (value !== null) this.#note(totalOf(value));
       }
     } catch (error) {
       if (!signal.aborted) this.problems.push(`the watch ended: ${(error as Error).message}`);

@@ -242,7 +242,10 @@ async function shownOf({ value, view, version }: Entry): Promise<Shown> {
   switch (view.type) {
     case 'register':
       return { type: 'register', value: view.value, version };
+    case 'map':
+      return { type: 'register', value: JSON.stringify(view.map), version };
     case 'counter':
+    case 'boundedCounter':
       return { type: 'counter', total: view.total };
     case 'set':
       return { type: 'set', elements: new Set(view.elements) };

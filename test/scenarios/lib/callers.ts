@@ -191,7 +191,7 @@ class Watching {
       for await (const { events } of batches) {
         for (const { key, value, version } of events) {
           if (key === this.endKey) this.isAtEnd = true;
-          else this.versions.push({ observer: 'watch', key, value, version });
+          else this.versions.push({ observer: 'watch', key, value: value ?? null, version });
         }
       }
     } catch (error) {

@@ -19,7 +19,7 @@ export async function dumpsOf(region: Region, prefix: string): Promise<Dump[]> {
     region.running.map(async (node) => {
       const client = await region.pinned(node);
       const entries = new Map<string, DumpEntry>();
-      for await (const { key, value, version } of client.entries(prefix, { consistent: false })) {
+      for await (const { key, value = null, version } of client.entries(prefix, { consistent: false })) {
         entries.set(key, { value, version });
       }
       await client.close();

@@ -191,7 +191,7 @@ class RunningRound implements Round {
       for await (const { events } of batches) {
         for (const { key, value, version } of events) {
           if (key === `${this.prefix}end`) this.watchedEnd = true;
-          else if (version !== null) this.versions.push({ observer: 'watch', key, value, version });
+          else if (version !== null) this.versions.push({ observer: 'watch', key, value: value ?? null, version });
         }
       }
     } catch (error) {

@@ -101,7 +101,7 @@ function watchVersions(db: Client, prefix: string): { records: VersionRecord[]; 
     for await (const { events } of db.watch(prefix, { prefix: true, signal: ended.signal })) {
       for (const { key, value, version } of events) {
         keys.add(key);
-        if (version !== null) records.push({ observer: 'watch', key, value, version });
+        if (version !== null) records.push({ observer: 'watch', key, value: value ?? null, version });
       }
     }
   };

@@ -93,7 +93,7 @@ async function readKeys(
       withExpired: true,
     });
     for (const entry of inTime(page, prefix, call).entries) {
-      const { key, value, version, flags, expiresAtMs } = entry;
+      const { key, value = null, version, flags, expiresAtMs } = entry;
       const path = key.slice(prefix.length);
       if (entry.expired === true) expired.add(path);
       else if (isManaged(path))

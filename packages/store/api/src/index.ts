@@ -37,9 +37,7 @@ export { bytesIn, contentBytes } from './contents.ts';
 export { isSameEntry } from './same-entry.ts';
 export {
   changeFields,
-  earlierView,
   valueTypes,
-  type EarlierView,
   type FieldKinds,
   type HttpRoute,
   type Share,

@@ -3,13 +3,13 @@ import { equalBytes } from '@skerry/base';
 /** The state of a key in a listing or a watch, as a node sends it or as the client presents it. */
 interface Entry {
   readonly version: string;
-  readonly value: Uint8Array | null;
+  readonly value?: Uint8Array | null;
   readonly view?: object | undefined;
   readonly expiresAtMs?: number | undefined;
 }
 
-/** The client adds a function to a document's view, and the share of the responding region to a bounded counter's. */
-const addedByClient = { read: null, actual: null };
+/** The client adds a function to a document's view. */
+const addedByClient = { read: null };
 
 /** A merge can change a value without changing its version, so this compares the content too. Null is a missing key. */
 export function isSameEntry(a: Entry | null, b: Entry | null): boolean {

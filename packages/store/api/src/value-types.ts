@@ -139,15 +139,6 @@ export type ValueView = {
   [Type in ValueType]: Flat<{ readonly type: Type } & FieldsOf<Types[Type]['view']>>;
 }[ValueType];
 
-/** The value types of the client library's public `View`, which must not gain members. */
-export type EarlierView = Exclude<ValueView, { readonly type: 'boundedCounter' | 'map' }>;
-
-/** Converts a view to one of those types. A bounded counter appears as a plain counter, and a map as a register. */
-export function earlierView(view: ValueView): EarlierView {
-  if (view.type === 'map') return { type: 'register', value: view.fields };
-  return view.type === 'boundedCounter' ? { type: 'counter', total: view.total } : view;
-}
-
 type ChangesOf<Type extends ValueType> = {
   [Action in keyof Types[Type]['changes']]: Flat<
     { readonly type: Type } & (Action extends '' ? unknown : { readonly action: Action }) &

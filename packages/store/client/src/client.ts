@@ -102,7 +102,7 @@ import {
   formOf,
   toBytes,
   toBytesOrNull,
-  toEntry,
+  toChange,
   responseIn,
   responseOf,
   type KeyResult,
@@ -375,7 +375,7 @@ export class Client extends TypedValues {
     const form = options.as ?? ('text' as F);
     const checked = options.prefix === true ? checkPrefix(key) : checkKey(key);
     const parts = { regions: this.#regions, host: this.#host };
-    return interruptible(options, (own) => watchBatches(parts, checked, own, (event) => toEntry(event, form)));
+    return interruptible(options, (own) => watchBatches(parts, checked, own, (event) => toChange(event, form)));
   }
 
   /** Watches a key or several prefixes from their current state, so that each transaction arrives entirely or not at all. */

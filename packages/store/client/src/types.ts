@@ -1,13 +1,5 @@
 import type { Stamp } from '@skerry/crdt';
-import type {
-  ConflictEntry,
-  JsonFields,
-  Outcome,
-  ReceiptState,
-  ValueType,
-  ValueView,
-  VotersAnswer,
-} from '@skerry/protocol';
+import type { ConflictEntry, JsonFields, Outcome, ReceiptState, ValueType, VotersAnswer } from '@skerry/protocol';
 
 /**
  * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters
@@ -271,11 +263,21 @@ export interface DeletePrefixResponse {
   readonly region: string | null;
 }
 
-/** A value of any type, tagged with its `type`, as it appears in listings, watches and conflicts. */
+/**
+ * A value of any type, as it appears in listings, watches and conflicts. If text was requested and the value is not UTF-8,
+ * reading its `value`, `values` or `elements` throws `VALUE_NOT_TEXT`, and `notText()` returns the bytes.
+ */
 export type View<V = string> = (
   | { readonly type: 'register'; readonly value: V }
+  | { readonly type: 'map'; readonly map: JsonFields }
   | { readonly type: 'multiRegister'; readonly values: readonly V[]; readonly context: string }
   | { readonly type: 'counter'; readonly total: bigint }
+  | {
+      readonly type: 'boundedCounter';
+      readonly total: bigint;
+      /** The share of each region. */
+      readonly regions: readonly { readonly region: string; readonly left: bigint }[];
+    }
   /** The elements are sorted by their bytes. */
   | { readonly type: 'set'; readonly elements: readonly V[] }
   | { readonly type: 'flag'; readonly enabled: boolean }
@@ -287,18 +289,8 @@ export type View<V = string> = (
       readonly read: () => Promise<unknown>;
     }
 ) & {
-  /**
-   * The type of the value. Unlike `type`, it tells a map from a register, and a bounded counter from a counter. The client
-   * always sets this field. It is optional so that test doubles can omit it.
-   */
+  /** The same as `type`. Prefer `type`, which narrows the view. */
   readonly valueType?: ValueType;
-  /**
-   * The full view of a type that is not in this union. A bounded counter appears as a `counter`, with the share of each
-   * region here, so that existing exhaustive `switch` statements still compile.
-   */
-  readonly actual?: Extract<ValueView, { readonly type: 'boundedCounter' }>;
-  /** The fields of a map. For the same reason, a map appears as a `register` that holds their JSON. */
-  readonly map?: JsonFields;
 };
 
 /** Options for `db.list()` and `db.entries()`. */
@@ -322,8 +314,8 @@ export interface ListOptions<F extends Form = Form> extends ConsistencyOptions, 
 export interface Entry<V = string> {
   /** The full key, including the prefix. */
   readonly key: string;
-  /** The value of a register. It is null with `keysOnly`, or if `view` holds the value. */
-  readonly value: V | null;
+  /** The value of a register. It is absent with `keysOnly`, if the value has expired, or if `view` holds it. */
+  readonly value?: V;
   /** The value, if it is not a register, or if text was requested and it is not UTF-8. */
   readonly view?: View<V>;
   /** An opaque version. Later versions of the same key sort higher as strings. */
@@ -391,8 +383,8 @@ export interface WatchOptions<F extends Form = Form> {
 export interface WatchedChange<V = string> {
   /** The key that changed. */
   readonly key: string;
-  /** The new value of a register. It is null if the key was deleted, or if `view` holds the value. */
-  readonly value: V | null;
+  /** The new value of a register. It is null only if the key was deleted, and absent if `view` holds the value. */
+  readonly value?: V | null;
   /** The new value, if it is not a register, or if text was requested and it is not UTF-8. */
   readonly view?: View<V>;
   /** The version of the change. It is empty for the delete that takes back a pending write, if the node has no record of the key. */

@@ -1,6 +1,6 @@
 import { ByteWriter, isName, isWellFormed, Slab, utf8Decode, utf8Encode, type RegionId } from '@skerry/base';
 import { stampFromText } from '@skerry/crdt';
-import { earlierView, parseFields, type EarlierView, type KeyAnswer, type ValueView } from '@skerry/protocol';
+import { parseFields, type KeyAnswer, type ValueView } from '@skerry/protocol';
 import { readDocument } from './crdts/document-engine.ts';
 import { checkText, copyOfBytes, wrongValue } from './arguments.ts';
 import { SkerryError } from './errors.ts';
@@ -106,24 +106,36 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
   return response;
 }
 
+/** Converts a view to the requested form. One value that is not UTF-8 does not fail a whole listing: see {@link notText}. */
 export function toView<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
-  const known = toKnown(earlierView(view), form);
-  const valueType = view.type;
-  if (valueType === 'map') return { ...known, valueType, map: parseFields(view.fields) };
-  if (valueType === 'boundedCounter') return { ...known, valueType, actual: view };
-  // Where the field only repeats `type`, it is not enumerable, so that the view compares equal to a literal without it.
-  return Object.defineProperty(known, 'valueType', { value: valueType });
+  let shown: object;
+  try {
+    shown = contentOf(view, form);
+  } catch (error) {
+    if (!(error instanceof SkerryError) || error.code !== 'VALUE_NOT_TEXT') throw error;
+    const name = view.type === 'register' ? 'value' : view.type === 'set' ? 'elements' : 'values';
+    const context = view.type === 'multiRegister' && { context: view.context };
+    shown = refuseText({ type: view.type, ...context, bytes: toView(view, 'bytes') }, name);
+  }
+  // The field is not enumerable, so that the view compares equal to a literal without it.
+  return Object.defineProperty(shown, 'valueType', { value: view.type }) as View<ValueOf<F>>;
 }
 
-function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {
+function contentOf<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
   const valueOf = (bytes: Uint8Array): ValueOf<F> => fromBytes(bytes, form) as ValueOf<F>;
   switch (view.type) {
     case 'register':
       return { type: 'register', value: valueOf(view.value) };
+    case 'map':
+      return { type: 'map', map: parseFields(view.fields) };
     case 'multiRegister':
       return { type: 'multiRegister', values: view.values.map(valueOf), context: view.context };
     case 'counter':
       return { type: 'counter', total: BigInt(view.total) };
+    case 'boundedCounter': {
+      const regions = view.regions.map(({ region, left }) => ({ region, left: BigInt(left) }));
+      return { type: 'boundedCounter', total: BigInt(view.total), regions };
+    }
     case 'set':
       return { type: 'set', elements: view.elements.map(valueOf) };
     case 'flag':
@@ -136,14 +148,14 @@ function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {
   }
 }
 
-/**
- * Replaces a view when the caller requested text but the value is not UTF-8, so that one value does not fail a whole
- * listing. It is not part of `View`, so that applications with an exhaustive switch over the types still compile. See
- * {@link notText}.
- */
-interface NotText {
-  readonly type: 'notText';
-  readonly bytes: View<Uint8Array>;
+/** Adds the field `name`, which throws when it is read. It is not enumerable, so the object can be logged and copied. */
+export function refuseText<T extends object>(holder: T, name: string): T {
+  return Object.defineProperty(holder, name, {
+    enumerable: false,
+    get: () => {
+      throw new SkerryError({ code: 'VALUE_NOT_TEXT', detail: 'notText(view) returns its bytes' });
+    },
+  });
 }
 
 /**
@@ -151,29 +163,29 @@ interface NotText {
  * transaction or conflict. Returns null for any other view.
  */
 export function notText(view: View | null | undefined): View<Uint8Array> | null {
-  const shown = view as View | NotText | null | undefined;
-  return shown?.type === 'notText' ? shown.bytes : null;
+  return (view as { readonly bytes?: View<Uint8Array> } | null | undefined)?.bytes ?? null;
 }
 
-/** Like {@link toView}, but returns {@link NotText} if text was requested and the value is not UTF-8. */
-export function toShown<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
-  try {
-    return toView(view, form);
-  } catch (error) {
-    if (!(error instanceof SkerryError) || error.code !== 'VALUE_NOT_TEXT') throw error;
-    const shown: NotText = { type: 'notText', bytes: toView(view, 'bytes') };
-    return Object.defineProperty(shown, 'valueType', { value: view.type }) as unknown as View<ValueOf<F>>;
-  }
+/** A key as a node sends it. Its `value` is null for every type but a register. */
+interface RawEntry {
+  readonly value: Uint8Array | null;
+  readonly view?: ValueView;
 }
 
-/** Converts an entry of a listing, or an event of a watch, to the requested form. */
-export function toEntry<F extends Form, E extends { readonly value: Uint8Array | null; readonly view?: ValueView }>(
-  { value, view, ...entry }: E,
-  form: F,
-): Omit<E, 'value' | 'view'> & { readonly value: ValueOf<F> | null; readonly view?: View<ValueOf<F>> } {
-  if (value === null) return { ...entry, value, ...(view === undefined ? {} : { view: toShown(view, form) }) };
+type Converted<E, F extends Form, Missing = never> = Omit<E, 'value' | 'view'> & {
+  readonly value?: ValueOf<F> | Missing;
+  readonly view?: View<ValueOf<F>>;
+};
+
+/** Converts an entry of a listing to the requested form. A listed key exists, so its `value` is never null. */
+export function toEntry<F extends Form, E extends RawEntry>({ value, view, ...entry }: E, form: F): Converted<E, F> {
+  if (value === null) return view === undefined ? entry : Object.assign(entry, { view: toView(view, form) });
   const shown = (form === 'bytes' ? value.slice() : utf8Decode(value)) as ValueOf<F> | null;
-  return shown === null
-    ? { ...entry, value: null, view: toShown({ type: 'register', value }, form) }
-    : Object.assign(entry, { value: shown });
+  return Object.assign(entry, shown === null ? { view: toView({ type: 'register', value }, form) } : { value: shown });
+}
+
+/** Like {@link toEntry}, for a change or a result, whose `value` is null if the key does not exist. */
+export function toChange<F extends Form, E extends RawEntry>(change: E, form: F): Converted<E, F, null> {
+  const entry = toEntry(change, form);
+  return change.value === null && change.view === undefined ? Object.assign(entry, { value: null }) : entry;
 }

@@ -79,7 +79,7 @@ async function* observeRegionalLeader(
     ...(signal === undefined ? {} : { signal }),
   })) {
     if (reset !== undefined) current = null;
-    for (const event of events) current = leaderOf(event.value, event.version);
+    for (const event of events) current = leaderOf(event.value ?? null, event.version);
     if (reset === 'more' || last === (current?.token ?? null)) continue;
     last = current?.token ?? null;
     yield current;

@@ -116,7 +116,7 @@ async function reportingSilence<T>(db: HoldDb, reporter: WaitReporter, pending: 
 
 /** Returns when the key does not exist. It may be taken again by then. */
 async function untilFree(
-  batches: AsyncIterable<{ readonly events: readonly { readonly value: string | null }[]; readonly reset?: string }>,
+  batches: AsyncIterable<{ readonly events: readonly { readonly value?: string | null }[]; readonly reset?: string }>,
   onHolder: (value: string) => void,
 ): Promise<void> {
   /** Undefined until the watch has delivered the state. */
@@ -125,7 +125,7 @@ async function untilFree(
   for await (const { events, reset } of batches) {
     if (reset !== undefined && !isResetting) value = null;
     isResetting = reset === 'more';
-    for (const event of events) value = event.value;
+    for (const event of events) value = event.value ?? null;
     if (isResetting || value === undefined) continue;
     if (value === null) return;
     onHolder(value);

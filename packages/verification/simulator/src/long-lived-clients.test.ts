@@ -88,7 +88,7 @@ test.each(['stayed connected', 'was disconnected'])(
       for await (const { events, resetBegins } of idle.watch('app/', { prefix: true, cursor: '' })) {
         if (resetBegins === true) watched.clear();
         for (const { key, value } of events)
-          if (value === null) watched.delete(key);
+          if (value == null) watched.delete(key);
           else watched.set(key, value);
       }
     };

@@ -126,7 +126,7 @@ export class Residents {
 
   async #follow(name: string, db: Client): Promise<void> {
     for await (const { events } of db.watch(watchedKey, { cursor: '' }))
-      for (const { value } of events) this.#watched.set(name, value);
+      for (const { value = null } of events) this.#watched.set(name, value);
   }
 
   async #startAgent(): Promise<void> {

@@ -9,13 +9,13 @@ const patience = { blocking: false, timeoutMs: 5_000 } as const;
 /** Returns why a discarded write cannot be restored, or null if it can. */
 export function whyNotRestored({ key, loser, reason }: Record): string | null {
   if (safeguardLabel(key) !== null) return `The console cannot restore a rule: ${safeguardRestoreAdvice}.`;
-  if (loser?.actual?.type === 'boundedCounter')
+  if (loser?.type === 'boundedCounter')
     return 'The console cannot restore a bounded counter, because adding its amount again could oversell it.';
   if (loser?.type === 'counter' && loser.total === 0n)
     return 'This write cannot be restored: the ledger does not record which additions it reset.';
   if (loser?.type === 'set' && loser.elements.length === 0)
     return 'This write cannot be restored: the ledger does not record which elements it removed.';
-  if (loser?.map !== undefined && Object.keys(loser.map).length === 0)
+  if (loser?.type === 'map' && Object.keys(loser.map).length === 0)
     return 'This write cannot be restored: the ledger does not record which fields it removed.';
   return loser?.type === 'document' && reason !== 'otherType'
     ? 'The console cannot restore a document change. An application can apply it again.'
@@ -35,7 +35,7 @@ export async function restore(db: Client, record: Record, bypass: BypassOptions)
   const remove = async (version: string | null): Promise<string> =>
     (await db.txn().if({ key, version }).then({ delete: key }).commit(bounded)).outcome;
   if (loser === null) return remove(current?.version ?? null);
-  if (loser.type === 'register' && loser.map === undefined) {
+  if (loser.type === 'register') {
     if (hasPassed) return 'expired';
     const options = { ...bounded, expiresAtMs: loserExpiresAtMs };
     // Compare-and-swap protects a concurrent write from being overwritten.
@@ -66,7 +66,8 @@ async function restoreWhole(
   if (loser?.type === 'set') changes = loser.elements.map((element) => ({ type: 'set', action: 'add', element }));
   if (loser?.type === 'multiRegister')
     changes = loser.values.map((value) => ({ type: 'multiRegister', value, context: null }));
-  if (loser?.type === 'register') changes = [{ type: 'map', action: 'update', fields: loser.value }];
+  if (loser?.type === 'map')
+    changes = [{ type: 'map', action: 'update', fields: new TextEncoder().encode(JSON.stringify(loser.map)) }];
   else if (changes.length < 2) return null;
   return (await db.restore(key, changes, options)).outcome ?? 'applied';
 }
@@ -78,7 +79,9 @@ async function update(
 ): Promise<string> {
   switch (loser.type) {
     case 'register':
-      throw new Error('the fields of a map are restored in one step');
+    case 'map':
+    case 'boundedCounter':
+      throw new Error(`an update cannot restore a value of the type ${loser.type}`);
     case 'multiRegister':
       return all(loser.values, (value) => db.multi(key).set(value, bounded));
     case 'counter':

@@ -11,7 +11,10 @@ export function lineOf(view: View<Uint8Array> | null): string {
       return textOf(view.value);
     case 'multiRegister':
       return view.values.map(textOf).join(' | ');
+    case 'map':
+      return JSON.stringify(view.map);
     case 'counter':
+    case 'boundedCounter':
       return `${view.total}`;
     case 'set':
       return view.elements.length === 0 ? 'an empty set' : view.elements.map(textOf).join(', ');
@@ -27,7 +30,7 @@ export function isEncryptedFile(
   key: string,
   view: View<Uint8Array> | null,
 ): view is View<Uint8Array> & { readonly type: 'register' } {
-  return view?.type === 'register' && view.map === undefined && encryptionOfValues(key, [view.value]) !== null;
+  return view?.type === 'register' && encryptionOfValues(key, [view.value]) !== null;
 }
 
 function textOf(data: Uint8Array): string {
@@ -39,16 +42,16 @@ function textOf(data: Uint8Array): string {
       : content.text;
 }
 
-/** The client presents a bounded counter as a counter, and a map as a register. */
 export function typeNameOf(view: View<Uint8Array>): string {
-  if (view.map !== undefined) return 'map';
-  return view.actual?.type === 'boundedCounter' ? 'bounded counter' : typeNames[view.type];
+  return typeNames[view.type];
 }
 
 const typeNames: Readonly<Record<View['type'], string>> = {
   register: 'register',
   multiRegister: 'multi-value register',
+  map: 'map',
   counter: 'counter',
+  boundedCounter: 'bounded counter',
   set: 'set',
   flag: 'flag',
   document: 'document',
@@ -56,8 +59,8 @@ const typeNames: Readonly<Record<View['type'], string>> = {
 
 /** A listing has a register's value in `value`, and every other type in `view`. */
 export function viewOf(
-  entry: { readonly value: Uint8Array | null; readonly view?: View<Uint8Array> } | null,
+  entry: { readonly value?: Uint8Array | null; readonly view?: View<Uint8Array> } | null,
 ): View<Uint8Array> | null {
   if (entry === null) return null;
-  return entry.view ?? (entry.value === null ? null : { type: 'register', value: entry.value });
+  return entry.view ?? (entry.value == null ? null : { type: 'register', value: entry.value });
 }

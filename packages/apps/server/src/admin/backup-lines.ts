@@ -120,10 +120,11 @@ export function* backupPieces(
   yield text;
 }
 
-/** A map has the line of a register that holds its JSON, and a `type`. */
+/** A map has the line of a register that holds its JSON, and a `type`. The other types have `value: null`. */
 function keyLine(entry: ListEntry): object {
   const { view, ...rest } = entry;
-  return view?.type === 'map' ? { ...entryBody({ ...rest, value: view.fields }), type: view.type } : entryBody(entry);
+  if (view?.type === 'map') return { ...entryBody({ ...rest, value: view.fields }), type: view.type };
+  return Object.assign({ key: entry.key, value: null }, entryBody(entry));
 }
 
 /** Readers skip lines of kinds that they do not know, so a new kind needs no new format. */

@@ -2,6 +2,7 @@ import { utf8Decode } from '@skerry/base';
 import {
   encodingOf,
   type HttpConflictsResponse,
+  type HttpEntry,
   type HttpKeyResponse,
   type HttpListResponse,
   type HttpReceiptResponse,
@@ -52,9 +53,8 @@ export function keyBody(answer: KeyAnswer, region: string): HttpKeyResponse {
   return {
     valid: answer.valid,
     timeout: answer.timeout,
-    ...textOf(answer.value),
+    ...contentOf(answer),
     version: answer.version,
-    ...(answer.view === undefined ? {} : { view: viewBody(answer.view) }),
     ...expiryFields(answer),
     ...(answer.outcome === undefined ? {} : { outcome: answer.outcome }),
     ...(answer.receipt === undefined ? {} : { receipt: receiptAddress(answer.receipt) }),
@@ -86,9 +86,8 @@ export function txnBody(answer: Of<'txn'>, region: string): HttpTxnResponse {
     succeeded: answer.succeeded,
     results: answer.results.map((one) => ({
       key: one.key,
-      ...textOf(one.value),
+      ...contentOf(one),
       version: one.version,
-      ...(one.view && { view: viewBody(one.view) }),
       ...expiryFields(one),
     })),
     ...(answer.short && { short: answer.short }),
@@ -107,7 +106,11 @@ export function listJson(answer: Of<'list'>, region: string): Buffer {
     ...(answer.behind && { behind: true }),
     ...(answer.stalenessMs !== undefined && { stalenessMs: answer.stalenessMs }),
   };
-  return wrapEntries(answer.entries, '{"entries":', `,${JSON.stringify(rest).slice(1)}`);
+  return wrap(
+    encodingOf(answer.entries, 'http', () => jsonOf(answer.entries.map(listedBody))),
+    '{"entries":',
+    `,${JSON.stringify(rest).slice(1)}`,
+  );
 }
 
 /** The server-sent event whose data is an {@link HttpWatchEvent}. */
@@ -116,11 +119,18 @@ export function watchEvent({ events, cursor, reset, behind }: WatchAnswer): Buff
   // Pages of the initial state have no cursor. An empty ID would erase the event source's last ID, so it would resume
   // without the remaining pages.
   const id = cursor === '' ? '' : `id: ${cursor}\n`;
-  return wrapEntries(events, `${id}data: {"events":`, `,${JSON.stringify(rest).slice(1)}\n\n`);
+  return wrap(
+    encodingOf(events, 'http', () => jsonOf(events.map(entryBody))),
+    `${id}data: {"events":`,
+    `,${JSON.stringify(rest).slice(1)}\n\n`,
+  );
 }
 
-function wrapEntries(entries: readonly ListEntry[], before: string, after: string): Buffer {
-  const list = encodingOf(entries, 'http', () => Buffer.from(JSON.stringify(entries.map(entryBody))));
+function jsonOf(entries: readonly object[]): Buffer {
+  return Buffer.from(JSON.stringify(entries));
+}
+
+function wrap(list: Uint8Array, before: string, after: string): Buffer {
   return Buffer.concat([Buffer.from(before), list, Buffer.from(after)]);
 }
 
@@ -152,15 +162,25 @@ export function conflictBody(entry: Of<'conflicts'>['entries'][number]): HttpCon
 }
 
 export function entryBody(entry: ListEntry & Pick<WatchEvent, 'pending'>): HttpWatchEvent['events'][number] {
-  const { key, value, view, version } = entry;
+  const { key, version } = entry;
   return {
     key,
-    ...textOf(value),
-    ...(view === undefined ? {} : { view: viewBody(view) }),
+    ...contentOf(entry),
     version,
     ...expiryFields(entry),
     ...(entry.pending && { pending: true }),
   };
+}
+
+/** A listed key exists, so its `value` is never null. */
+function listedBody(entry: ListEntry): HttpEntry {
+  if (entry.value !== null || entry.view !== undefined) return entryBody(entry);
+  return { key: entry.key, version: entry.version, ...expiryFields(entry) };
+}
+
+/** Omits `value` beside a `view`, because null stands for a missing key. */
+function contentOf({ value, view }: Pick<ListEntry, 'value' | 'view'>): Pick<HttpEntry, 'value' | 'encoding' | 'view'> {
+  return view === undefined ? textOf(value) : { view: viewBody(view) };
 }
 
 type ExpiryFields = Pick<ListEntry, 'expiresAtMs' | 'expired'>;

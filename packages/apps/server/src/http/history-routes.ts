@@ -91,7 +91,7 @@ function changeBody(entry: HistoryEntry): HttpChange {
     region,
     author,
     message,
-    ...textOf(value),
+    ...(entry.purged !== true && textOf(value)),
     version,
     ...expiryFields(entry),
     deleted,

@@ -81,7 +81,6 @@ describe('reading a value', () => {
     expect(httpKeyResponseSchema.parse(rest)).toEqual({
       valid: true,
       timeout: false,
-      value: null,
       version: '5.1',
       view: shown,
       region: 'north',
@@ -137,7 +136,7 @@ describe('reading a value', () => {
     const { body } = await harness.call('GET', '/v1/kv?prefix=');
     expect(httpListResponseSchema.parse(body).entries).toEqual([
       { key: 'a', value: '1', version: '2' },
-      { key: 'b', value: null, view: { type: 'counter', total: '7' }, version: '3' },
+      { key: 'b', view: { type: 'counter', total: '7' }, version: '3' },
     ]);
     harness.reply = () => ({
       kind: 'watch',
@@ -147,7 +146,7 @@ describe('reading a value', () => {
     const url = await harness.api.app.listen({ host: '127.0.0.1', port: 0 });
     const stream = (await fetch(`${url}/v1/watch?key=b`)).body?.getReader();
     const event = new TextDecoder().decode((await stream?.read())?.value);
-    expect(event).toContain('{"key":"b","value":null,"view":{"type":"set","elements":["x"]},"version":"4"}');
+    expect(event).toContain('{"key":"b","view":{"type":"set","elements":["x"]},"version":"4"}');
     await stream?.cancel();
   });
 });

@@ -173,7 +173,7 @@ test('a map is plain JSON in reads and listings, and refuses a number that it wo
   for (const body of ['{}', '{"update":{},"remove":"n"}', '{"remove":[1]}']) expect(await send(body)).toBe(400);
   const json = '{"type":"map","fields":{"__proto__":[1],"n":{}}}';
   expect(JSON.stringify(await view('b', 'map/user'))).toBe(json);
-  expect(await (await fetch(`${url}/kv?prefix=user`)).text()).toContain(`"value":null,"view":${json}`);
+  expect(await (await fetch(`${url}/kv?prefix=user`)).text()).toContain(`"view":${json}`);
   expect(await (await fetch(url.replace('/v1', '/openapi.json'))).json()).toMatchObject({
     components: {
       schemas: {

@@ -55,7 +55,7 @@ function disturb(step: 'check' | 'activate', a: string, how: 'throw' | 'hang'): 
 }
 
 async function notices(): Promise<(StopNotice | null)[]> {
-  return (await scene.records(keys.stopped(''))).map(({ value }) => readStopNotice(value));
+  return (await scene.records(keys.stopped(''))).map(({ value = null }) => readStopNotice(value));
 }
 
 async function writesDuring(action: () => Promise<unknown>): Promise<number> {

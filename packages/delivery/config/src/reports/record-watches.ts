@@ -82,7 +82,7 @@ async function* statesOf(
   const store = new StoreState();
   const everSet = new Set<string>();
   for await (const batch of plainFeed(client, key, { prefix, signal })) {
-    for (const event of batch.events) if (event.value !== null) everSet.add(event.key);
+    for (const event of batch.events) if (event.value != null) everSet.add(event.key);
     await store.take(batch);
     if (signal.aborted) return;
     yield { held: store.state.held, everSet };

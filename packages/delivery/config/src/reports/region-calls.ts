@@ -130,7 +130,7 @@ export class RegionCalls {
     for await (const { events, isState } of plainFeed(this.#client, key, options)) {
       if (isState) values.clear();
       for (const event of events) {
-        if (event.value === null) values.delete(event.key);
+        if (event.value == null) values.delete(event.key);
         else values.set(event.key, event.value);
       }
       if (isDone(values)) return;

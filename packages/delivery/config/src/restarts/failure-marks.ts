@@ -44,7 +44,7 @@ export async function latestMark(
   if (entry === undefined || entry.key.startsWith(keys.harm(digest, '')))
     return { mark: null, isEmpty: entry === undefined };
   const unknown = { name: 'another instance', reason: 'unknown', failures: 1 };
-  return { mark: { ...unknown, ...readFailureMark(entry.value), key: entry.key }, isEmpty: false };
+  return { mark: { ...unknown, ...readFailureMark(entry.value ?? null), key: entry.key }, isEmpty: false };
 }
 
 /** Sets the instance's own failure mark, watches for those of others, and removes the marks of a version that has started. */

@@ -76,7 +76,7 @@ export class OwnHarm {
     const { name, keys, records } = this.#owner;
     const inherit: Attempt<void> = async (calls, signal) => {
       const entries = await calls.list(keys.harm(digest, ''), { signal });
-      const own = entries.filter(({ value }) => readHarmMark(value)?.name === name);
+      const own = entries.filter(({ value = null }) => readHarmMark(value)?.name === name);
       const mark = readHarmMark(own[0]?.value ?? null);
       if (mark === null || signal.aborted || digest !== this.#stored || this.#harm !== null) return;
       this.#suspects.set(digest, mark.keyVersion);

@@ -79,7 +79,7 @@ export class PriorFailure {
     const { name, keys, records } = this.#owner;
     const find: Attempt<boolean> = async (calls, signal) => {
       const entries = await calls.list(keys.report(''), { limit: reportsMax, signal });
-      return entries.some(({ value }) => {
+      return entries.some(({ value = null }) => {
         const report = readInstanceReport(value);
         return report?.version === digest && report.state === 'healthy' && report.hasCheck && report.name !== name;
       });

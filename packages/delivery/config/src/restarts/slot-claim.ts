@@ -219,7 +219,7 @@ export class SlotAttempt {
     const regions = await this.#markAsHeld(lease, claim);
     const entries = await calls.list(this.#wait.pool.claimKey(''), { regions, signal });
     const others = await this.#liveClaims(
-      entries.map(({ key, value }) => [key, value]),
+      entries.map(({ key, value = null }) => [key, value]),
       lease.key,
     );
     const held = others.filter((other) => other.held);
@@ -235,7 +235,7 @@ export class SlotAttempt {
     if (isEmpty) return false;
     if (mark !== null && mark.key !== this.#pause?.key) return true;
     const entries = await calls.list(keys.harm(digest, ''), listing);
-    const harm = await calls.ofRegionsUp(harmMarksOf(entries.map(({ value }) => value)), this.#signal);
+    const harm = await calls.ofRegionsUp(harmMarksOf(entries.map(({ value = null }) => value)), this.#signal);
     return blockingHarm(harm, budget.maxUnavailable, this.#wait.request().goodKeyVersion).length > 0;
   }
 

@@ -41,15 +41,18 @@ export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
 
 /** Null for a delete. Only a view needs a promise. */
 export function rawOfEvent({ value, view }: WatchedChange<Uint8Array>): Raw | null | Promise<Raw> {
-  if (value !== null) return { kind: 'register', bytes: value };
-  return view === undefined ? null : rawOfView(view);
+  if (view !== undefined) return rawOfView(view);
+  return value == null ? null : { kind: 'register', bytes: value };
 }
 
 async function shownOf(view: View<Uint8Array>): Promise<Raw> {
   switch (view.type) {
     case 'register':
-      return view.map === undefined ? { kind: 'register', bytes: view.value } : { kind: 'plain', value: view.map };
-    case 'counter': {
+      return { kind: 'register', bytes: view.value };
+    case 'map':
+      return { kind: 'plain', value: view.map };
+    case 'counter':
+    case 'boundedCounter': {
       const total = Number(view.total);
       return { kind: 'plain', value: Number.isSafeInteger(total) ? total : view.total.toString() };
     }

@@ -43,7 +43,7 @@ async function readLayer(client: Reader, { key, prefix }: Reads[number], call: C
     if (page.timeout) return null;
     for (const { key: found, value, view } of page.entries) {
       if (!prefix && found !== key) continue;
-      if (value !== null) held.set(found, { raw: { kind: 'register', bytes: value } });
+      if (value !== undefined) held.set(found, { raw: { kind: 'register', bytes: value } });
       else if (view !== undefined) held.set(found, { raw: await rawOfView(view) });
     }
     after = prefix ? page.next : null;

@@ -44,7 +44,7 @@ export async function readRuleEvents(
     if (page.timeout) throw timedOut('the changes of rules');
     for (const { key, value, version } of page.entries) {
       newestMs = Math.max(newestMs, timeOfVersion(version));
-      if (value === null) continue;
+      if (value === undefined) continue;
       if (isRuleLogMarker(key)) {
         const event = eventOf(utf8Decode(value) ?? '', 'dropped');
         if (isWanted(event)) events.push({ ...event, line: trimmedLine(event.timeMs) });

@@ -143,7 +143,7 @@ async function unmanagedViolations(
   const violations: string[] = [];
   for (let after: string | null = ''; after !== null;) {
     const page: Page<Uint8Array> = await db.list(target.prefix, { ...call, as: 'bytes', after, limit: 1_000 });
-    for (const { key, value } of inTime(page, target.prefix, call).entries)
+    for (const { key, value = null } of inTime(page, target.prefix, call).entries)
       if (unmanaged.has(key)) violations.push(...violationOf(target, { key, value, secret: true }));
     after = page.next;
   }

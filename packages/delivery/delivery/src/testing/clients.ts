@@ -15,7 +15,7 @@ export async function connectToNewNode(limits: Partial<Limits> = {}): Promise<Cl
 /** Reads the values under a prefix, by the rest of their keys. */
 export async function textsUnder(db: Client, prefix: string): Promise<Map<string, string | null>> {
   const texts = new Map<string, string | null>();
-  for await (const { key, value } of db.entries(prefix)) texts.set(key.slice(prefix.length), value);
+  for await (const { key, value = null } of db.entries(prefix)) texts.set(key.slice(prefix.length), value);
   return texts;
 }
 

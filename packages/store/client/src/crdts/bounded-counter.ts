@@ -80,7 +80,7 @@ function leftOf(answer: KeyResult): Response<Left> {
   return responseOf(answer, view === null ? null : sharesOf(view, answer.region));
 }
 
-export function sharesOf({ total, regions }: BoundedView, region: string | null): Left {
+function sharesOf({ total, regions }: BoundedView, region: string | null): Left {
   const all = regions.map((one) => ({ region: one.region, left: BigInt(one.left) }));
   return { here: all.find((one) => one.region === region)?.left ?? 0n, total: BigInt(total), regions: all };
 }

@@ -70,7 +70,7 @@ export class MapOf<T extends object = MapFields> {
   }
 }
 
-export function objectOfMap<T = MapFields>({ fields }: ViewOf<'map'>): Partial<T> {
+function objectOfMap<T = MapFields>({ fields }: ViewOf<'map'>): Partial<T> {
   return parseFields(fields) as Partial<T>;
 }
 

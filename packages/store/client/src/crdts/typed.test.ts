@@ -255,7 +255,7 @@ describe('values of all types', () => {
       },
       (db) => db.list(''),
     );
-    expect(result.value?.entries.map(({ value }) => value)).toEqual(['text', null, null, null, null, null]);
+    expect(result.value?.entries.map(({ value }) => value)).toEqual(['text', ...views.map(() => undefined)]);
     expect(result.value?.entries.map(({ view }) => view)).toEqual([
       undefined,
       { type: 'counter', total: 3n },

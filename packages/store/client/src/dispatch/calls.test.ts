@@ -36,7 +36,7 @@ describe('the response to a call', () => {
     expect(got.error).toMatchObject({ code: 'VALUE_NOT_TEXT', definite: true });
   });
 
-  it('returns non-UTF-8 values as notText views in listings, watches and transactions, instead of failing', async () => {
+  it('returns non-UTF-8 values as views in listings, watches and transactions, instead of failing', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const odd = new Uint8Array([0xff]);
@@ -46,8 +46,8 @@ describe('the response to a call', () => {
       { key: 'c', value: bytes('é'), version: version(3) },
     ];
     const shown = [
-      { key: 'a', value: null, view: { type: 'notText', bytes: { type: 'register', value: odd } } },
-      { key: 'b', value: null, view: { type: 'notText', bytes: { type: 'set', elements: [odd] } } },
+      { key: 'a', view: { type: 'register', bytes: { type: 'register', value: odd } } },
+      { key: 'b', view: { type: 'set', bytes: { type: 'set', elements: [odd] } } },
       { key: 'c', value: 'é' },
     ];
     cluster.onRequest = ({ request: { operation } }) =>

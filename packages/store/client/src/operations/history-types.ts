@@ -31,8 +31,8 @@ export interface HistoryOptions<F extends Form = Form> extends ConsistencyOption
 
 /** One change of a register. */
 export interface Change<V = string> extends Omit<HistoryEntry, 'value'> {
-  /** The value that was written. It is null if the key was deleted, the value was purged, or `view` holds it. */
-  readonly value: V | null;
+  /** The value that was written. It is null only if the key was deleted, and absent if it was purged or `view` holds it. */
+  readonly value?: V | null;
   /** The value, if text was requested and it is not UTF-8. */
   readonly view?: View<V>;
   /** When the responding region committed the change. */

@@ -14,7 +14,7 @@ import { answerOf, expect } from '../answers.ts';
 import { checkKnownOptions, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf, WithGlobal } from '../types.ts';
-import { checkKey, checkPrefix, responseIn, responseOf, toEntry } from '../values.ts';
+import { checkKey, checkPrefix, responseIn, responseOf, toChange, toEntry } from '../values.ts';
 import type { CallRunner } from './call-runner.ts';
 import type {
   Change,
@@ -63,7 +63,7 @@ export async function readHistory<F extends Form>(
     before = next;
     if (entries.length === 0 && next !== null) continue;
     const changes = entries.map((entry): Change<ValueOf<F>> => ({
-      ...toEntry(entry, form),
+      ...(entry.purged === true ? toEntry(entry, form) : toChange(entry, form)),
       time: new Date(entry.timeMs),
     }));
     return { entries: changes, next, conflicts, region: result.region, ...(result.behind && { behind: true }) };

@@ -3,7 +3,7 @@ import { stampFromText } from '@skerry/crdt';
 import { answerOf, expect } from '../answers.ts';
 import { SkerryError } from '../errors.ts';
 import type { Conflict, ConflictPage, ConflictsOptions, Entry, Form, ListOptions, Page, ValueOf } from '../types.ts';
-import { checkPrefix, toEntry, toShown } from '../values.ts';
+import { checkPrefix, toEntry, toView } from '../values.ts';
 import type { CallRunner } from './call-runner.ts';
 import { requireFresh } from './staleness.ts';
 
@@ -77,7 +77,7 @@ export async function listConflicts<F extends Form>(
   );
   const { entries, next } = answerOf(result, 'conflicts');
   const shown = (view: (typeof entries)[number]['loser']): Conflict<ValueOf<F>>['loser'] =>
-    view === null ? null : toShown(view, form);
+    view === null ? null : toView(view, form);
   const all = entries.map((entry) => ({
     ...entry,
     loser: shown(entry.loser),

@@ -1,13 +1,12 @@
 /* Converts the steps of a transaction that read or update a data type, and their results. */
 import { valueTypes, type TxnOperation, type ValueChange, type ValueType, type ValueView } from '@skerry/protocol';
 import { checkKinds, wrongKind } from '../arguments.ts';
-import { sharesOf } from '../crdts/bounded-counter.ts';
-import { mapRemoval, mapUpdate, objectOfMap, type MapFields } from '../crdts/map-of.ts';
+import { mapRemoval, mapUpdate } from '../crdts/map-of.ts';
 import { checkAmount } from '../crdts/typed.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
 import type { ExpiryOptions } from '../types.ts';
-import { checkKey, notText, toBytes, toShown } from '../values.ts';
+import { checkKey, notText, toBytes, toView } from '../values.ts';
 import type { TxnResult, TypedTxnStep } from './txn-step-types.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -91,12 +90,16 @@ function changeOf(step: Fields, verb: string): ValueChange {
 }
 
 /** Converts a view to the value that the type's handle returns. If that would not be text, `view` holds it for `notText()`. */
-export function typedValueOf(view: ValueView, region: string | null): Pick<TxnResult, 'value' | 'view'> {
-  if (view.type === 'boundedCounter') return { value: sharesOf(view, region) };
-  if (view.type === 'map') return { value: objectOfMap<MapFields>(view) };
-  const shown = toShown(view, 'text');
-  if (notText(shown) !== null) return { value: null, view: shown };
+export function typedValueOf(view: ValueView, region: string | null): Partial<Pick<TxnResult, 'value' | 'view'>> {
+  const shown = toView(view, 'text');
+  if (notText(shown) !== null) return { view: shown };
   switch (shown.type) {
+    case 'map':
+      return { value: shown.map };
+    case 'boundedCounter': {
+      const { total, regions } = shown;
+      return { value: { here: regions.find((share) => share.region === region)?.left ?? 0n, total, regions } };
+    }
     case 'register':
       return { value: shown.value };
     case 'counter':

@@ -52,7 +52,7 @@ export interface TxnResponse<V = string> {
     readonly version: string | null;
     /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
     readonly expiresAtMs?: number;
-    /** Holds the value if it is not UTF-8. Pass it to `notText()` to get the bytes. */
+    /** Holds a value that is not UTF-8, for `notText()`. Reading `value` then throws `VALUE_NOT_TEXT`. */
     readonly view?: View<V>;
   }[];
   /** Identifies an `undecided` transaction. Pass it to `db.resolve()` to learn the outcome. */

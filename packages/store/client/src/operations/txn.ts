@@ -9,7 +9,7 @@ import type { CallRunner } from './call-runner.ts';
 import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
 import type { Txn, TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 import { toTypedOperation, typedStepNames, typedValueOf } from './txn-steps.ts';
-import { checkKey, toBytes, toEntry, toBytesOrNull } from '../values.ts';
+import { checkKey, refuseText, toBytes, toBytesOrNull, toChange } from '../values.ts';
 import type { OptionNames } from '../option-names.ts';
 
 /* Converts the conditions of a transaction. A malformed one throws, because a guard that tests something else lets its write through. */
@@ -143,9 +143,10 @@ function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnR
   }
   const answer = expect(settlement.answer, 'txn');
   const { timeout, outcome, succeeded } = answer;
-  const results = answer.results.map(({ view, ...result }) =>
-    view === undefined ? toEntry(result, 'text') : { ...result, ...typedValueOf(view, region) },
-  );
+  const results = answer.results.map(({ view, ...result }) => {
+    const shown = view === undefined ? toChange(result, 'text') : { ...result, ...typedValueOf(view, region) };
+    return (shown.view === undefined ? shown : refuseText(shown, 'value')) as TxnResponse<unknown>['results'][number];
+  });
   const its = answer.ticket ?? ticket;
   return {
     valid: outcome === 'applied' && !timeout,

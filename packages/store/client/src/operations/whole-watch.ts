@@ -6,7 +6,7 @@ import { SkerryError } from '../errors.ts';
 import { SessionToken, type NodeSeen } from '../session/token.ts';
 import type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from '../whole-watch-types.ts';
 import type { WatchedChange } from '../types.ts';
-import { checkKey, checkPrefix, toEntry } from '../values.ts';
+import { checkKey, checkPrefix, toChange } from '../values.ts';
 import { PendingOverlay } from './pending-overlay.ts';
 import { TransactionGate } from './transaction-gate.ts';
 import { WatchSource, type RawBatch, type WatchParts } from './watch.ts';
@@ -173,7 +173,7 @@ export class WholeWatcher implements WholeWatch {
     if (this.#targets.length > 1 || !this.consistent || !this.#gate.isEmpty || this.#gate.wantsSync) return null;
     this.#latest = page;
     this.#cursor = page.cursor;
-    const events = page.events.map(toChange);
+    const events = page.events.map(toOwnChange);
     return { region: page.region, coverage: 'complete', isBehind: false, isWhole: true, isState: false, events };
   }
 
@@ -266,7 +266,7 @@ export class WholeWatcher implements WholeWatch {
     const isSame = last?.coverage === coverage && last.isBehind === (behind === true);
     if (state === null && events.length === 0 && isSame) return null;
     this.#last = { region, coverage, isBehind: behind === true, isWhole: true };
-    return { ...this.#last, isState: state !== null, events: events.map(toChange) };
+    return { ...this.#last, isState: state !== null, events: events.map(toOwnChange) };
   }
 
   #isTarget(key: string): boolean {
@@ -296,11 +296,11 @@ export class WholeWatcher implements WholeWatch {
   }
 }
 
-function toChange(event: WatchEvent): WatchedChange<Uint8Array> {
+function toOwnChange(event: WatchEvent): WatchedChange<Uint8Array> {
   const { key, value, version } = event;
   // The value is a view of its frame, which it would keep in memory.
   return value === null || event.expiresAtMs !== undefined
-    ? toEntry(event, 'bytes')
+    ? toChange(event, 'bytes')
     : { key, value: value.slice(), version, ...(event.pending && { pending: true }) };
 }
 

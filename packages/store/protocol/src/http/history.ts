@@ -12,8 +12,8 @@ export interface HttpChange {
   readonly region: string | null;
   readonly author: string | null;
   readonly message: string | null;
-  /** Null if the key was deleted or the value was purged. */
-  readonly value: string | null;
+  /** Null if the key was deleted. Absent if the value was purged. */
+  readonly value?: string | null;
   readonly encoding?: 'base64';
   readonly version: string;
   /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
@@ -72,7 +72,7 @@ export const httpHistoryResponseSchema: z.ZodType<HttpHistoryResponse> = z.stric
       region: textOrNull,
       author: textOrNull,
       message: textOrNull,
-      value: textOrNull,
+      value: textOrNull.exactOptional(),
       encoding,
       version: z.string(),
       expiresAtMs: z.int().exactOptional(),

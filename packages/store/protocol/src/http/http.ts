@@ -12,10 +12,11 @@ import { httpViolationSchema, type HttpViolation } from './schemas.ts';
 export interface HttpKeyResponse {
   readonly valid: boolean;
   readonly timeout: boolean;
-  readonly value: string | null;
+  /** Absent if `view` holds the value. */
+  readonly value?: string | null;
   readonly encoding?: 'base64';
   readonly version: string | null;
-  /** The value, for every type except the register. `value` is then null. Absent if the key does not exist. */
+  /** The value, for every type except the register. Absent if the key does not exist. */
   readonly view?: HttpView;
   /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
   readonly expiresAtMs?: number;
@@ -49,12 +50,12 @@ export interface HttpSwapBody {
 }
 
 /**
- * A key with its value, which is in `value` for a register and in `view` for other types. Both are empty if the key was
- * deleted, or if only keys were requested.
+ * A key with its value, which is in `value` for a register and in `view` for other types. `value` is null only if the key
+ * was deleted. Both are absent if only keys were requested.
  */
 export interface HttpEntry {
   readonly key: string;
-  readonly value: string | null;
+  readonly value?: string | null;
   readonly encoding?: 'base64';
   readonly view?: HttpView;
   readonly version: string;
@@ -131,7 +132,7 @@ const replicatedTo = z.array(z.string()).exactOptional();
 const expiresAtMs = z.int().exactOptional();
 const entry = z.strictObject({
   key: z.string(),
-  value: z.string().nullable(),
+  value: z.string().nullable().exactOptional(),
   encoding: base64,
   view,
   version: z.string(),
@@ -142,7 +143,7 @@ const entry = z.strictObject({
 const keyResponse = z.strictObject({
   valid: z.boolean(),
   timeout: z.boolean(),
-  value: z.string().nullable(),
+  value: z.string().nullable().exactOptional(),
   encoding: base64,
   version: z.string().nullable(),
   view,

@@ -33,7 +33,7 @@ export interface HttpTxnBody {
 
 export interface HttpTxnResult {
   readonly key: string;
-  readonly value: string | null;
+  readonly value?: string | null;
   readonly encoding?: 'base64';
   readonly version: string | null;
   /** The value that a `read` step found, or that an update left in a counter, a bounded counter or a flag. */
@@ -106,7 +106,7 @@ export const httpTxnBodySchema: z.ZodType<HttpTxnBody> = z.strictObject({
 });
 export const httpTxnResultSchema: z.ZodType<HttpTxnResult> = z.strictObject({
   key: z.string(),
-  value: z.string().nullable(),
+  value: z.string().nullable().exactOptional(),
   encoding: z.literal('base64').exactOptional(),
   version: z.string().nullable(),
   view: httpViewSchema.exactOptional(),

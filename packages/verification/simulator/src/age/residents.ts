@@ -126,7 +126,7 @@ export class Resident {
     for await (const { events, resetBegins } of this.db.watch(prefix, { prefix: true, cursor: '', failover: false })) {
       if (resetBegins === true) copy.clear();
       for (const { key, value } of events) {
-        if (value === null) copy.delete(key.slice(prefix.length));
+        if (value == null) copy.delete(key.slice(prefix.length));
         else copy.set(key.slice(prefix.length), value);
       }
     }

@@ -56,7 +56,7 @@ export class Attempts {
   /** Records the values that a region stores under the prefix. It never returns. */
   async watch(db: Client, prefix: string): Promise<void> {
     for await (const { events } of db.watch(prefix, { prefix: true, cursor: '' }))
-      for (const { value } of events) if (value !== null) this.#stored.set(value, db.home);
+      for (const { value } of events) if (value != null) this.#stored.set(value, db.home);
   }
 
   /** A write can take effect although its response was an error, or was lost. */

@@ -120,7 +120,7 @@ export class SessionsRun implements Workload {
 }
 
 async function read(db: Client, kind: (typeof readKinds)[number], key: string): Promise<Shown> {
-  const everyKey = (found: readonly { key: string; value: string | null }[]): Shown['values'] =>
+  const everyKey = (found: readonly { key: string; value?: string | null }[]): Shown['values'] =>
     keys.map((one) => [one, found.find((entry) => entry.key === one)?.value ?? null]);
   switch (kind) {
     case 'local get':

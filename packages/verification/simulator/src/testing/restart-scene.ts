@@ -66,7 +66,7 @@ export class Scene extends RestartingFleet {
 
   async reports(): Promise<(InstanceReport | null)[]> {
     const { entries } = await this.finish(this.db.list(keys.report(''), { as: 'bytes' }));
-    return entries.map(({ value }) => readInstanceReport(value));
+    return entries.map(({ value = null }) => readInstanceReport(value));
   }
 
   /** The kinds of the stored queue places, claims and marks. */

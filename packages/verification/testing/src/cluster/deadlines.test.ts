@@ -47,7 +47,7 @@ describe('in one region', () => {
     expect((await cluster.finish(db.get('all/set'), 100)).value).toBeNull();
     expect((await cluster.finish(db.list('all/'), 100)).entries).toEqual([]);
     expect((await db.list('all/', { withExpired: true })).entries).toMatchObject(
-      writes.map(() => ({ expired: true, value: null })),
+      writes.map(() => ({ expired: true })),
     );
   });
 

@@ -9,7 +9,7 @@ type Change = Pick<WatchedChange<string | Uint8Array>, 'key' | 'value' | 'view'>
 
 function textOf({ value, view }: Change): string | null {
   if (view?.type === 'counter') return String(view.total);
-  return value instanceof Uint8Array ? utf8Decode(value) : value;
+  return value instanceof Uint8Array ? utf8Decode(value) : (value ?? null);
 }
 
 function copyOf(

@@ -47,14 +47,13 @@ test('an update replaces the values of its own fields, and a watch follows each 
   await watch.return();
 });
 
-test('any text is a field name, and a listing shows the map as a register with `map`', async () => {
+test('any text is a field name, and a listing shows the map in its view', async () => {
   const text = '{"":1,"__proto__":{"admin":true},"a/b":null,"constructor":"\\ud800","toJSON":2,"é":[]}';
   await eu.map('names').update(JSON.parse(text) as Record<string, never>);
   const { value } = await eu.map('names').get();
   expect([JSON.stringify(value), Object.getPrototypeOf(value)]).toEqual([text, Object.prototype]);
   const [entry] = (await eu.list('names')).entries;
-  expect(entry).toMatchObject({ value: null, view: { type: 'register', value: text } });
-  expect(JSON.stringify(entry?.view?.map)).toBe(text);
+  expect(JSON.stringify(entry?.view)).toBe(`{"type":"map","map":${text}}`);
   await eu.map('names').remove('__proto__');
   expect(Object.keys((await eu.map('names').get()).value ?? {})).not.toContain('__proto__');
   await expect(eu.get('names')).rejects.toMatchObject({ code: 'WRONG_TYPE', details: { type: 'map' } });
@@ -94,7 +93,7 @@ test('I12: both regions keep their own fields, and record the loser of a shared 
     field: 'plan',
     loser: { map: { plan: 'free' } },
     loserRegion: 'eu',
-    winner: { value: '{"plan":"pro"}' },
+    winner: { type: 'map', map: { plan: 'pro' } },
     winnerRegion: 'us',
   };
   for (const [db, reason] of [

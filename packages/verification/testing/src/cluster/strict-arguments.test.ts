@@ -69,8 +69,29 @@ test('a listing and a watch name the true type of each value', async () => {
   const { events } = (await watch.next()).value!;
   await watch.return();
   for (const items of [entries, events]) {
-    expect(items.map(({ view }) => view!.valueType)).toEqual(['boundedCounter', 'counter', 'flag', 'map', 'register']);
-    expect(items.map(({ view }) => view!.type)).toEqual(['counter', 'counter', 'flag', 'register', 'notText']);
+    const views = items.map(({ view }) => view!);
+    expect(views).toEqual([
+      { type: 'boundedCounter', total: 1n, regions: [{ region: 'local', left: 1n }] },
+      { type: 'counter', total: 1n },
+      { type: 'flag', enabled: true },
+      { type: 'map', map: { a: 1 } },
+      { type: 'register', bytes: { type: 'register', value: Uint8Array.of(0xff) } },
+    ]);
+    for (const view of views) expect(view.valueType).toBe(view.type);
+    for (const item of items) expect(item).not.toHaveProperty('value');
+    expect(() => views.map((view) => view.type === 'register' && view.value)).toThrow('notText(view)');
   }
-  expect(entries[1]!.view).toEqual({ type: 'counter', total: 1n });
+});
+
+test('only a missing key has the value null', async () => {
+  await db.set('null/binary', Uint8Array.of(0xff));
+  await db.set('null/expired', 'x', { expiresInMs: 1_000 });
+  await cluster.advance(3_000);
+  const listed = [await db.list('null/', { keysOnly: true }), await db.list('null/', { withExpired: true })];
+  expect(listed.flatMap(({ entries }) => entries.map(({ value }) => value))).toEqual([undefined, undefined, undefined]);
+  const { results } = await db.txn({ then: [{ get: 'null/binary' }, { get: 'null/missing' }] });
+  expect(() => results[0]!.value).toThrow('notText(view)');
+  expect(results[1]!.value).toBeNull();
+  await db.delete('null/binary');
+  expect((await db.history('null/binary')).entries.map(({ value }) => value)).toEqual([null, undefined]);
 });

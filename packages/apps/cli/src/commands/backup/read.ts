@@ -228,7 +228,7 @@ function keyOf({ key, version, lease, expiresAtMs, ...entry }: KeyLine, bytes: n
 
 /** A map has the line of a register that holds its JSON, and a `type`. */
 function registerOrMapOf({ value, encoding, flags, type }: Omit<KeyLine, 'key' | 'version'>): ExportedValue | null {
-  if (value === null) return null;
+  if (value == null) return null;
   const bytes = Buffer.from(value, encoding ?? 'utf8');
   if (type === undefined) return storedRegister(bytes, flags);
   return type === 'map' ? { type, fields: bytes } : null;

@@ -115,8 +115,8 @@ describe('isSameEntry', () => {
     { key: 'k', value: text('a'), version: '1' },
     { key: 'k', value: text('b'), version: '1' },
     { key: 'k', value: text('a'), version: '2' },
-    { key: 'k', value: null, view: { type: 'flag', enabled: true }, version: '1', expiresAtMs: 4e12 },
-    ...views.map((view) => ({ key: 'k', value: null, view, version: '1' })),
+    { key: 'k', view: { type: 'flag', enabled: true }, version: '1', expiresAtMs: 4e12 },
+    ...views.map((view) => ({ key: 'k', view, version: '1' })),
   ];
 
   test('is true exactly if the versions and the values are equal, for values of several types', () => {

@@ -12,7 +12,7 @@ import { restorationOf, restore } from './restore.ts';
 import { lockKeySkipReason } from '../../shared/files/lock-keys.ts';
 import { formatJson, shorten, visible, type Column } from '../../shared/output/format.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../../shared/output/listing.ts';
-import { shownJsonOrError, shownOf, typeLabel, type Shown } from '../../shared/output/shown.ts';
+import { shownJsonOrError, shownOf, type Shown } from '../../shared/output/shown.ts';
 import {
   withSkipSchema,
   withWriteFlags,
@@ -215,7 +215,7 @@ function explainRestoreError(
 ): unknown {
   if (!isTypedError(error)) return error;
   if (error.code === 'WRONG_TYPE') {
-    const why = `${key} is no longer a ${record.loser === null ? 'register' : typeLabel(record.loser)}`;
+    const why = `${key} is no longer a ${record.loser === null ? 'register' : record.loser.type}`;
     return new CliError(
       `${id} cannot be restored: ${why}. Use --as OTHERKEY to restore it to another key`,
       exitCode.refused,

@@ -2,7 +2,7 @@ import { safeguardLabel, safeguardValueText } from '@skerry/delivery-records';
 import type { ConflictRecord } from '../../shared/cluster/results.ts';
 import { encryptedValueText } from '../../shared/output/encrypted-values.ts';
 import { visible } from '../../shared/output/format.ts';
-import { shownTextOrError, typeLabel, type Shown } from '../../shared/output/shown.ts';
+import { shownTextOrError, type Shown } from '../../shared/output/shown.ts';
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
 export interface ConflictExplanation {
@@ -45,7 +45,7 @@ export function ruleText(key: string, shown: Shown): string | null {
 }
 
 function encryptedText(key: string, shown: Shown): string | null {
-  const text = shown.type === 'register' && shown.map === undefined ? encryptedValueText(key, shown.value) : null;
+  const text = shown.type === 'register' ? encryptedValueText(key, shown.value) : null;
   return text === null ? null : `(${text})`;
 }
 
@@ -65,16 +65,17 @@ async function winnerText({ key, reason, winner, winnerRegion }: ConflictRecord)
 async function sideText(key: string, shown: Shown): Promise<string> {
   const rule = ruleText(key, shown);
   if (rule !== null) return rule;
-  return `the ${typeNames[typeLabel(shown)]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
+  return `the ${typeNames[shown.type]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
 }
 
 function quoted(shown: Shown, text: string): string {
-  return typeLabel(shown) === 'register' ? JSON.stringify(text) : text;
+  return shown.type === 'register' ? JSON.stringify(text) : text;
 }
 
-const typeNames: Readonly<Record<ReturnType<typeof typeLabel>, string>> = {
+const typeNames: Readonly<Record<Shown['type'], string>> = {
   register: 'value',
   multiRegister: 'concurrent value',
+  boundedCounter: 'bounded counter',
   counter: 'counter',
   set: 'set',
   flag: 'flag',

@@ -6,7 +6,6 @@ import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts
 import { withExpiresAt } from '../types/deadline-writes.ts';
 import type { ConflictRecord, ViewResult } from '../../shared/cluster/results.ts';
 import { ValueWriter } from '../types/value-writer.ts';
-import { shownType } from '../../shared/output/shown.ts';
 import type { Change } from '../types/change.ts';
 import { cliType } from '../types/registry.ts';
 
@@ -19,7 +18,7 @@ export type Restoration =
 
 export async function restorationOf({ loser }: ConflictRecord): Promise<Restoration> {
   if (loser === null) return { kind: 'delete' };
-  const type = shownType(loser);
+  const type = loser.type;
   if (type === 'register') return loser.type === 'register' ? { kind: 'set', value: loser.value } : { kind: 'delete' };
   const changes = (await cliType(type)).restore(loser);
   return typeof changes === 'string' ? { kind: 'impossible', why: changes } : { kind: 'changes', changes };

@@ -148,8 +148,9 @@ function bytesOf({ key, value, view }: ListPage['entries'][number]): number {
 
 function viewBytes(view: NonNullable<ListPage['entries'][number]['view']>): number {
   const sum = (parts: readonly Uint8Array[]): number => parts.reduce((bytes, { length }) => bytes + length, 0);
-  if (view.map !== undefined) return Buffer.byteLength(jsonText(view.map));
   switch (view.type) {
+    case 'map':
+      return Buffer.byteLength(jsonText(view.map));
     case 'register':
       return view.value.length;
     case 'multiRegister':
@@ -159,6 +160,7 @@ function viewBytes(view: NonNullable<ListPage['entries'][number]['view']>): numb
     case 'document':
       return sum(view.chunks);
     case 'counter':
+    case 'boundedCounter':
     case 'flag':
       return numberBytes;
   }

@@ -149,8 +149,7 @@ function changeJson(change: Row, revisionRegion: string): object {
     author,
     message,
     key,
-    value: null,
-    ...(jsonValue(value) as object),
+    ...(value !== undefined && jsonValue(value)),
     ...expiryJson(change),
     deleted,
     purged,
@@ -214,7 +213,7 @@ async function beforeLastChange(invocation: Invocation, flags: DiffFlags, key: s
     const range: { limit: number; before?: string } = before === null ? { limit: 2 } : { limit: pageLimit, before };
     const page = checkOrigin(await db.history(key, { ...callOptions(flags, terminal), ...range, as: 'bytes' }));
     for (const entry of page.entries) {
-      if (last !== undefined && !isSameValue(last, entry))
+      if (last !== undefined && !isSameValue({ value: null, ...last }, { value: null, ...entry }))
         return { revision: entry.baseline ? last.revision - 1 : entry.revision };
       last = entry;
     }

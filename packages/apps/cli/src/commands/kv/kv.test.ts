@@ -205,7 +205,6 @@ describe('values of other types', () => {
     expect(JSON.parse((await skerry(cli, ['ls', 's', '-o', 'json'])).printed())).toEqual([
       {
         key: 's',
-        value: null,
         view: { type: 'set', elements: ['a', 'b'] },
         version: await cli.version('s'),
         region: 'region-1',
@@ -219,7 +218,6 @@ describe('values of other types', () => {
     expect((await cli.line('kv watch s --from-state --count 1')).out).toBe('s\tset {"a", "b"}\n');
     expect(JSON.parse((await cli.line('kv watch s --from-state --count 1 -o json')).out)).toMatchObject({
       key: 's',
-      value: null,
       view: { type: 'set', elements: ['a', 'b'] },
       state: true,
     });

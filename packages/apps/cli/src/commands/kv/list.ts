@@ -7,7 +7,7 @@ import { expiryColumn, type Expiring } from '../../shared/output/expiry.ts';
 import { jsonValue, shorten, type Column } from '../../shared/output/format.ts';
 import { keyArgument, keyLine } from '../../shared/output/key-text.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../../shared/output/listing.ts';
-import { shownJsonOrError, shownOf, shownText, typeLabel } from '../../shared/output/shown.ts';
+import { shownJsonOrError, shownOf, shownText } from '../../shared/output/shown.ts';
 import { isLocal, withLocal, type LocalFlags } from '../../shared/invocation/call-flags.ts';
 import {
   callOptions,
@@ -63,7 +63,7 @@ Examples:
     const found = pages(invocation, prefix, { ...options, limit: Math.min(pageLimit, limit) });
     const entries = firstOf(entriesOf(found), limit);
     let parts: AsyncIterable<string>;
-    if (output === 'json') parts = jsonParts(entries, keysOnly ? ({ value: _, ...rest }) => rest : jsonOf);
+    if (output === 'json') parts = jsonParts(entries, jsonOf);
     else
       parts = keysOnly
         ? keyLines(entries, flags.null === true)
@@ -107,7 +107,7 @@ async function* rowsOf(entries: AsyncIterable<ListEntry>): AsyncGenerator<Row> {
     const { key, value, view, version, expiresAtMs } = entry;
     yield {
       key,
-      type: view === undefined ? 'register' : typeLabel(view),
+      type: view?.type ?? 'register',
       bytes: value?.length ?? null,
       text: await preview(entry),
       version,
@@ -130,7 +130,7 @@ async function preview(entry: ListEntry): Promise<string | null> {
 }
 
 async function jsonOf({ key, value, view, ...rest }: ListEntry): Promise<object> {
-  return { key, ...jsonValue(value), ...(view === undefined ? {} : { view: await shownJsonOrError(view) }), ...rest };
+  return { key, ...(value && jsonValue(value)), ...(view && { view: await shownJsonOrError(view) }), ...rest };
 }
 
 /** Yields all pages in order. Throws if one times out, because the list would be incomplete. */

@@ -45,9 +45,11 @@ function decoded(item: HttpCondition | HttpTxnOperation): object {
 }
 
 /** Shows a document as its content, and a value that is not text in base64. */
-export async function printable({ view, value, ...result }: TxnResult): Promise<{ key: string; value: unknown }> {
+export async function printable(given: TxnResult): Promise<{ key: string; value: unknown }> {
+  const { view, ...result } = given;
   const bytes = notText(view);
   if (bytes !== null) return { ...result, value: await shownJson(bytes) };
+  const { value } = result;
   const read = typeof value === 'object' && value !== null && 'read' in value ? value.read : null;
   return { ...result, value: typeof read === 'function' ? await (read as () => Promise<unknown>)() : value };
 }

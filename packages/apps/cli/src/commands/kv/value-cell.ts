@@ -7,7 +7,7 @@ const lengthMax = 60;
 
 /** The value of a change in the table of `kv history`. */
 export function valueCell({ key, value, purged, expired }: Change<Uint8Array>, isHidden: boolean): string {
-  if (value === null) return purged ? '(purged)' : removalText({ expired });
+  if (value == null) return purged ? '(purged)' : removalText({ expired });
   const encrypted = encryptedValueText(key, value);
   if (encrypted !== null) return `(${encrypted})`;
   if (isHidden) return '(secret; use --show-secrets)';

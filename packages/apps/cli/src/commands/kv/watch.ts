@@ -3,7 +3,7 @@ import { exitCode } from '@skerry/processes';
 import { watchUntilAborted } from '../../shared/cluster/client-invocation.ts';
 import { expiryJson, expiryText, removalText } from '../../shared/output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible } from '../../shared/output/format.ts';
-import { shownJsonOrError, shownOf, shownTextOrError, typeLabel, type Shown } from '../../shared/output/shown.ts';
+import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../../shared/output/shown.ts';
 import {
   onInvocation,
   parseCount,
@@ -68,8 +68,9 @@ Examples:
             ...(batch.reset === undefined ? {} : { state: true }),
             ...(last ? { cursor: batch.cursor } : {}),
           };
-          const view = event.view === undefined ? {} : { view: await shownJsonOrError(event.view) };
-          terminal.out(formatJson({ key: event.key, ...jsonValue(event.value), ...view, version, region, ...extra }));
+          const content =
+            event.view === undefined ? jsonValue(event.value ?? null) : { view: await shownJsonOrError(event.view) };
+          terminal.out(formatJson({ key: event.key, ...content, version, region, ...extra }));
         } else {
           const shown = shownOf(event);
           const text = shown === null ? removalText(event) : await describe(shown);
@@ -89,6 +90,5 @@ Examples:
 /** Formats a value, preceded by its type unless it is a register. */
 async function describe(shown: Shown): Promise<string> {
   const text = shorten(await shownTextOrError(shown), previewLengthMax);
-  const type = typeLabel(shown);
-  return type === 'register' ? text : `${type} ${text}`;
+  return shown.type === 'register' ? text : `${shown.type} ${text}`;
 }

@@ -18,12 +18,12 @@ export const bounded: CliTypeOf<'boundedCounter'> = {
   changesTo(stored, now) {
     // Only an addition creates a bounded counter, so a sold-out one takes its unit back.
     if (now === null && stored.total === 0n) return [...changesOf('add', 1n), ...changesOf('take', 1n)];
-    const difference = stored.total - (now?.type === 'counter' ? now.total : 0n);
+    const difference = stored.total - (now?.type === 'boundedCounter' ? now.total : 0n);
     if (difference === 0n) return [];
     return difference > 0n ? changesOf('add', difference) : changesOf('take', -difference);
   },
   restore(loser) {
-    const total = loser.type === 'counter' ? loser.total : 0n;
+    const total = loser.type === 'boundedCounter' ? loser.total : 0n;
     return total === 0n ? 'its remaining amount was 0' : changesOf('add', total);
   },
 };
@@ -33,8 +33,7 @@ function changesOf(action: 'add' | 'take', total: bigint): ChangeOf<'boundedCoun
 }
 
 function shown({ total, regions }: Left): Shown {
-  const shares = regions.map(({ region, left }) => ({ region, left: left.toString() }));
-  return { type: 'counter', total, actual: { type: 'boundedCounter', total: total.toString(), regions: shares } };
+  return { type: 'boundedCounter', total, regions };
 }
 
 const regionsTimeoutMs = 1_000;
@@ -45,12 +44,12 @@ async function explainRefusal(
   { amount }: ChangeOf<'boundedCounter'>,
   { view, region: own }: ViewResult,
 ): Promise<void> {
-  if (view?.type !== 'counter' || view.actual?.type !== 'boundedCounter' || view.total < amount) return;
+  if (view?.type !== 'boundedCounter' || view.total < amount) return;
   // The refusal stands even if the states of the regions are unknown.
   const known = await db.regions({ signal: terminal.interrupted, timeoutMs: regionsTimeoutMs }).catch(() => null);
-  const shares = view.actual.regions.flatMap(({ region, left }) => {
+  const shares = view.regions.flatMap(({ region, left }) => {
     const state = known === null ? 'up' : (known.find((one) => one.region === region)?.state ?? 'removed');
-    return region === own || left === '0' ? [] : [{ region, left: BigInt(left), state }];
+    return region === own || left === 0n ? [] : [{ region, left, state }];
   });
   if (shares.length === 0) return;
   const sum = (some: typeof shares): bigint => some.reduce((total, { left }) => total + left, 0n);

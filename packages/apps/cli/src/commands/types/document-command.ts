@@ -7,7 +7,7 @@ import { watchUntilAborted } from '../../shared/cluster/client-invocation.ts';
 import { applyEdit, parseDelete, parseEdit } from './edits.ts';
 import { expiryJson, removalText } from '../../shared/output/expiry.ts';
 import { formatJson, visible } from '../../shared/output/format.ts';
-import { shownText, shownType, type Shown } from '../../shared/output/shown.ts';
+import { shownText, type Shown } from '../../shared/output/shown.ts';
 import {
   readAtMost,
   readOptions,
@@ -152,11 +152,8 @@ function watchCommand(context: TypeContext): Command {
         for (const event of events) {
           const { value, view, version } = event;
           if (left-- <= 0) return exitCode.valid;
-          if (value !== null || (view !== undefined && view.type !== 'document'))
-            throw new CliError(
-              `${key} is now a ${view === undefined ? 'register' : shownType(view)}, not a document`,
-              exitCode.refused,
-            );
+          if (value !== null && view?.type !== 'document')
+            throw new CliError(`${key} is now a ${view?.type ?? 'register'}, not a document`, exitCode.refused);
           if (output === 'json')
             terminal.out(
               formatJson({

@@ -22,7 +22,7 @@ export const map: CliTypeOf<'map'> = {
   },
   changesTo(stored, now) {
     const wanted = parseFields(stored.fields);
-    if (now?.map === undefined) return [update(wanted)];
+    if (now?.type !== 'map') return [update(wanted)];
     const had = new Map(Object.entries(now.map).map(([name, value]) => [name, JSON.stringify(value)]));
     const names = [...had.keys()].filter((name) => !Object.hasOwn(wanted, name));
     const changed = Object.entries(wanted).filter(([name, value]) => had.get(name) !== JSON.stringify(value));
@@ -34,12 +34,14 @@ export const map: CliTypeOf<'map'> = {
   },
   toValueChange: (change) =>
     change.action === 'update' ? { ...change, fields: Buffer.from(JSON.stringify(change.fields)) } : change,
-  restore: ({ map: fields = {} }) =>
-    Object.keys(fields).length === 0 ? 'it wrote no fields, and the ledger does not record removals' : [update(fields)],
+  restore: (loser) =>
+    loser.type === 'map' && Object.keys(loser.map).length > 0
+      ? [update(loser.map)]
+      : 'it wrote no fields, and the ledger does not record removals',
 };
 
 function shown(fields: JsonFields): Shown {
-  return { type: 'register', value: Buffer.from(JSON.stringify(fields)), map: fields };
+  return { type: 'map', map: fields };
 }
 
 function update(fields: JsonFields): ChangeOf<'map'> {

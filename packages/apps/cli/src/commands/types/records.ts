@@ -9,7 +9,6 @@ import {
   type ValueType,
 } from '@skerry/protocol';
 import type { ListPage } from '../../shared/cluster/results.ts';
-import { shownType } from '../../shared/output/shown.ts';
 
 /** The field kinds of a view that an export keeps. The other kinds only describe how the value came about. */
 interface ExportedFieldKinds {
@@ -74,10 +73,10 @@ export function toFlags(value: unknown, name: string): string {
 
 /** Converts an entry of a listing with values. Returns null if the key was deleted meanwhile. */
 export function storedOf({ value, view, flags }: ListPage['entries'][number]): ExportedValue | null {
-  if (value !== null) return storedRegister(value, flags);
+  if (value !== undefined) return storedRegister(value, flags);
   if (view === undefined) return null;
-  if (view.type === 'register' && view.map !== undefined) return { type: 'map', fields: view.value };
-  if (view.type !== 'document') return { ...view, type: shownType(view) } as ExportedValue;
+  if (view.type === 'map') return { type: 'map', fields: Buffer.from(JSON.stringify(view.map)) };
+  if (view.type !== 'document') return view;
   return { type: 'document', changes: Buffer.concat(view.chunks), operations: view.operations };
 }
 

@@ -1,5 +1,4 @@
 import type { View } from '@skerry/client';
-import type { ValueType } from '@skerry/protocol';
 import { jsonText } from '../base/json.ts';
 import { jsonValue, visible } from './format.ts';
 
@@ -7,20 +6,11 @@ import { jsonValue, visible } from './format.ts';
 export type Shown =
   | Exclude<View<Uint8Array>, { readonly type: 'document' }>
   /** `read` loads Automerge. */
-  | ({ readonly type: 'document'; readonly read: () => Promise<unknown> } & Pick<View, 'actual' | 'map'>);
+  | { readonly type: 'document'; readonly read: () => Promise<unknown> };
 
 /** Returns the value of a listing entry or a change. A register is in `value`, and every other type is in `view`. */
-export function shownOf({ value, view }: { readonly value: Uint8Array | null; readonly view?: Shown }): Shown | null {
-  return view ?? (value === null ? null : { type: 'register', value });
-}
-
-export function shownType({ type, actual, map }: Shown): ValueType {
-  return map === undefined ? (actual?.type ?? type) : 'map';
-}
-
-/** The type that listings and messages name. They call a bounded counter a counter. */
-export function typeLabel({ type, map }: Shown): Shown['type'] | 'map' {
-  return map === undefined ? type : 'map';
+export function shownOf({ value, view }: { readonly value?: Uint8Array | null; readonly view?: Shown }): Shown | null {
+  return view ?? (value == null ? null : { type: 'register', value });
 }
 
 /**
@@ -28,9 +18,13 @@ export function typeLabel({ type, map }: Shown): Shown['type'] | 'map' {
  * which appear as their content.
  */
 export async function shownJson(shown: Shown): Promise<object> {
-  if (shown.actual !== undefined) return shown.actual;
-  if (shown.map !== undefined) return { type: 'map', fields: shown.map };
   switch (shown.type) {
+    case 'map':
+      return { type: shown.type, fields: shown.map };
+    case 'boundedCounter': {
+      const regions = shown.regions.map(({ region, left }) => ({ region, left: left.toString() }));
+      return { type: shown.type, total: shown.total.toString(), regions };
+    }
     case 'register':
       return { type: shown.type, ...jsonValue(shown.value) };
     case 'multiRegister':
@@ -55,7 +49,10 @@ export async function shownText(shown: Shown): Promise<string> {
     }
     case 'multiRegister':
       return shown.values.map(quoted).join(' | ');
+    case 'map':
+      return JSON.stringify(shown.map);
     case 'counter':
+    case 'boundedCounter':
       return shown.total.toString();
     case 'set':
       return `{${shown.elements.map(quoted).join(', ')}}`;

@@ -28,7 +28,7 @@ interface ChangeProps {
 /** One line of history, which opens to show its diff and a rollback button. */
 export function ChangeLine(props: ChangeProps): JSX.Element {
   const { change, showsKey, isSecret } = props;
-  const { revision, time, key, value, author, region, message, baseline } = change;
+  const { revision, time, key, value = null, author, region, message, baseline } = change;
   const [isOpen, setOpen] = useState(false);
   const lineOf = useLineOf(key);
   const byline = [author === null ? '' : `by ${author}`, region === null ? '' : `in ${region}`].join(' ').trim();
@@ -85,7 +85,7 @@ export function ChangeLine(props: ChangeProps): JSX.Element {
 }
 
 function Details({ change, isLatest, isSecret, showsKey, region, databases, onWritten }: ChangeProps): JSX.Element {
-  const { key, revision, value, purged, baseline } = change;
+  const { key, revision, value = null, purged, baseline } = change;
   const previous = useAsked(() => valueBefore(change, databases, region), [key, revision, purged]);
   const known = previous.state === 'here' ? previous.value : null;
   // This is captured when the line is expanded, because a rollback adds a later change and must not relabel its own

@@ -79,12 +79,12 @@ export function CounterEditor(props: OpenKey & { readonly total: bigint }): JSX.
 
 interface Share {
   readonly region: string;
-  readonly left: string;
+  readonly left: bigint;
 }
 
 const shareColumns: readonly Column<Share>[] = [
   { heading: 'Region', cell: ({ region }) => region },
-  { heading: 'Share', cell: ({ left }) => numberText(BigInt(left)), isNumber: true },
+  { heading: 'Share', cell: ({ left }) => numberText(left), isNumber: true },
 ];
 
 export function BoundedCounterEditor(

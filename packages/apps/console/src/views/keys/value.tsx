@@ -14,7 +14,7 @@ import { RegisterEditor } from './register.tsx';
 /** Shows a key's value with the editor for its type. */
 export function Value(open: OpenKey): JSX.Element {
   const view = viewOf(open.entry);
-  if (view === null || (view.type === 'register' && view.map === undefined))
+  if (view === null || view.type === 'register')
     return encryptionOfValues(open.name, [view?.value]) === null ? (
       <RegisterEditor {...open} />
     ) : (
@@ -40,16 +40,14 @@ function EncryptedValue({ name, entry }: OpenKey): JSX.Element {
   );
 }
 
-function mergingValue(open: OpenKey, view: View<Uint8Array>): JSX.Element {
+function mergingValue(open: OpenKey, view: Exclude<View<Uint8Array>, { type: 'register' }>): JSX.Element {
   switch (view.type) {
-    case 'register':
-      return <MapEditor {...open} fields={view.map ?? {}} />;
+    case 'map':
+      return <MapEditor {...open} fields={view.map} />;
     case 'counter':
-      return view.actual?.type === 'boundedCounter' ? (
-        <BoundedCounterEditor {...open} total={view.total} shares={view.actual.regions} />
-      ) : (
-        <CounterEditor {...open} total={view.total} />
-      );
+      return <CounterEditor {...open} total={view.total} />;
+    case 'boundedCounter':
+      return <BoundedCounterEditor {...open} total={view.total} shares={view.regions} />;
     case 'set':
       return <SetEditor {...open} elements={view.elements} />;
     case 'flag':

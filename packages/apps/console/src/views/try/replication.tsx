@@ -171,7 +171,7 @@ class Arrivals {
   async #follow(node: NodeFact, signal: AbortSignal): Promise<void> {
     const db = await this.#databases.ofNode(node);
     for await (const { events } of db.watch(this.#key, { cursor: '', signal })) {
-      for (const { value } of events) if (value !== null) this.#onShown(node.name, value);
+      for (const { value } of events) if (value != null) this.#onShown(node.name, value);
     }
   }
 }

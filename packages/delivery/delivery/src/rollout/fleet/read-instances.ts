@@ -43,7 +43,7 @@ export async function readOutsiders(store: RolloutStore, { changes }: Changes): 
   for (let after: string | null = ''; after !== null;) {
     // The first page is short, because it may hold nothing but the reports of this prefix.
     const page = await store.list(recordsUnder('report', ''), { after, limit: after === '' ? 10 : 500 });
-    for (const { key, value } of page.entries) {
+    for (const { key, value = null } of page.entries) {
       const record = key.startsWith(own) ? null : parseRecordKey(key);
       const report = record?.name.startsWith('instance/') === true ? readInstanceReport(value) : null;
       if (record === null || report === null) continue;

@@ -83,8 +83,8 @@ export class RolloutFeed {
     const onBatch = ({ events, reset, resetBegins, region }: WatchBatch<Uint8Array>): void => {
       this.#region = region;
       if (resetBegins === true) for (const key of known.keys()) if (key.startsWith(under)) take(key, null);
-      for (const { key, value, view, version } of events)
-        take(key, value === null && view === undefined ? null : { value, version });
+      for (const { key, value, version } of events)
+        take(key, value === null ? null : { value: value ?? null, version });
       if (reset === 'more') this.#loading.add(under);
       else this.#loading.delete(under);
       if (events.length > 0 || reset === 'last') this.wake();

@@ -102,7 +102,7 @@ export class RolloutStore {
     const reports = reportNames.map((name) => recordKey('report', this.prefix, name));
     for (const under of [recordKey('rollout', this.prefix), ...reports]) {
       const entries = this.db.entries(under, { ...this.#call, as: 'bytes', limit: 1_000 });
-      for await (const { key, value, version } of entries) records.take(key, { value, version });
+      for await (const { key, value = null, version } of entries) records.take(key, { value, version });
     }
     return records;
   }
@@ -111,7 +111,10 @@ export class RolloutStore {
   async readKeys(keys: readonly string[]): Promise<StoredKeys> {
     const pages = await Promise.all(keys.map((key) => this.list(key, { limit: 1 })));
     const found = pages.flatMap(({ entries }, index) => entries.filter(({ key }) => key === keys[index]));
-    return { region: pages[0]?.region ?? null, values: new Map(found.map((entry) => [entry.key, entry])) };
+    return {
+      region: pages[0]?.region ?? null,
+      values: new Map(found.map((entry) => [entry.key, { value: null, ...entry }])),
+    };
   }
 
   /** Reads keys that the reports of instances name. One that the node refuses, for its form or for a missing right, counts as missing. */

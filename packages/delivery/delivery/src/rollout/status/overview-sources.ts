@@ -145,7 +145,7 @@ export class Mirror<T extends Collector> {
     return count;
   }
 
-  #collect(target: Map<string, T>, { key, value, version }: WatchBatch<Uint8Array>['events'][number]): void {
+  #collect(target: Map<string, T>, { key, value = null, version }: WatchBatch<Uint8Array>['events'][number]): void {
     const record = parseRecordKey(key);
     if (record === null) return;
     const collector = target.get(record.prefix) ?? this.#create();
