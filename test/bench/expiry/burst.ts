@@ -118,7 +118,7 @@ async function eventFigures(db: Client, { keys, expiresAtMs, endMs }: Observed):
   const expired = new Set<string>();
   const delaysMs: number[] = [];
   try {
-    for await (const { events } of db.watch(prefix, { prefix: true, signal })) {
+    for await (const { events } of db.watch(prefix, { prefix: true, fromNow: true, signal })) {
       for (const event of events) {
         if (event.expired === true) expired.add(event.key);
         delaysMs.push(Date.now() - expiresAtMs);

@@ -129,7 +129,11 @@ function expiryTimer(): (pair: SkerryPair) => Promise<number> {
 
 async function untilExpired(db: Client, prefix: string): Promise<void> {
   let count = 0;
-  for await (const { events } of db.watch(prefix, { prefix: true, signal: AbortSignal.timeout(180_000) })) {
+  for await (const { events } of db.watch(prefix, {
+    prefix: true,
+    fromNow: true,
+    signal: AbortSignal.timeout(180_000),
+  })) {
     count += events.filter(({ expired }) => expired === true).length;
     if (count >= expiryKeys) return;
   }

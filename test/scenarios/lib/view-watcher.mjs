@@ -33,7 +33,7 @@ process.send?.('ready');
 /** Resolves when everything that is written from now on will be seen. @param {string} url @param {number} index */
 async function watch(url, index) {
   const client = await connect({ endpoints: [url], discover: false });
-  const batches = client.watch(spec.prefix, { prefix: true, signal: stopping.signal });
+  const batches = client.watch(spec.prefix, { prefix: true, fromNow: true, signal: stopping.signal });
   await batches.next();
   void (async () => {
     for await (const { events } of batches) {

@@ -98,7 +98,7 @@ function watchVersions(db: Client, prefix: string): { records: VersionRecord[]; 
   const keys = new Set<string>();
   const ended = new AbortController();
   const run = async (): Promise<void> => {
-    for await (const { events } of db.watch(prefix, { prefix: true, signal: ended.signal })) {
+    for await (const { events } of db.watch(prefix, { prefix: true, fromNow: true, signal: ended.signal })) {
       for (const { key, value, version } of events) {
         keys.add(key);
         if (version !== null) records.push({ observer: 'watch', key, value: value ?? null, version });

@@ -120,6 +120,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     consistent: yesOrNo,
     blocking: yesOrNo,
     keysOnly: yesOrNo,
+    fromNow: yesOrNo,
     withExpired: yesOrNo,
     all: yesOrNo,
     dryRun: yesOrNo,

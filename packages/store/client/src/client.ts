@@ -66,7 +66,7 @@ import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/
 import type { Txn, TxnResponse } from './operations/txn-types.ts';
 import { checkTxnNames, runTxn, TxnBuilder } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
-import { watchBatches } from './operations/watch.ts';
+import { openWatch, watchBatches } from './operations/watch.ts';
 import { WholeWatcher } from './operations/whole-watch.ts';
 import type {
   CallOptions,
@@ -364,8 +364,8 @@ export class Client extends TypedValues {
   // Watches
 
   /**
-   * Watches a key, or a prefix with `prefix: true`. The watch starts when its loop does, and not with this call. It resumes
-   * automatically after a disconnect.
+   * Watches a key, or a prefix with `prefix: true`. The watch starts with the current state, unless it has a `cursor` or
+   * `fromNow`. It resumes automatically after a disconnect.
    */
   watch<F extends Form = 'text'>(
     key: string,
@@ -375,7 +375,7 @@ export class Client extends TypedValues {
     const form = options.as ?? ('text' as F);
     const checked = options.prefix === true ? checkPrefix(key) : checkKey(key);
     const parts = { regions: this.#regions, host: this.#host };
-    return interruptible(options, (own) => watchBatches(parts, checked, own, (event) => toChange(event, form)));
+    return openWatch(parts, checked, options, (event) => toChange(event, form));
   }
 
   /** Watches a key or several prefixes from their current state, so that each transaction arrives entirely or not at all. */

@@ -352,10 +352,14 @@ export interface WatchOptions<F extends Form = Form> {
   readonly as?: F;
   /** If true, watches every key that starts with the given key. The default is false. */
   readonly prefix?: boolean;
-  /**
-   * Resumes after this cursor. With `''`, the watch first delivers the current state. By default, it starts from now.
-   */
+  /** Resumes after this cursor. Without one, or with `''`, the watch first delivers the current state. */
   readonly cursor?: string;
+  /**
+   * If true, the watch starts with this call and omits the current state. It delivers every write that this client makes after the
+   * call, so those writes wait until the watch has started. If that takes more than a second, the watch delivers the current
+   * state after all. Writes of other clients are certain to arrive once the first batch has.
+   */
+  readonly fromNow?: boolean;
   /**
    * If false, the watch follows what a local read of its node returns, also without a quorum. A write that is not committed arrives
    * marked `pending`, and is followed by the committed value or a delete. With a `cursor`, such a watch starts with the current state.

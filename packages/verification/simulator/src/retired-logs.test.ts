@@ -79,7 +79,7 @@ describe('a cluster that has retired every log of a session token', () => {
     const [reader] = await cluster.clients([1], { token });
     const marks: (true | undefined)[] = [];
     const reading = (async () => {
-      for await (const { events, behind } of reader.watch('app/', { prefix: true })) {
+      for await (const { events, behind } of reader.watch('app/', { prefix: true, fromNow: true })) {
         marks.push(behind);
         if (events.length > 0) return;
       }

@@ -294,7 +294,7 @@ function bindingOfLayers(prefix: string, layers: readonly string[] = []): Bindin
  */
 async function requireRights(client: InstanceClient, prefixes: readonly string[], signal: AbortSignal): Promise<void> {
   for (const prefix of prefixes) {
-    const probe = client.watch(prefix, { prefix: false, as: 'bytes', signal });
+    const probe = client.watch(prefix, { fromNow: true, as: 'bytes', signal });
     await probe.next();
     await probe.return();
   }

@@ -90,7 +90,12 @@ export class CallEntry implements Linked<CallEntry> {
   previous: CallEntry | null = null;
   next: CallEntry | null = null;
   /** The dispatcher that currently owns the call. */
-  owner: { readonly stop: (entry: CallEntry, code: 'ABORTED' | 'CLOSED') => void } | null = null;
+  owner: {
+    readonly stop: (entry: CallEntry, code: 'ABORTED' | 'CLOSED') => void;
+    readonly resume: (entry: CallEntry) => void;
+  } | null = null;
+  /** True while the write waits for an earlier watch to start; see `StartingWatches`. */
+  isHeld = false;
   id: { readonly session: Session; readonly sequence: number } | null = null;
   /** A global write belongs to no session, and has this client ID of its own instead of `id`. */
   globalClient: ClientId | null = null;

@@ -236,6 +236,11 @@ export class Dispatcher {
     this.#apply(entry, entry.call.stop(code));
   }
 
+  /** Continues a call that was held, unless it has ended meanwhile. */
+  resume(entry: CallEntry): void {
+    if (entry.list !== null) this.#advance(entry, this.#host.nowMs());
+  }
+
   open(entry: StreamEntry): void {
     this.#streams.add(entry);
     this.#connector.wake();
@@ -303,7 +308,7 @@ export class Dispatcher {
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
     const { request } = entry;
     const countsRegions = request.regions !== undefined || request.isGlobal === true;
-    const isHeld = this.#isConfirming || (countsRegions && this.#holdsRegionCalls());
+    const isHeld = entry.isHeld || this.#isConfirming || (countsRegions && this.#holdsRegionCalls());
     if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) return this.#hold(entry, nowMs, entry.heldUntilMs);
     if (needsLiveRegion(request) && entry.requestId === null && this.isRemoved)

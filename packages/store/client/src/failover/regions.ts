@@ -8,6 +8,7 @@ import { isAdminChange } from '../dispatch/traits.ts';
 import { detailFrom, SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import { RetryBudget } from '../dispatch/retry-budget.ts';
+import { StartingWatches } from '../dispatch/starting-watches.ts';
 import type { LinkEnd } from '../connection/link.ts';
 import { LoneVoterCheck } from './lone-voter-check.ts';
 import { followsHome } from './of-home.ts';
@@ -52,6 +53,8 @@ const rejectAfterMs = 1;
 export class Regions {
   /** Shared with the instances that {@link pinnedTo} creates. */
   readonly loneVoters: LoneVoterCheck;
+  /** Shared likewise. */
+  readonly startingWatches: StartingWatches;
   readonly #host: Host;
   readonly #options: RegionsOptions;
   /** The endpoints of all regions. They are shared with the instances that {@link pinnedTo} creates. */
@@ -84,6 +87,7 @@ export class Regions {
     this.#cluster = pinned === undefined ? new Directory(endpoints, discover, tlsPolicy) : pinned.parent.#cluster;
     this.#directory = pinned === undefined ? this.#cluster : new RegionDirectory(pinned.region, this.#cluster);
     this.loneVoters = pinned?.parent.loneVoters ?? new LoneVoterCheck(host, options, this.#cluster);
+    this.startingWatches = pinned?.parent.startingWatches ?? new StartingWatches(host);
     const urlsOf = (region: RegionId | null): readonly string[] => this.#directory.urlsOf(region);
     this.#prober = new RegionProber(
       host,
@@ -269,6 +273,7 @@ export class Regions {
         }
       });
       if (request.signal !== undefined) entry.watchSignal(request.signal);
+      if (write) this.startingWatches.hold(entry);
       dispatcher.take(entry, nowMs);
     });
   }

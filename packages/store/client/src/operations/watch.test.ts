@@ -33,10 +33,39 @@ describe('a watch', () => {
     await expect(watch.next()).resolves.toMatchObject({ value: { cursor: 'c2' } });
   });
 
+  it('with fromNow holds back later writes until its first batch', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    db.watch('k', { fromNow: true });
+    for (const key of ['k', 'other']) track(db.set(key, 'v'));
+    await cluster.host.advance(100);
+    expect(cluster.requests.map(({ request }) => request.operation.kind)).toEqual(['watch']);
+    cluster.last.answer(batch(1, { events: [] }));
+    await cluster.host.settle();
+    expect(cluster.requests.map(({ request }) => request.operation)).toMatchObject([
+      {},
+      { key: 'k' },
+      { key: 'other' },
+    ]);
+  });
+
+  it('with fromNow requests the state instead, once a write has waited for half of its timeout', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    db.watch('k', { fromNow: true });
+    track(db.set('k', 'v', { blocking: false, timeoutMs: 200 }));
+    await cluster.host.advance(110);
+    expect(cluster.requests.map(({ request }) => request.operation)).toMatchObject([
+      { kind: 'watch', cursor: null },
+      { kind: 'set' },
+      { kind: 'watch', cursor: '' },
+    ]);
+  });
+
   it('resumes on another node from the last received cursor, even if that batch is unread', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
-    const watch = db.watch('k');
+    const watch = db.watch('k', { fromNow: true });
     const first = track(watch.next());
     await cluster.host.settle();
     expect(cluster.last.request.operation).toMatchObject({ cursor: null });

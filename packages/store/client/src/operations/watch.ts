@@ -1,4 +1,4 @@
-import type { RegionId } from '@skerry/base';
+import { interruptible, type RegionId } from '@skerry/base';
 import {
   contentBytes,
   errorEntry,
@@ -15,6 +15,7 @@ import { retryDelayMs } from '../dispatch/call.ts';
 import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import type { Stream } from '../dispatch/call-entry.ts';
+import { watchStartMsMax } from '../dispatch/starting-watches.ts';
 import type { Regions } from '../failover/regions.ts';
 import type { NodeSeen } from '../session/token.ts';
 import type { WatchBatch, WatchOptions } from '../types.ts';
@@ -36,6 +37,34 @@ export interface WatchParts {
   readonly host: Host;
 }
 
+type Batches<E> = AsyncGenerator<Omit<WatchBatch, 'events'> & { readonly events: readonly E[] }, void, undefined>;
+
+/** Returns the batches of a watch. It starts with its loop, or with this call if it has the option `fromNow`. */
+export function openWatch<E>(
+  parts: WatchParts,
+  key: string,
+  options: Omit<WatchOptions, 'as'>,
+  shown: (event: WatchEvent) => E,
+): Batches<E> {
+  const batches = interruptible(options, (own) => watchBatches(parts, key, own, shown));
+  if (options.fromNow !== true) return batches;
+  if (options.cursor != null) throw new TypeError('fromNow and cursor: give only one of them');
+  return started(batches);
+}
+
+/** Runs a generator up to its first result without waiting for a reader, which gets that result or error later. */
+function started<T>(generator: AsyncGenerator<T, void, undefined>): AsyncGenerator<T, void, undefined> {
+  const [next, finish] = [generator.next.bind(generator), generator.return.bind(generator)];
+  const early = [next()];
+  early[0]?.catch(() => {});
+  generator.next = () => early.pop() ?? next();
+  generator.return = (value) => {
+    early.length = 0;
+    return finish(value);
+  };
+  return generator;
+}
+
 /**
  * Yields batches of changes to a key or prefix. The watch resumes automatically on another node from its last cursor,
  * so no event is lost or repeated. If the node has to start over, for example in another region, the batch has `reset`
@@ -49,7 +78,7 @@ export async function* watchBatches<E>(
   key: string,
   options: Omit<WatchOptions, 'as'>,
   shown: (event: WatchEvent) => E,
-): AsyncGenerator<Omit<WatchBatch, 'events'> & { readonly events: readonly E[] }, void, undefined> {
+): Batches<E> {
   checkKinds(options);
   const isLocal = options.consistent === false;
   // A cursor does not tell which pending events its watcher has received, so only the current state can correct those.
@@ -109,8 +138,10 @@ export class WatchSource {
   readonly #host: Host;
   readonly #key: string;
   readonly #prefix: boolean;
-  /** The cursor of the last received batch, from which the watch resumes. */
+  /** The cursor of the last received batch, from which the watch resumes. Null requests the changes from now on. */
   #cursor: string | null;
+  /** A watch from now whose first batch arrives after this time may have missed the writes of a whole outage. */
+  readonly #fromNowUntilMs: number;
   /** Null unless the watch is local. */
   readonly #pendingKeys: PendingKeys | null;
   #waiting: RawBatch[] = [];
@@ -135,16 +166,14 @@ export class WatchSource {
   #isBehind = false;
   readonly #stream: Stream;
 
-  constructor(
-    { regions, host }: WatchParts,
-    key: string,
-    { prefix = false, cursor, bufferBytesMax = bufferBytesMaxDefault, failover, adjust, pendingKeys }: SourceOptions,
-  ) {
+  constructor({ regions, host }: WatchParts, key: string, options: SourceOptions) {
+    const { prefix = false, bufferBytesMax = bufferBytesMaxDefault, failover, adjust, pendingKeys } = options;
     this.#regions = regions;
     this.#host = host;
     this.#key = key;
     this.#prefix = prefix;
-    this.#cursor = cursor ?? null;
+    this.#cursor = options.fromNow === true ? null : (options.cursor ?? '');
+    this.#fromNowUntilMs = host.nowMs() + watchStartMsMax;
     this.#pendingKeys =
       pendingKeys === undefined ? null : new PendingKeys(pendingKeys, { isWhole: adjust !== undefined });
     this.#bufferBytesMax = bufferBytesMax;
@@ -168,7 +197,14 @@ export class WatchSource {
         this.fail(error);
       },
     };
+    if (this.#cursor === null) regions.startingWatches.add(this);
     this.#close = regions.open(this.#stream);
+  }
+
+  startWithState(): void {
+    this.#cursor = '';
+    this.stop();
+    this.#close = this.#regions.open(this.#stream);
   }
 
   /** The next batch, or null if none has arrived. Throws once the watch has failed and no batch is left. */
@@ -201,6 +237,7 @@ export class WatchSource {
     this.#cancelRetry?.();
     this.#close?.();
     this.#close = null;
+    this.#regions.startingWatches.delete(this);
   }
 
   #take(answer: Answer, node: NodeSeen | null): void {
@@ -209,10 +246,12 @@ export class WatchSource {
       return;
     }
     if (answer.kind !== 'watch' || node === null) return;
+    if (this.#cursor === null && this.#host.nowMs() > this.#fromNowUntilMs) return this.startWithState();
     this.#failures = 0;
     this.#overloadedSinceMs = null;
     if (answer.reset !== undefined) this.#isBehind = answer.behind === true || (this.#resetting && this.#isBehind);
     this.#cursor = answer.cursor;
+    this.#regions.startingWatches.delete(this);
     // Deliver empty batches too. They only advance the cursor, but before the first event the reader has no other
     // cursor to resume from.
     const { events, cursor, reset } = answer;

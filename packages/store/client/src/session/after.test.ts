@@ -105,7 +105,7 @@ it.each([{}, { behind: true }] as const)(
     await cluster.host.settle();
     const state = { kind: 'watch', events: [], cursor: 'region-2:9', reset: 'last' } as const;
     cluster.onRequest = ({ request }) => (request.after === undefined ? undefined : { ...state, ...flag });
-    const batches = db.watch('k')[Symbol.asyncIterator]();
+    const batches = db.watch('k', { fromNow: true })[Symbol.asyncIterator]();
     void batches.next();
     await cluster.host.settle();
     const fromNow = cluster.last;

@@ -57,7 +57,7 @@ function open(
 function follow(db: Client): { batches: WatchBatch[]; changes: () => string[] } {
   const batches: WatchBatch[] = [];
   void (async () => {
-    for await (const batch of db.watch('', { prefix: true })) batches.push(batch);
+    for await (const batch of db.watch('', { prefix: true, fromNow: true })) batches.push(batch);
   })().catch((error: unknown) => expect(error).toMatchObject({ code: 'CLOSED' }));
   return { batches, changes: () => batches.flatMap(({ events }) => events.map(({ key, value }) => `${key}=${value}`)) };
 }

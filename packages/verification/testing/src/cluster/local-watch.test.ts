@@ -45,7 +45,7 @@ function describeEvent({ key, value, expired, pending }: WatchedChange<string | 
 
 /** Watches `app/`. `news` returns the events since its last call, and marks a pending one with `?`. */
 function follow(db: Client, options: WatchOptions<'text'> = local): { batches: WatchBatch[]; news: () => string[] } {
-  const batches = collect(db.watch('app/', { prefix: true, ...options }));
+  const batches = collect(db.watch('app/', { prefix: true, fromNow: options.cursor === undefined, ...options }));
   let taken = 0;
   const news = (): string[] =>
     batches.slice(taken, (taken = batches.length)).flatMap(({ events }) => events.map(describeEvent));

@@ -52,7 +52,7 @@ Examples:
       prefix: flags.prefix === true,
       consistent: flags.local !== true,
       signal: terminal.interrupted,
-      ...(cursor !== null && { cursor }),
+      ...(cursor === null ? { fromNow: true } : { cursor }),
     };
     for await (const batch of watchUntilAborted(invocation, key, options)) {
       for (const [i, event] of batch.events.slice(0, left).entries()) {
