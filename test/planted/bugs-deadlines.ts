@@ -12,8 +12,8 @@ export const deadlineBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/requests/region-stage.ts`,
-        find: 'regions !== 1 && readsIfHidden(operation)',
-        replace: "regions === 'all' && readsIfHidden(operation)",
+        find: 'regions !== 1 && readsIfHidden(call)',
+        replace: "regions === 'all' && readsIfHidden(call)",
       },
     ],
     caughtBy: plan('deadlines-51'),

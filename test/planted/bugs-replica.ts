@@ -219,9 +219,9 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/values/values.ts',
-        find: 'const stamp = stampAfter(header.clock, this.#batch.wallMs, this.#batch.replica);',
+        find: 'const stamp = stampAfter(header.clock, this.#batch.wallMs + aheadMs, this.#batch.replica);',
         replace:
-          'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs, this.#batch.replica);',
+          'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs + aheadMs, this.#batch.replica);',
       },
     ],
     caughtBy: plan('keys-13112174'),

@@ -16,6 +16,7 @@ import { mergeBugs } from './bugs-merge.ts';
 import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
+import { removalBugs } from './bugs-removals.ts';
 import { replicaBugs } from './bugs-replica.ts';
 import { repositoryBugs } from './bugs-repositories.ts';
 import { restartBugs } from './bugs-restarts.ts';
@@ -33,6 +34,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...raftBugs,
   ...replicaBugs,
   ...regionBugs,
+  ...removalBugs,
   ...clientBugs,
   ...lockBugs,
   ...transactionBugs,

@@ -73,6 +73,10 @@ test('a prefix delete that waits for other regions takes effect locally at once,
   await setAll(db, 'old', { regions: 'all' });
   for (const other of ['region-1', 'region-2']) await runOn(dev, 'chaos', 'cut', 'region-3', other);
   await setAll(db, 'unseen', { regions: 'majority' });
+  // Without `regions`, a delete succeeds during the cut, and leaves a tombstone for the key that it could not find.
+  await db.map('revoked').update({ user: 'ana' });
+  for (const path of ['kv/revoked', 'kv?prefix=revoked'])
+    expect((await fetch(`${urlOf(3, 'http')}/v1/${path}`, { method: 'DELETE' })).status).toBe(200);
 
   const deletes = Promise.all([
     far.deletePrefix('purged/ws/', { regions: 'majority' }),
@@ -84,6 +88,7 @@ test('a prefix delete that waits for other regions takes effect locally at once,
 
   expect(await deletes).toMatchObject([{ deleted: 2 }, { deleted: 2 }]);
   expect(await keysIn(db, { regions: 'all' })).toEqual(['purged/http/later', 'purged/ws/later']);
+  expect((await db.list('revoked', { regions: 'all' })).entries).toEqual([]);
 });
 
 test('region evict names the locks that it would free', async () => {

@@ -47,6 +47,7 @@ export {
 } from './value-types.ts';
 export { parentPartition, partitionOf } from './partition.ts';
 export { leasesPerRequestMax } from './limits.ts';
+export { arrivalWaitMsMax, fromCurrentCaller, hasRemoval, isRemovalStep } from './removals.ts';
 export { isRenewal } from './renewals.ts';
 export { acknowledgement, isLargeResult } from './acknowledgement.ts';
 export { parseReceipt, type ReceiptName } from './receipt.ts';

@@ -230,6 +230,12 @@ export interface ClientRequest {
   readonly regions?: RegionCount | 'global';
   /** A global write fails with `PRECONDITION_FAILED` unless the key's version meets this condition. Only the server sets it. */
   readonly precondition?: VersionCondition;
+  /**
+   * The request comes over HTTP or from a client of 0.9 or later. A removal without `regions` then also covers the writes that are on
+   * their way from other regions. With `regions`, a transaction without a condition waits like a write, and a read reports only what
+   * those regions have. Only the server sets it.
+   */
+  readonly isCurrentCaller?: true;
   /** The writer's name, for the history. Only the server sets it. */
   readonly author?: string;
   /** The owner of a lease that the request grants without a key. The default is `author`. Only the server sets it. */

@@ -296,9 +296,8 @@ export class Client extends TypedValues {
   }
 
   /**
-   * Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. A
-   * consistent delete removes only what a read with the same `regions` would return, so it can miss a key that has not
-   * arrived from another region.
+   * Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. If a
+   * consistent delete without `regions` finds nothing, it waits up to a second for a key that is on its way from another region.
    */
   delete(key: string, options: WithGlobal<DeleteOptions> = {}): Promise<Response> {
     this.#check('delete()', options, names.deleteNames);
@@ -720,7 +719,7 @@ export class Client extends TypedValues {
     const id = checkRegion(region);
     let client = this.#regionClients.get(id);
     if (client === undefined) {
-      client = new Client(this.#host, this.#regions.pinnedTo(id), { ...this.#defaults, regions: 1 });
+      client = new Client(this.#host, this.#regions.pinnedTo(id), { ...this.#defaults, regions: undefined });
       this.#regionClients.set(id, client);
     }
     return client;

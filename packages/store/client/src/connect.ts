@@ -32,7 +32,7 @@ export interface ConnectOptions {
    * they wait for the home region or time out. Each call can override this option.
    */
   readonly failover?: boolean;
-  /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. The default is 1. */
+  /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. */
   readonly regions?: RegionCount;
   /**
    * How long a call may take, in milliseconds, before it rejects with `TIMEOUT`. A call's own `timeoutMs` overrides the time,
@@ -230,7 +230,7 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
   }
   return new Client(host, regions, {
     seenKeysMax: options.seenKeysMax ?? 10_000,
-    regions: options.regions ?? 1,
+    regions: options.regions ?? undefined,
     timeouts: new Timeouts(options.timeoutMs ?? null, () => host.nowMs()),
     checkOptions,
     warnOfIgnoredTimeout: ignoredTimeoutWarner(options.onWarning),

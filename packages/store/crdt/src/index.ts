@@ -108,7 +108,14 @@ export type { Digest } from './digest-hash.ts';
 export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from './join.ts';
 export { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';
-export { prepareRemoteRemoval } from './remote-removal.ts';
+export {
+  findsNothing,
+  isBlindTombstone,
+  isKnownTo,
+  prepareBlindDelete,
+  prepareLateRemoval,
+  prepareRemoteRemoval,
+} from './remote-removal.ts';
 export { hasLostTarget } from './expiry/changes.ts';
 export { isTombstoneOfExpiry, prepareExpiryDelete, removesContent } from './expiry/clearing.ts';
 export { neverMs } from './expiry/deadlines.ts';

@@ -4,7 +4,7 @@ import { sortedEntries } from './dot-store.ts';
 import { equalDots, type Dot } from './dot.ts';
 import type { Operation, OperationBody } from './operation.ts';
 import type { WriteRequest } from './prepare.ts';
-import { stampAfter, stampZero, type Stamp } from './stamp.ts';
+import { compareStamps, stampAfter, stampZero, type Stamp } from './stamp.ts';
 import type { CounterState } from './types/counter/counter.ts';
 import { isReset, type IncrementSet } from './types/counter/increments.ts';
 import type { ObservedIncrements } from './types/counter/observed.ts';
@@ -12,7 +12,8 @@ import type { DocumentState } from './types/document/document.ts';
 import { valuesOfFields } from './types/map/map.ts';
 import { replacing } from './types/map/replaced.ts';
 import { crdtOf, type DeletedPart, type Part } from './types/registry.ts';
-import { isLiving, valueStamp, visiblePart, type Value } from './value.ts';
+import { elementIndexOf } from './types/set/set.ts';
+import { isLiving, isTombstone, valueStamp, visiblePart, writeStamp, type Value } from './value.ts';
 
 export interface Remover {
   /** A placeholder dot for the operations. The caller replaces it with a distinct dot for each. */
@@ -45,6 +46,48 @@ export function prepareRemoteRemoval(value: Value, request: WriteRequest, { dot,
   );
   const others = living.filter((part) => !counters.includes(part));
   return [...deleteOf(others, stamp), ...deleteOf(counters, stampZero)];
+}
+
+/** True if a delete, `remove`, `disable` or `reset` finds nothing in `value`, or misses one of the fields that it names. */
+export function findsNothing(value: Value | null, request: WriteRequest): boolean {
+  const part = value && visiblePart(value);
+  if (request.type === 'delete' || part?.type !== request.type) return part === null;
+  if (part.type === 'counter') return liveGenerations(part, () => false).length === 0;
+  if (part.type === 'flag') return part.writes.entries.size === 0;
+  if (part.type === 'map' && 'names' in request)
+    return request.names.some((name) => valuesOfFields(part, [name]).length === 0);
+  return part.type === 'set' && 'element' in request && elementIndexOf(part).addsOf(request.element).length === 0;
+}
+
+/**
+ * Deletes a key that has no value here, as of `stamp`. Returns null if the key has a value or a later delete. The resulting *blind
+ * tombstone* names no write that it replaces, and wins over every register with an earlier timestamp.
+ */
+export function prepareBlindDelete(value: Value | null, { dot, stamp }: Omit<Operation, 'body'>): Operation | null {
+  if (value !== null && (!isTombstone(value) || compareStamps(valueStamp(value), stamp) >= 0)) return null;
+  return { dot, stamp, body: { type: 'delete', parts: [{ type: 'register', replaces: null }] } };
+}
+
+/** True for a tombstone from {@link prepareBlindDelete}, and for that of a quorum-less delete, which only its writer tells apart. */
+export function isBlindTombstone(part: Part | null): boolean {
+  return part?.type === 'register' && part.value === null && part.replaces === null && part.expiresAtMs === undefined;
+}
+
+/**
+ * A merging type ignores timestamps, so its writes survive a blind tombstone. This deletes them, if all of them precede `deletedAt`.
+ * A part with a later write stays whole, because its earlier writes cannot be told apart.
+ */
+export function prepareLateRemoval(value: Value, deletedAt: Stamp, remover: Remover): Operation[] {
+  const isLate = value.parts.every((part) => !isLiving(part) || compareStamps(writeStamp(part), deletedAt) < 0);
+  return isLate ? prepareRemoteRemoval(value, { type: 'delete' }, remover) : [];
+}
+
+/** True if a replica that has applied `seen` has every write and removal in `value`. A counter does not record its resets' dots. */
+export function isKnownTo(value: Value, seen: CausalContext): boolean {
+  return value.parts.every((part) => {
+    if (part.type === 'counter' || part.deadlines?.some(({ dot }) => !seen.has(dot)) === true) return false;
+    return part.type === 'register' ? seen.has(part.dot) : seen.covers(part.writes.context);
+  });
 }
 
 function remoteRemovalOf(part: Part | null, request: WriteRequest, isLocal: IsLocal): OperationBody | null {

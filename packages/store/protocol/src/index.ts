@@ -39,6 +39,7 @@ export {
   globalFeature,
   isOutdatedClient,
   knowsAddedFields,
+  removalsFeature,
   knowsLaterTypes,
   knowsRemovalHeader,
   nodeFeatures,

@@ -3,7 +3,10 @@ import {
   isOutdatedClient,
   isPacingMessage,
   isRenewal,
+  fromCurrentCaller,
+  hasRemoval,
   knowsAddedFields,
+  removalsFeature,
   knowsLaterTypes,
   PacedReceiver,
   pacingFeature,
@@ -100,6 +103,8 @@ export class ClientConnection implements RequestOwner {
   #wantsFeatures = false;
   /** True if the client has cancelled the first reserved request ID. A client of 0.2 announces nothing else. */
   #hasReservedCancel = false;
+  /** False for a client of 0.8. */
+  #isCurrentClient = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -338,6 +343,7 @@ export class ClientConnection implements RequestOwner {
         return;
       case 'features':
         if (isOutdatedClient(message.features)) return this.goodbye('PROTOCOL_VERSION', outdatedClient);
+        this.#isCurrentClient ||= message.features.includes(removalsFeature);
         if (message.features.includes(pacingFeature))
           this.#outbox.startPacing(message.features.includes(smallPiecesFeature));
         this.#announceFeatures();
@@ -423,7 +429,7 @@ export class ClientConnection implements RequestOwner {
       this.#host.countRequest(message.operation.kind);
       if (isWatch) this.#watches.add(requestId);
       else if (isRenewal(message.operation)) this.#renewals.add(requestId);
-      requests.submit(this.#source, message, nowMs);
+      requests.submit(this.#source, this.#isCurrentClient ? ofCurrentClient(message) : message, nowMs);
     }
   }
 
@@ -497,4 +503,11 @@ export class ClientConnection implements RequestOwner {
 function isUrgentMessage(message: ClientMessage | RefusedRequest): boolean {
   if (message.kind === 'request') return isRenewal(message.operation);
   return message.kind === 'ping' || message.kind === 'token';
+}
+
+/** A removal with `regions: 1` is an ordinary call, whose response names no regions. */
+function ofCurrentClient(message: RequestMessage): RequestMessage {
+  if (message.regions !== 1 || !hasRemoval(message.operation)) return fromCurrentCaller(message);
+  const { regions: _, ...ordinary } = message;
+  return ordinary;
 }

@@ -4,6 +4,7 @@ import {
   acknowledgement,
   bypassing,
   bypassProblem,
+  fromCurrentCaller,
   globalTicketOf,
   globalTicketText,
   globalWriteId,
@@ -55,6 +56,7 @@ export interface HttpDispatcherOptions extends Pick<ClientIdPoolOptions, 'cluste
   readonly countRequest: (operation: string) => void;
   /** Returns this node's applied positions. */
   readonly seen: () => Seen;
+  readonly hasOtherRegions: () => boolean;
 }
 
 export interface WriteOptions {
@@ -112,6 +114,10 @@ export class HttpDispatcher {
 
   get region(): string {
     return this.#options.region;
+  }
+
+  get hasOtherRegions(): boolean {
+    return this.#options.hasOtherRegions();
   }
 
   get requests(): OpenRequests {
@@ -195,6 +201,12 @@ export class HttpDispatcher {
     requireInTime(answer);
     requireFresh(reply, answer, parameters);
     return answer;
+  }
+
+  /** Waits until this region has the writes of the regions that are up. A region that does not respond is no error. */
+  async awaitArrivals(reply: FastifyReply, prefix: string, timeoutMs: number): Promise<void> {
+    const operation = { kind: 'list', prefix, after: '', limit: 1, keysOnly: true, consistent: true } as const;
+    await this.#ask(reply, { operation, timeoutMs, regions: 'reachable' });
   }
 
   /** Reads all partitions. */
@@ -324,7 +336,10 @@ export class HttpDispatcher {
     // A lease exists only in its own region.
     const regions = request.operation.kind.startsWith('lease') ? undefined : this.#regions.get(reply);
     const withRegions = regions === undefined ? request : { ...request, regions };
-    const { answer, cancel, end } = this.#options.requests.ask(withRegions, callerOf(reply.request.raw));
+    const { answer, cancel, end } = this.#options.requests.ask(
+      fromCurrentCaller(withRegions),
+      callerOf(reply.request.raw),
+    );
     const stop = (): void => end(write === undefined ? stopping : { ...stopping, ticket: write.ticket });
     const onDisconnect = (): void => {
       cancel();

@@ -61,6 +61,7 @@ beforeEach(() => {
     timing: defaultTiming,
     clusterNowMs: () => clusterMs,
     seen: () => ({ version: 0, partitions: [] }),
+    hasOtherRegions: () => false,
     log: silentLog(),
     countRequest: () => {},
     countError: (code) => codes.push(code),

@@ -1,5 +1,5 @@
 import { isRuleRefusal } from '@skerry/delivery-records';
-import type { HttpDeletedResponse } from '@skerry/protocol';
+import { arrivalWaitMsMax, type HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { countdown } from '@skerry/node';
@@ -26,6 +26,8 @@ interface Deletion {
   readonly prefix: string;
   readonly timeoutMs: number | null;
   readonly waitsForRegions: boolean;
+  /** The request names no regions, so it waits briefly for the keys that are on their way. */
+  readonly awaitsArrivals: boolean;
   readonly hasBypass: boolean;
 }
 
@@ -48,6 +50,7 @@ export async function deletePrefix(
       prefix,
       timeoutMs: timeoutMsOf(parameters),
       waitsForRegions: (parameters.regions ?? 1) !== 1,
+      awaitsArrivals: parameters.regions === undefined && dispatcher.hasOtherRegions,
       hasBypass: parameters.bypass !== undefined,
     }),
     region: dispatcher.region,
@@ -55,11 +58,11 @@ export async function deletePrefix(
 }
 
 /**
- * With `regions`, a second pass removes the writes that a read of those regions brings in. It spares local writes made
+ * A second pass removes the writes that a read of other regions brings in. It spares local writes made
  * since the first pass (I19).
  */
 async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, deletion: Deletion): Promise<number> {
-  const { prefix, timeoutMs, waitsForRegions, hasBypass } = deletion;
+  const { prefix, timeoutMs, waitsForRegions, awaitsArrivals, hasBypass } = deletion;
   const leftMs = countdown(timeoutMs);
   const steps = new MultiStepRequest(dispatcher, reply, {
     scope: { key: prefix, prefix: true },
@@ -97,7 +100,13 @@ async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, dele
   try {
     if ((await local(() => steps.lookup())) === null) {
       await local(() => runPass(deleteOne));
-      if (waitsForRegions) await runPass(deleteRemoteWrites);
+      if (awaitsArrivals)
+        await dispatcher.awaitArrivals(
+          reply,
+          prefix,
+          Math.floor(Math.min(arrivalWaitMsMax, (leftMs() ?? Infinity) / 2)),
+        );
+      if (waitsForRegions || awaitsArrivals) await runPass(deleteRemoteWrites);
     }
     await steps.complete();
     // An earlier request may have deleted keys, and timed out before other regions confirmed that.

@@ -121,6 +121,7 @@ export class NodeServer {
       limits: clientLimits,
       valueBytesMax: config.limits.valueBytesMax,
       rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
+      hasOtherRegions: () => (node.core?.status.regions().length ?? 1) > 1,
       seen: () => node.core?.status.seen() ?? { version: -1, partitions: [] },
       log,
     });

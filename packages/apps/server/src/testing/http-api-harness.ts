@@ -57,6 +57,7 @@ export class HttpApiHarness {
       timing: defaultTiming,
       clusterNowMs: () => 1_700_000_000_000,
       seen: () => this.seen,
+      hasOtherRegions: () => false,
       log: silentLog(),
       countRequest: () => {},
       countError: (code) => this.codes.push(code),

@@ -181,7 +181,8 @@ export async function removePrefix(
 async function forgetWithSchemas(db: RepositoryClient, prefix: string, options: CallOptions): Promise<TxnResponse> {
   await requireNoRollout(db, prefix, options);
   await forgetInstances(db, prefix, callOptionsOf(options));
-  return db.txn({ then: lastDeletes(prefix) }, options);
+  // Some of these keys are usually absent, which must not make the call wait for other regions.
+  return db.txn({ then: lastDeletes(prefix) }, { regions: 1, ...options });
 }
 
 /** The action `bypass` allows deleting schemas only in one transaction with the apply record. */

@@ -6,6 +6,7 @@ import {
   isPacingMessage,
   isRenewal,
   knowsAddedFields,
+  removalsFeature,
   knowsLaterTypes,
   lifeIn,
   pacingFeature,
@@ -268,7 +269,7 @@ export class Link {
 
   #sendFeatures(): void {
     this.#hasSentFeatures = true;
-    const features = [...clientFeatures];
+    const features = [...clientFeatures, removalsFeature];
     if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
     this.#queue.push({ kind: 'features', features });
   }

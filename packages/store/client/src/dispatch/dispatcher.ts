@@ -307,7 +307,7 @@ export class Dispatcher {
   /** Sends the call if it may be sent now. `isDequeued` means that its queue has just released it. */
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
     const { request } = entry;
-    const countsRegions = request.regions !== undefined || request.isGlobal === true;
+    const countsRegions = (request.regions ?? 1) !== 1 || request.isGlobal === true;
     const isHeld = entry.isHeld || this.#isConfirming || (countsRegions && this.#holdsRegionCalls());
     if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) return this.#hold(entry, nowMs, entry.heldUntilMs);

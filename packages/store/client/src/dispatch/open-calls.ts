@@ -136,7 +136,7 @@ export class OpenCalls {
     entry.route = this.routeOf(entry);
     countOpen(entry, 1);
     if (!entry.request.patient && entry.request.unhurriedMs === undefined) setAwaited(entry, true);
-    if (entry.request.regions !== undefined) this.#regionCallCount++;
+    if ((entry.request.regions ?? 1) !== 1) this.#regionCallCount++;
     if (isQuorumless(entry.request.operation)) this.#routes.localWrites.sent(entry.request.partition ?? 0, nowMs);
     return requestId;
   }
@@ -147,7 +147,7 @@ export class OpenCalls {
     if ('stream' in entry) return;
     countOpen(entry, -1);
     setAwaited(entry, false);
-    if (entry.request.regions !== undefined) this.#regionCallCount--;
+    if ((entry.request.regions ?? 1) !== 1) this.#regionCallCount--;
     if (isQuorumless(entry.request.operation)) this.#routes.localWrites.left(entry.request.partition ?? 0);
   }
 
@@ -180,7 +180,7 @@ export class OpenCalls {
   }
 
   #exceedsRegionCalls({ request }: CallEntry): boolean {
-    return request.regions !== undefined && this.#regionCallCount >= regionCallsMax;
+    return (request.regions ?? 1) !== 1 && this.#regionCallCount >= regionCallsMax;
   }
 
   #hasRoom(queue: SendQueue<CallEntry>, { request }: CallEntry, nowMs: number): boolean {

@@ -41,7 +41,7 @@ type OperationOnKey = Extract<Operation, { readonly key: string }>;
 
 export interface CallDefaults {
   readonly seenKeysMax: number;
-  readonly regions: RegionCount;
+  readonly regions: RegionCount | undefined;
   readonly timeouts: Timeouts;
   readonly checkOptions: CheckOptions;
   readonly warnOfIgnoredTimeout: () => void;
@@ -105,7 +105,7 @@ export class CallRunner {
   readonly timeouts: Timeouts;
   readonly #regions: Regions;
   readonly #seen: SeenVersions;
-  readonly #regionCount: RegionCount;
+  readonly #regionCount: RegionCount | undefined;
   readonly #warnOfIgnoredTimeout: () => void;
 
   constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts, warnOfIgnoredTimeout }: CallDefaults) {
@@ -263,7 +263,14 @@ export class CallRunner {
 
   /** The number of regions that a write with these options waits for. */
   regionsOf({ consistent = true, regions }: UpdateOptions): RegionCount {
-    return consistent ? (regions ?? this.#regionCount) : 1;
+    return consistent ? (regions ?? this.#regionCount ?? 1) : 1;
+  }
+
+  /** True if a removal with these options waits briefly for the writes that are on their way from other regions. */
+  awaitsArrivals({ consistent = true, regions }: UpdateOptions): boolean {
+    return (
+      consistent && (regions ?? this.#regionCount) === undefined && (this.#regions.welcome?.regions.length ?? 1) > 1
+    );
   }
 
   /**

@@ -1,3 +1,4 @@
+import { arrivalWaitMsMax } from '@skerry/protocol';
 import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import { itself, type CallRunner } from './call-runner.ts';
@@ -12,7 +13,7 @@ const stepKeys = 500;
 /**
  * Implements `Client.deletePrefix`. With `regions`, it works like the removal of one key (I19). The first pass deletes
  * the keys that this region has. The second pass reads with `regions`, and removes only the writes that arrive from
- * other regions. Expired values are deleted too, because an extension from another region could bring them back, but they
+ * other regions. Without `regions`, it follows a brief wait for the regions that are up. Expired values are deleted too, because an extension from another region could bring them back, but they
  * are not counted.
  */
 export async function deletePrefix(
@@ -27,8 +28,8 @@ export async function deletePrefix(
   if (prefix === '' && !all)
     throw new TypeError('prefix: an empty prefix deletes every key; pass { all: true } to confirm');
   const options = calls.timeouts.share(given);
-  const hasSecondPass = calls.regionsOf(options) !== 1;
-  const local: DeleteOptions = hasSecondPass ? { ...options, regions: 1 } : options;
+  const waitsForRegions = calls.regionsOf(options) !== 1;
+  const local: DeleteOptions = waitsForRegions ? { ...options, regions: 1 } : options;
   let deleted = 0;
   /** False once a delete may have taken effect without being counted. */
   let isExact = true;
@@ -74,14 +75,34 @@ export async function deletePrefix(
     });
   let isDone = false;
   try {
-    isDone =
-      (await pass(local, (entry) => deleteOne(calls, entry, local))) &&
-      (!hasSecondPass || (await pass(options, removeRemote)));
+    const isDoneHere = await pass(local, (entry) => deleteOne(calls, entry, local));
+    const awaitsArrivals = isDoneHere && calls.awaitsArrivals(options);
+    if (awaitsArrivals) await awaitArrivals(calls, prefix, options);
+    const hasSecondPass = waitsForRegions || awaitsArrivals;
+    isDone = isDoneHere && (!hasSecondPass || (await pass(options, removeRemote)));
     const timeout = !isDone || (await calls.confirm(options))?.timeout === true;
     return { deleted, timeout, region };
   } catch (error) {
     throw error instanceof SkerryError ? afterSome(error, { deleted, isExact, isDone }) : error;
   }
+}
+
+/** Waits until this region has the writes of the regions that are up. A region that does not respond is no error. */
+async function awaitArrivals(calls: CallRunner, prefix: string, options: DeleteOptions): Promise<void> {
+  const { signal, failover } = options;
+  const timeoutMs = Math.min(arrivalWaitMsMax, (calls.timeouts.remainingMs(options) ?? Infinity) / 2);
+  const brief = {
+    blocking: false,
+    timeoutMs,
+    catchUpMs: 0,
+    ...(signal && { signal }),
+    ...(failover != null && { failover }),
+  };
+  await listKeys(calls, prefix, { ...brief, regions: 'reachable', limit: 1, keysOnly: true }).catch(
+    (error: unknown) => {
+      if (!(error instanceof SkerryError)) throw error;
+    },
+  );
 }
 
 type End = 'deleted' | 'gone' | 'kept' | 'timeout';

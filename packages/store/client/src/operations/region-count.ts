@@ -1,16 +1,23 @@
-import { globalCallProblem, type ControlOperation, type Operation, type RegionCount } from '@skerry/protocol';
+import {
+  globalCallProblem,
+  hasRemoval,
+  type ControlOperation,
+  type Operation,
+  type RegionCount,
+} from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
 
 /**
  * The `regions` to send with an operation: the call's own, or else the client's default if it is a consistent read or write. Returns
- * undefined for one region, which is an ordinary call.
+ * undefined for one region, which is an ordinary call. A removal keeps its 1, or the node would look for its key in other regions.
  */
 export function regionCountOf(
   operation: Operation | ControlOperation,
   given: RegionCount | 'global' | null | undefined,
-  byDefault: RegionCount,
+  byDefault: RegionCount | undefined,
 ): RegionCount | 'global' | undefined {
-  if (given == null) return byDefault !== 1 && isConsistentCall(operation) ? byDefault : undefined;
+  if (given == null)
+    return byDefault !== undefined && isConsistentCall(operation) ? toSend(operation, byDefault) : undefined;
   const problem = given === 'global' ? globalCallProblem(operation) : null;
   if (problem !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail: problem });
   if ('consistent' in operation && !operation.consistent)
@@ -19,7 +26,11 @@ export function regionCountOf(
       detail:
         'regions cannot be combined with consistent: false; for a quorum-less write, use receipt.wait({ regions })',
     });
-  return given === 1 ? undefined : given;
+  return toSend(operation, given);
+}
+
+function toSend<R>(operation: Operation | ControlOperation, regions: R): R | undefined {
+  return regions === 1 && !hasRemoval(operation) ? undefined : regions;
 }
 
 function isConsistentCall(operation: Operation | ControlOperation): boolean {

@@ -1,5 +1,5 @@
 import type { ClientId, NodeId, PartitionId, RegionId } from '@skerry/base';
-import type { Dot, Value } from '@skerry/crdt';
+import type { Dot, Stamp, Value } from '@skerry/crdt';
 import type { Message, SnapshotMeta } from '@skerry/raft';
 import type { ClientRequest } from '@skerry/api';
 import type { GossipMessage } from './gossip-message.ts';
@@ -174,6 +174,8 @@ export type SubRequest = ClientRequest & {
   readonly waitOnly?: true;
   /** The removal has been applied, and is repeated for the writes of other regions. */
   readonly isSecondStep?: true;
+  /** A region has not responded, so the second step of a delete also leaves a tombstone with this timestamp. */
+  readonly tombstoneAt?: Stamp;
   /** The write has not read from other regions, so it must not clear a hidden value. */
   readonly sparesHidden?: true;
   /** The write's time ran out during that read. The receiver only determines its outcome, with a fence. */

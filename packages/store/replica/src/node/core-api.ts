@@ -217,6 +217,8 @@ export interface NodeLimits {
    * A node refuses writes with a new idempotency key once the stored results in all of its partitions reach this size.
    */
   readonly idempotencyBytesMax: number;
+  /** While a region does not respond, each partition keeps at most this many tombstones for deletes of absent keys. */
+  readonly blindTombstonesMax: number;
   /** At least this many receipts are kept, in pages of 256. */
   readonly receiptCountMax: number;
   readonly snapshotChunkBytes: number;
@@ -271,6 +273,7 @@ export const defaultLimits: NodeLimits = {
   historyAgeMs: 7 * 24 * 3_600_000,
   historyBytesMax: 256 * 1_024 * 1_024,
   idempotencyBytesMax: 1_024 * 1_024 * 1_024,
+  blindTombstonesMax: 100_000,
   receiptCountMax: 100_000,
   snapshotChunkBytes: 256 * 1_024,
   watchersMax: 50_000,

@@ -1,8 +1,9 @@
-import type { PartitionId } from '@skerry/base';
+import type { PartitionId, RegionId } from '@skerry/base';
 import type { Answer, ClientRequest, RegionCount } from '@skerry/api';
 import type { Responder } from '../node/responder.ts';
 import type { RequestHandle } from '../node/core-api.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
+import type { Reports } from '../regions/voters/rounds.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 
 export interface RequestTable {
@@ -18,7 +19,20 @@ export interface RegionCall {
   readonly regions: RegionCount;
   /** The response to the first step of a removal, once that is applied. */
   readonly firstStep?: Answer;
+  /** The second steps that are not applied yet. A transaction has one for each of its removals. */
+  readonly secondSteps?: readonly SecondStep[];
+  /** See `ClientRequest.isCurrentCaller`. */
+  readonly isCurrentCaller?: boolean;
+  /** The regions that confirmed the call's read, and their reports. */
+  readonly read?: { readonly regions: readonly RegionId[]; readonly reports: Reports };
+  /** Only for a removal that names no regions: when it stops waiting for them, and continues without an error. */
+  readonly waitsUntilMs?: number;
+  /** True once a second step had something to write. */
+  readonly hasWritten?: boolean;
 }
+
+/** What the request of a second step has in place of the call's own fields. */
+export type SecondStep = Pick<SubRequest, 'operation' | 'id' | 'tombstoneAt'>;
 
 /** The node's one record of a request, from its arrival to its response. */
 export class OpenRequest implements WriteWaiter {

@@ -1,7 +1,10 @@
 import { assertPresent, type RegionId } from '@skerry/base';
+import { isKnownTo } from '@skerry/crdt';
 import {
+  arrivalWaitMsMax,
   globalCallProblem,
   isReadStep,
+  isRemovalStep,
   parseGlobalTicket,
   ticketText,
   type Answer,
@@ -17,13 +20,20 @@ import { isHiddenAnswer, timedOutRead, writeAnswer } from '../writes/answers.ts'
 import type { RegionWait, PositionRounds } from '../regions/voters/rounds.ts';
 import { noVoterText, type VoterView } from '../regions/voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
-import { isRemovalStep } from '../writes/needs-space.ts';
-import { isRemoval } from './second-step.ts';
+import { hasMisses, isRemoteOnly, isRemoval, secondStepsOf, type Misses } from './second-step.ts';
+import type { Places } from '../placement/places.ts';
+import { isMet } from '../regions/voters/quorums.ts';
+import type { Replica } from '../replica.ts';
+import { isTake } from '../state/transactions/takes.ts';
+import { isAtLeast, type ClusterVersion } from '../state/upgrades/cluster-version.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 
 type Operation = ClientRequest['operation'];
+type Wait = Pick<RegionWait, 'kind' | 'onDone' | 'earlier'>;
 
 interface RegionStageParts {
+  readonly replicas: readonly Replica[];
+  readonly places: Places;
   readonly view: VoterView;
   readonly rounds: PositionRounds;
   /** Replaces the request in the node's table by one that waits for other regions. */
@@ -46,29 +56,44 @@ const noneParked: Effects['parked'] = [];
  * Splits a request that waits for other regions into the `request` that the later stages serve and the `call` that this
  * stage keeps. Returns null for other requests, and for a global call, which waits in the serve stage.
  */
-export function regionCallOf(given: ClientRequest): { request: SubRequest; call: RegionCall } | null {
+export function regionCallOf(
+  given: ClientRequest,
+  version: ClusterVersion,
+): { request: SubRequest; call: RegionCall } | null {
   if (given.regions === 'global' || (given.regions === undefined && given.operation.kind !== 'replicated')) return null;
-  const { regions = 1, ...request } = given;
+  const { regions = 1, isCurrentCaller, ...request } = given;
   const { operation } = request;
-  const call = { operation, regions };
+  const call = { operation, regions, isCurrentCaller: isCurrentCaller === true && isAtLeast(version, 9) };
   if (operation.kind === 'replicated') return { request: { ...request, operation: barrier }, call };
-  return { request: regions !== 1 && readsIfHidden(operation) ? { ...request, sparesHidden: true } : request, call };
+  return { request: regions !== 1 && readsIfHidden(call) ? { ...request, sparesHidden: true } : request, call };
 }
 
 /**
  * The stage in which a request waits for other regions (I19): a read before it is served, and a write afterwards. A
  * removal is served, waits like a read, is served again for the writes that have arrived, and then waits like a write.
  * A write that would clear a hidden value comes back unapplied, waits like a read, and is served again.
+ * A removal without `regions` comes here only if it found nothing, and then waits briefly for the regions that are up (I39).
+ * A read that has shown a write which too few regions have also waits like a write.
  * A request that waits here is *parked*.
  */
 export class RegionStage {
   readonly #nodeContext: NodeContext;
   readonly #parts: RegionStageParts;
   readonly #parked: Effects['parked'][number][] = [];
+  /** Removals whose second step is due. Responses arrive during a partition's flush, where no request may start. */
+  readonly #ready: OpenRequest[] = [];
 
   constructor(nodeContext: NodeContext, parts: RegionStageParts) {
     this.#nodeContext = nodeContext;
     this.#parts = parts;
+  }
+
+  get isBehind(): boolean {
+    return this.#ready.length > 0;
+  }
+
+  flush(): void {
+    if (this.isBehind) for (const parked of this.#ready.splice(0)) this.#beginSecondStep(parked);
   }
 
   refusalOf({ operation, regions }: RegionCall): Refusal | null {
@@ -104,9 +129,13 @@ export class RegionStage {
 
   /** Returns true if the request now waits for other regions, and proceeds later. */
   parkIfReadsFirst(open: OpenRequest, call: RegionCall): boolean {
-    if (call.regions === 1 || !readsFirst(call.operation)) return false;
+    if (call.regions === 1 || !readsFirst(call)) return false;
     const parked = this.#parts.park(open);
-    this.#wait(parked, call, { kind: 'read', onDone: () => this.#parts.proceed(parked) });
+    const onDone: RegionWait['onDone'] = (regions, reports) => {
+      parked.regionCall = { ...call, read: { regions, reports } };
+      this.#parts.proceed(parked);
+    };
+    this.#wait(parked, call, { kind: 'read', onDone });
     this.#parked.push({ handle: open.handle, isServed: false });
     this.#atDeadline(parked, () => this.#unservedAnswer(parked.request));
     return true;
@@ -120,14 +149,79 @@ export class RegionStage {
     if (isBarrier && (given.timeout || (given.behind === true && needsSession(open.request))))
       return { kind: 'replicated', replicatedTo: [], timeout: true };
     const answer: Answer = isBarrier ? { kind: 'replicated', replicatedTo: [], timeout: false } : given;
-    const kind = replicationOf(call.operation, answer);
-    if (kind === null) return answer;
+    const kind = replicationOf(call, answer);
+    if (kind === null) return this.#mustWriteBack(call, answer) ? this.#writeBack(open, call, answer) : answer;
     if (call.regions === 1) return withRegions(answer, [this.#nodeContext.options.region], false);
     if (open.request.fenceOnly === true) return this.#timeoutAnswer(answer, []);
     const parked = this.#parts.park(open);
     this.#parked.push({ handle: open.handle, isServed: true });
-    if (isRemoval(call.operation)) this.#awaitRemoteWrites(parked, call, answer);
+    const secondSteps = readsFirst(call) ? [] : secondStepsOf(open.request, answer);
+    if (secondSteps.length > 0) this.#awaitRemoteWrites(parked, { ...call, secondSteps }, answer);
     else this.#awaitReplication(parked, call, { kind, answer });
+    return null;
+  }
+
+  /** Like {@link onServed}, for a removal without `regions` that found nothing. */
+  onMissed(open: OpenRequest, { misses, ...given }: Answer & { readonly misses: Misses }): Answer | null {
+    const { view, rounds } = this.#parts;
+    const { operation, timeoutMs } = open.request;
+    const answer = given as Answer;
+    const { region: own, timing } = this.#nodeContext.options;
+    const others = view.electorate.everyone.filter((region) => region !== own);
+    if (others.length === 0 || (isRemoval(operation) && isRemoteOnly(operation))) return answer;
+    const steps = secondStepsOf(open.request, answer, misses);
+    if (steps.length === 0) return answer;
+    const parked = this.#parts.park(open);
+    this.#parked.push({ handle: open.handle, isServed: true });
+    // A timer fires up to one tick late.
+    const waitsUntilMs =
+      Math.min(parked.sinceMs + arrivalWaitMsMax, open.sinceMs + (timeoutMs ?? Infinity) / 2) - timing.tickMs;
+    const call: RegionCall = { operation, regions: 'reachable', firstStep: answer, waitsUntilMs };
+    const proceed = (confirmed: readonly RegionId[]): void => {
+      if (!parked.open) return;
+      const hasHeardAll = others.every((region) => confirmed.includes(region));
+      const secondSteps = hasHeardAll ? steps.map(({ tombstoneAt: _, ...step }) => step) : steps;
+      parked.regionCall = { ...call, secondSteps };
+      this.#ready.push(parked);
+    };
+    const wait = this.#waitBriefly(parked, call, { kind: 'read', onDone: proceed });
+    if (wait === null) proceed([]);
+    else this.#nodeContext.at(waitsUntilMs, () => proceed(rounds.confirmedRegions(wait)));
+    return null;
+  }
+
+  /** Starts no wait if no other region is up, or the call has no time left for one. */
+  #waitBriefly(parked: OpenRequest, call: RegionCall, wait: Wait): RegionWait | null {
+    const isAlone = this.#parts.view.quorumOf('reachable').count === 1;
+    return isAlone || parked.sinceMs >= (call.waitsUntilMs ?? 0) ? null : this.#wait(parked, call, wait);
+  }
+
+  /** True if the response may show a write that too few regions have. A later read of other regions could then miss that write. */
+  #mustWriteBack(call: RegionCall, answer: Answer): boolean {
+    if (call.isCurrentCaller !== true || call.regions === 1 || call.regions === 'reachable') return false;
+    if (!showsState(answer)) return false;
+    const { replicas, places, view } = this.#parts;
+    const { options, slices } = this.#nodeContext;
+    const keys = consistentKeysOf(call.operation);
+    if (call.read === undefined || typeof keys === 'string') return true;
+    const { regions, reports } = call.read;
+    const hasKey = (region: RegionId, key: string): boolean => {
+      const id = slices.partitionOf(key);
+      const seen = reports.find(({ partition }) => partition === id)?.reports.get(region)?.proof?.context;
+      if (seen === undefined || places.isRemote(id)) return false;
+      const value = replicas[id]?.state.read(key)?.value;
+      return value === undefined || isKnownTo(value, seen);
+    };
+    const having = regions.filter((region) => region === options.region || keys.every((key) => hasKey(region, key)));
+    return !isMet(view.quorumOf(call.regions), having, view.electorate);
+  }
+
+  /** Holds the response until enough regions have all that this region has, like the second phase of a read in ABD (Attiya et al. 1995). */
+  #writeBack(open: OpenRequest, call: RegionCall, answer: Answer): null {
+    const parked = this.#parts.park(open);
+    this.#parked.push({ handle: open.handle, isServed: true });
+    this.#wait(parked, call, { kind: 'everything', earlier: call.read?.reports, onDone: () => parked.answer(answer) });
+    this.#atDeadline(parked, () => this.#unservedAnswer(parked.request));
     return null;
   }
 
@@ -165,7 +259,7 @@ export class RegionStage {
   #followFirstStep(parked: OpenRequest, call: RegionCall): () => readonly RegionId[] {
     if (parked.request.timeoutMs === null) return () => [];
     const { rounds, view } = this.#parts;
-    const keys = isRemoval(call.operation) ? [call.operation.key] : null;
+    const keys = consistentKeysOf(call.operation) as readonly string[];
     const wait: RegionWait = {
       kind: 'write',
       keys,
@@ -179,19 +273,28 @@ export class RegionStage {
 
   #beginSecondStep(parked: OpenRequest): void {
     if (!parked.open) return;
-    const { after: _, ...request } = parked.request;
-    this.#parts.proceed(parked, { ...request, isSecondStep: true });
+    const { after: _, tombstoneAt: _earlier, ...request } = parked.request;
+    this.#parts.proceed(parked, { ...request, ...parked.regionCall?.secondSteps?.[0], isSecondStep: true });
   }
 
   /** The first step cannot be undone, so a second step that fails is repeated until the deadline. */
   #secondStepServed(open: OpenRequest, call: RegionCall, given: Answer): null {
     const answer = assertPresent(call.firstStep, 'a second step follows a first');
     const parked = this.#parts.park(open);
-    if (given.kind === 'key' && given.outcome === 'applied')
-      this.#awaitReplication(parked, call, { kind: 'everything', answer });
-    else {
+    if (given.kind !== 'key' || given.outcome !== 'applied') {
       this.#nodeContext.at(this.#nodeContext.now.monoMs + repeatStepMs, () => this.#beginSecondStep(parked));
       this.#atDeadline(parked, () => this.#timeoutAnswer(answer, []));
+      return null;
+    }
+    const secondSteps = call.secondSteps?.slice(1) ?? [];
+    const hasWritten = call.hasWritten === true || !hasMisses(given);
+    parked.regionCall = { ...call, secondSteps, hasWritten };
+    if (secondSteps.length > 0) this.#ready.push(parked);
+    else if (call.waitsUntilMs === undefined) this.#awaitReplication(parked, call, { kind: 'everything', answer });
+    else {
+      const onDone = (): void => parked.answer(answer);
+      if (!hasWritten || this.#waitBriefly(parked, call, { kind: 'write', onDone }) === null) onDone();
+      else this.#nodeContext.at(call.waitsUntilMs, onDone);
     }
     return null;
   }
@@ -210,7 +313,7 @@ export class RegionStage {
     return withRegions(answer, [...new Set([this.#nodeContext.options.region, ...confirmed])].sort(), true);
   }
 
-  #wait(open: OpenRequest, call: RegionCall, { kind, onDone }: Pick<RegionWait, 'kind' | 'onDone'>): RegionWait {
+  #wait(open: OpenRequest, call: RegionCall, { kind, onDone, earlier }: Wait): RegionWait {
     const keys = consistentKeysOf(call.operation);
     const wait: RegionWait = {
       kind,
@@ -218,6 +321,7 @@ export class RegionStage {
       quorum: () => this.#parts.view.quorumOf(call.regions),
       isOpen: () => open.open,
       onDone,
+      earlier,
     };
     this.#parts.rounds.begin(wait);
     return wait;
@@ -268,23 +372,37 @@ function acceptsRegionsOption(operation: Operation): boolean {
 }
 
 /** True for reads and conditional writes. */
-function readsFirst(operation: Operation): boolean {
+function readsFirst({ operation, isCurrentCaller }: RegionCall): boolean {
+  if (operation.kind === 'txn' && isCurrentCaller === true) return dependsOnState(operation);
   if (operation.kind !== 'update')
     return ['get', 'read', 'list', 'history', 'range', 'swap', 'txn', 'expire'].includes(operation.kind);
   return operation.change.type === 'boundedCounter' && operation.change.action === 'take';
 }
 
+/** False for a transaction that only writes. */
+function dependsOnState({ compares, then }: Extract<Operation, { kind: 'txn' }>): boolean {
+  return compares.length > 0 || then.length === 0 || then.some((step) => isReadStep(step) || isTake(step));
+}
+
+/** True for the response to a read or a failed condition. */
+function showsState(answer: Answer): boolean {
+  if (answer.kind === 'key') return !answer.timeout && (answer.outcome ?? 'refused') === 'refused';
+  if (answer.kind === 'txn') return answer.outcome === 'applied';
+  return (answer.kind === 'list' || answer.kind === 'history' || answer.kind === 'range') && !answer.timeout;
+}
+
 /** True for the writes that read first only if they would clear a hidden value. */
-function readsIfHidden(operation: Operation): boolean {
+function readsIfHidden(call: RegionCall): boolean {
+  const { operation } = call;
   if (operation.kind === 'restore') return operation.mode === 'create' || operation.mode === 'update';
-  return operation.kind === 'set' || (operation.kind === 'update' && !readsFirst(operation));
+  return operation.kind === 'set' || ((operation.kind === 'update' || operation.kind === 'txn') && !readsFirst(call));
 }
 
 /**
  * The kind of replication that the response must wait for, or null if nothing was written. A removal writes nothing for
  * a value that a third region has already removed, so it waits for that region's log too.
  */
-function replicationOf(operation: Operation, answer: Answer): RoundPurpose | null {
+function replicationOf({ operation, isCurrentCaller }: RegionCall, answer: Answer): RoundPurpose | null {
   switch (answer.kind) {
     case 'key':
       if (answer.outcome !== 'applied') return null;
@@ -295,7 +413,9 @@ function replicationOf(operation: Operation, answer: Answer): RoundPurpose | nul
       if (operation.kind !== 'txn' || answer.outcome !== 'applied') return null;
       const branch = answer.succeeded ? operation.then : operation.otherwise;
       if (branch.some(isRemovalStep)) return 'everything';
-      return branch.every(isReadStep) ? null : 'transaction';
+      if (branch.every(isReadStep)) return null;
+      // A read or a failed condition may show the write of a third region.
+      return isCurrentCaller === true && (!answer.succeeded || branch.some(isReadStep)) ? 'everything' : 'transaction';
     }
     case 'receipt':
       // A superseded write is represented by its winner, which may be in the log of any region.

@@ -4,7 +4,6 @@ import type { Replica } from '../replica.ts';
 import { DescendantRequests, isDescendantRequest } from './forwarding/descendant-requests.ts';
 import { ForwardedChanges } from './forwarding/forwarded-changes.ts';
 import { JoinedWatch } from './forwarding/joined-watch.ts';
-import type { Places } from '../placement/places.ts';
 import { RequestForwarder } from './forwarding/request-forwarder.ts';
 import { afterOf, firstPartition, isRegionWide, scopeOf, withRemainingTime } from './forwarding/scope.ts';
 import { SubRequests, type SubRequestServer, type Assignment } from './forwarding/sub-requests.ts';
@@ -22,6 +21,7 @@ import { LaggingWatches } from './lagging-watches.ts';
 import { OpenRequest, type RequestTable } from './open-request.ts';
 import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
+import { hasMisses } from './second-step.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { LocalVisibility } from './local-visibility.ts';
 import { WakeStage } from './wake-stage.ts';
@@ -38,7 +38,6 @@ const tooManyWatches = 'too many watches; raise limits.watchersMax';
 
 export interface RequestRouterParts
   extends ServeParts, Pick<WaitParts, 'issuedDots'>, Pick<SubRequestServer, 'seen' | 'onSeen'> {
-  readonly places: Places<Replica>;
   readonly peerRequests: PeerRequests;
 }
 
@@ -90,6 +89,8 @@ export class RequestRouter {
     const proceed = this.#proceed.bind(this);
     this.#forwarder = forwarder;
     this.#regionStage = new RegionStage(nodeContext, {
+      replicas,
+      places,
       view: parts.voters.view,
       rounds: parts.voters.rounds,
       park: (open) => this.#park(open),
@@ -132,7 +133,13 @@ export class RequestRouter {
   /** True if work is left for another flush. This is unrelated to the `behind` flag of a response. */
   get isBehind(): boolean {
     const { leaseReads, programs } = this.#serveStage;
-    return this.subRequests.isBehind || this.#waitStage.isBehind || leaseReads.isBehind || programs.isBehind;
+    return (
+      this.subRequests.isBehind ||
+      this.#regionStage.isBehind ||
+      this.#waitStage.isBehind ||
+      leaseReads.isBehind ||
+      programs.isBehind
+    );
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -148,7 +155,7 @@ export class RequestRouter {
     const refusal = refusalOfDeadlines(original.operation);
     if (refusal !== null) return this.#serveStage.refuse(new OpenRequest(this.#table, handle, original, null), refusal);
     const request = withAbsoluteDeadlines(original, this.#nodeContext.clocks);
-    const split = regionCallOf(request);
+    const split = regionCallOf(request, this.#firstPartition.state.header.clusterVersion);
     const open = new OpenRequest(this.#table, handle, split?.request ?? markedIfGlobal(request), null);
     open.regionCall = split?.call ?? null;
     if (this.#voterWait.mustWait(open)) this.#voterWait.hold(this.#park(open));
@@ -308,7 +315,10 @@ export class RequestRouter {
     this.#close(open);
     const { regionCall: call, stage } = open;
     const marked = open.behind ? markBehind(answer) : answer;
-    const final = call === null || stage === 'regions' ? marked : this.#regionStage.onServed(open, call, marked);
+    let final: Answer | null = marked;
+    if (call !== null && stage !== 'regions') final = this.#regionStage.onServed(open, call, marked);
+    else if (open.request.isCurrentCaller === true && open.partitions === null && hasMisses(marked))
+      final = this.#regionStage.onMissed(open, marked);
     if (final !== null) this.#nodeContext.answer(open.handle, final);
   }
 
@@ -377,6 +387,7 @@ export class RequestRouter {
 
   flush(): void {
     this.#laggingWatches.flush();
+    this.#regionStage.flush();
     this.#wakeStage.flush();
     this.#waitStage.flush();
     this.#serveStage.leaseReads.flush();

@@ -1,11 +1,12 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
-import type { Value } from '@skerry/crdt';
+import { deadlineOf, valueType, type Value } from '@skerry/crdt';
 import {
   globalTicketText,
   ticketText,
   type Answer,
   type ClientRequest,
   type Idempotency,
+  type WriteId,
   type WriteOperation,
 } from '@skerry/api';
 import type { Admin } from '../members/admin.ts';
@@ -13,6 +14,7 @@ import type { SplitPolicy } from '../splits/split-policy.ts';
 import { switchHistory } from '../history/history-switch.ts';
 import type { RegionDirectory } from '../regions/region-directory.ts';
 import type { GlobalCalls } from '../global/global-calls.ts';
+import type { Places } from '../placement/places.ts';
 import type { QuorumlessWrites } from '../offline/quorumless.ts';
 import type { Replica } from '../replica.ts';
 import { withOrder } from './forwarding/descendant-requests.ts';
@@ -45,17 +47,19 @@ import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
-import { isRemoteOnly, isRemoval, submitSecondStep } from './second-step.ts';
+import { isRemoteOnly, isRemoval, submitSecondStep, withMisses } from './second-step.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import type { Upgrade } from '../upgrades/upgrade.ts';
 import { spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../writes/needs-space.ts';
 import { refusalOfLockedKeys } from '../expiry/validation.ts';
 
+type Txn = Extract<WriteOperation, { kind: 'txn' }>;
 type RenewalOperation = Extract<ClientRequest['operation'], { kind: 'leaseKeepAlive' | 'renewLeases' }>;
 
 export interface ServeParts {
   readonly replicas: readonly Replica[];
+  readonly places: Places<Replica>;
   readonly transactions: Transactions;
   readonly quorumless: QuorumlessWrites;
   readonly watches: Watches;
@@ -124,6 +128,7 @@ export class ServeStage {
       return withTypeDetail(answer, operation as WriteOperation, this.#readValue);
     if (answer.kind === 'error' && operation.kind === 'update')
       return withLimitDetail(answer, operation, { ...options, read: this.#readValue });
+    if (open.request.isCurrentCaller === true) return withMisses(answer, outcome);
     // After a split, include the lease order, which the forwarding node passes on to the other descendants.
     const at = open.partitions?.[0];
     return outcome.kind === 'leaseOrder' && at !== undefined && slices.descendantsOf(at).length > 1
@@ -296,7 +301,7 @@ export class ServeStage {
       : (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewKey(replica, id.idempotency));
     if (refusal !== null) return refusal;
     if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(operation))) {
-      submitSecondStep(replica, { operation, id, timeoutMs, waiter: open });
+      submitSecondStep(replica, { operation, id, timeoutMs, waiter: open, tombstoneAt: open.request.tombstoneAt });
       return null;
     }
     if (isQuorumlessWrite(operation)) {
@@ -313,8 +318,7 @@ export class ServeStage {
     }
     let command = toCommand(operation, id, request.owner ?? request.author);
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
-    if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, waiter: open }))
-      return null;
+    if (operation.kind === 'txn' && this.#divertTxn(open, operation, { id, timeoutMs })) return null;
     if (command.kind === 'txn') command = withReadLimit(command, this.#nodeContext.options.limits);
     if (command.kind === 'txn' && id.retry) rereadIfResultDropped(replica, command, { waiter: open, timeoutMs });
     const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(replica, request, open) : open;
@@ -327,6 +331,33 @@ export class ServeStage {
     if (open.request.fenceOnly === true) replica.writes.resolve(command.id, waiter, timeoutMs);
     else replica.writes.submit(write);
     return null;
+  }
+
+  /** Returns false if the transaction is to be submitted as an ordinary command of its partition. */
+  #divertTxn(open: OpenRequest, txn: Txn, { id, timeoutMs }: { id: WriteId; timeoutMs: number | null }): boolean {
+    const { transactions } = this.#parts;
+    if (open.request.fenceOnly === true) transactions.resolve(id, this.#replicaOf(open).id, open, timeoutMs);
+    else if (open.request.sparesHidden === true && this.#mayClearHidden(txn, timeoutMs)) open.tell({ kind: 'hidden' });
+    else return transactions.submit(txn, { id, timeoutMs, waiter: open });
+    return true;
+  }
+
+  /**
+   * True if a step may meet a hidden value before the call's deadline. Unlike a single write, a transaction cannot leave that test to
+   * its command, because the outcome of its votes is final.
+   */
+  #mayClearHidden({ then }: Txn, timeoutMs: number | null): boolean {
+    const { slices, clocks } = this.#nodeContext;
+    return then.some(({ kind, key }) => {
+      if (kind === 'delete') return false;
+      if (this.#parts.places.isRemote(slices.partitionOf(key))) return true;
+      const value = this.#readValue(key);
+      if (value === null || (kind === 'set' && valueType(value) === 'register')) return false;
+      return (
+        this.#read(key)?.hiddenAtMs !== undefined ||
+        (deadlineOf(value) ?? Infinity) < clocks.wallMs() + (timeoutMs ?? Infinity)
+      );
+    });
   }
 
   /**

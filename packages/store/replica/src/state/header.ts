@@ -125,6 +125,8 @@ export interface StateHeader {
   stable?: Positions | undefined;
   /** For each lost log, its first entry that went to the conflict ledger instead of being applied. Only from cluster version 0.6. */
   discardedFrom?: Positions | undefined;
+  /** Only from cluster version 0.9. */
+  blindTombstones?: BlindTombstones | undefined;
   /** Absent until the partition stores its first deadline. */
   expiry?: ExpiryState | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
@@ -132,6 +134,14 @@ export interface StateHeader {
   retired?: RetiredLogs | undefined;
   /** Only in partition 0 from cluster version 0.6. It is stored in the directory. */
   removedLives?: RemovedLivesByName | undefined;
+}
+
+/** Counts the tombstones for absent keys since all regions last had every one of them (`regions/remove-remote.ts`). */
+interface BlindTombstones {
+  readonly count: number;
+  /** The log entry of the last one. */
+  readonly origin: ReplicaId;
+  readonly sequence: number;
 }
 
 interface ExpiryState {
@@ -230,6 +240,7 @@ type TaggedFields = Pick<
   | 'stable'
   | 'discardedFrom'
   | 'expiry'
+  | 'blindTombstones'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -242,6 +253,7 @@ const taggedFields = tagged<TaggedFields>({
   stable: [15, positionsLayout],
   discardedFrom: [16, positionsLayout],
   expiry: [17, record<ExpiryState>({ timeMs: uint48, returnFrom: optional(text) })],
+  blindTombstones: [24, record<BlindTombstones>({ count, origin: replica, sequence: count })],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

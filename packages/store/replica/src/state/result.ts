@@ -34,7 +34,7 @@ import { viewLayout } from './transactions/contents-layout.ts';
  * same result.
  */
 export type CommandResult =
-  | { readonly kind: 'applied'; readonly stamp: Stamp | null; readonly expiresAtMs?: number }
+  | ({ readonly kind: 'applied'; readonly stamp: Stamp | null; readonly expiresAtMs?: number } & Miss)
   /** A swap whose expected value did not match, with the current value, or a change of the deadline of a missing key. */
   | {
       readonly kind: 'refused';
@@ -62,7 +62,12 @@ export type CommandResult =
    * A write to a type other than register, with the new value. `value` is null for sets and documents, which may be
    * large.
    */
-  | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null; readonly expiresAtMs?: number }
+  | ({
+      readonly kind: 'updated';
+      readonly stamp: Stamp;
+      readonly value: Value | null;
+      readonly expiresAtMs?: number;
+    } & Miss)
   /** A write that would have taken more than is available, with the current value, or null if the key has none. */
   | { readonly kind: 'declined'; readonly stamp: Stamp | null; readonly value: Value | null }
   /** `revision` is the latest one. A compaction is refused if its revision is `compacted` already, or lies in the `future`. */
@@ -81,6 +86,12 @@ export type CommandResult =
   | { readonly kind: 'error'; readonly code: CommandErrorCode; readonly detail?: string }
   /** A quorum-less write was promoted (committed through Raft). Its receipt has the details. */
   | { readonly kind: 'promoted'; readonly stamp: Stamp | null; readonly dot: Dot };
+
+/** Part of the result of a removal. It is stored, so that a retry continues exactly if the first attempt would have. */
+export interface Miss {
+  /** When the removal found nothing. The write that it was meant for may be on its way from another region (I39). */
+  readonly missedAt?: Stamp;
+}
 
 /** An error whose message depends on the state. The command has changed nothing. */
 export interface Rejection {
@@ -117,7 +128,7 @@ export function resultKeyOf(result: object): string | null {
   return (result as Partial<KeyedResult>).subject ?? null;
 }
 
-export interface TxnResult {
+export interface TxnResult extends Miss {
   readonly key: string;
   readonly value: Uint8Array | null;
   readonly stamp: Stamp | null;
@@ -149,8 +160,11 @@ export const errorCodes: readonly CommandErrorCode[] = [
   'TXN_TOO_LARGE',
 ];
 
+const missedAt = marked(0x41, stamp);
+
 export const txnResultLayout: Field<TxnResult> = record<TxnResult>({
   key: text,
+  missedAt,
   view: marked(2, viewLayout),
   expiresAtMs: deadline,
   stamp: optional(stamp),
@@ -158,7 +172,7 @@ export const txnResultLayout: Field<TxnResult> = record<TxnResult>({
 });
 
 export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of result', {
-  applied: [0, { expiresAtMs: deadline, stamp: optional(stamp) }],
+  applied: [0, { missedAt, expiresAtMs: deadline, stamp: optional(stamp) }],
   refused: [1, { expiresAtMs: deadline, stamp: optional(stamp), value: optional(bytes) }],
   txn: [
     2,
@@ -172,7 +186,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   notApplied: [4, {}],
   error: [5, { detail: marked(0x40, text), code: oneOf('error code', errorCodes) }],
   promoted: [6, { stamp: optional(stamp), dot }],
-  updated: [7, { stamp, expiresAtMs: deadline, value: optional(keyValue) }],
+  updated: [7, { stamp, missedAt, expiresAtMs: deadline, value: optional(keyValue) }],
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],

@@ -1,4 +1,5 @@
 import {
+  isRemovalStep,
   purgeMarkerPrefix,
   type ProgramOperation,
   type ProgramStep,
@@ -32,11 +33,6 @@ export function needsSpace(operation: WriteOperation | ProgramOperation): boolea
     case 'program':
       return operation.steps.some(programStepNeedsSpace);
   }
-}
-
-export function isRemovalStep(step: TxnOperation): boolean {
-  if (step.kind !== 'update') return step.kind === 'delete';
-  return 'action' in step.change && ['remove', 'disable', 'reset'].includes(step.change.action);
 }
 
 function stepNeedsSpace(step: TxnOperation): boolean {

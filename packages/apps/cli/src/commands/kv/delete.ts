@@ -47,7 +47,7 @@ export function deleteCommand(context: CliContext): Command {
       'after',
       `
 The command also removes expired values, so that a late extension from another region cannot bring them back.
-It misses a key that has not arrived from another region yet, unless you pass --wait-regions all.
+If the key is missing, it waits up to a second for a write from another region. --wait-regions 1 skips that.
 With --wait-regions global, it does not report whether the key existed.
 
 Examples:

@@ -1,5 +1,6 @@
 /* Writes that also find out whether their keys existed. */
 import type { Client, Response } from '@skerry/client';
+import { arrivalWaitMsMax } from '@skerry/protocol';
 import type { CallOptions, Regions, WriteOptions } from '../../shared/cluster/call-options.ts';
 import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
 import { withExpiresAt } from './deadline-writes.ts';
@@ -47,6 +48,9 @@ export async function deleteKey(
     options,
   );
   checkOrigin({ region });
+  // The transaction tests the key, so it does not cover a write that is on its way from another region.
+  if (valid && succeeded && regions === undefined && db.knownRegions.length > 1)
+    return checkOrigin(await deleteArriving(db, key, options));
   return {
     valid,
     timeout,
@@ -65,12 +69,24 @@ export async function deleteKey(
  * sent before the delete's two steps, and only set `existed`.
  */
 async function deleteInRegions(db: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
-  const exists = async ({ bypass: _, ...call }: WriteOptions): Promise<boolean> => {
-    const { valid, succeeded } = await db.txn({ if: [{ key, version: null }] }, call);
-    return valid && !succeeded;
-  };
-  const isHere = await exists({ ...options, regions: 1 });
-  const [existed, response] = await Promise.all([isHere || exists(options), db.delete(key, options)]);
+  const isHere = await exists(db, key, { ...options, regions: 1 });
+  return withExisted(isHere || exists(db, key, options), db.delete(key, options));
+}
+
+/** Deletes a key that this region lacks. The check waits for the same regions as the delete, and no longer. */
+function deleteArriving(db: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
+  const timeoutMs = Math.min(arrivalWaitMsMax, (options.timeoutMs ?? (options.blocking ? Infinity : 1_000)) / 2);
+  const check = exists(db, key, { ...options, regions: 'reachable', blocking: false, timeoutMs });
+  return withExisted(check, db.delete(key, options));
+}
+
+async function exists(db: Client, key: string, { bypass: _, ...call }: WriteOptions): Promise<boolean> {
+  const { valid, succeeded } = await db.txn({ if: [{ key, version: null }] }, call);
+  return valid && !succeeded;
+}
+
+async function withExisted(check: true | Promise<boolean>, deletion: Promise<Response>): Promise<DeleteResult> {
+  const [existed, response] = await Promise.all([check, deletion]);
   return { ...keyResult(response), ...((existed || response.valid) && response.outcome === 'applied' && { existed }) };
 }
 

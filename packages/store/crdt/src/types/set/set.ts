@@ -134,6 +134,6 @@ class ElementIndex implements EntryIndex<Uint8Array> {
   }
 }
 
-function elementIndexOf(state: SetState | null): ElementIndex {
+export function elementIndexOf(state: SetState | null): ElementIndex {
   return state?.writes.entries.index(() => new ElementIndex()) ?? new ElementIndex();
 }

@@ -19,11 +19,17 @@ export interface RegionWait {
   /** The regions that must confirm. The result changes with the voters and the region list. */
   readonly quorum: () => Quorum;
   readonly isOpen: () => boolean;
-  readonly onDone: (regions: readonly RegionId[]) => void;
+  readonly onDone: (regions: readonly RegionId[], reports: Reports) => void;
+  /** The reports of the call's earlier read. A region whose report already has the target need not be asked again. */
+  readonly earlier?: Reports | undefined;
 }
+
+/** What the other regions reported in the rounds of a read, for each of its partitions. */
+export type Reports = readonly Pick<Round, 'partition' | 'reports'>[];
 
 /** The waits of one partition and purpose that began in the same turn. */
 interface Round {
+  readonly partition: PartitionId;
   /** The number of the first position request that was sent after the waits began, or Infinity until it is sent. */
   number: number;
   readonly waits: Set<RegionWait>;
@@ -31,6 +37,8 @@ interface Round {
   target: Progress | null;
   /** For reads and exchanges: what this region must reach because of each report, until it has. */
   readonly reported: Map<RegionId, Progress>;
+  /** For reads: the reports themselves. */
+  readonly reports: Map<RegionId, Progress>;
   readonly confirmed: Set<RegionId>;
   hasOwnReport: boolean;
 }
@@ -75,7 +83,8 @@ export class PositionRounds {
   /** The voter set and the number of partitions for which `#groups` was built. */
   #basis: { readonly set: VoterSet; readonly partitionCount: number } | null = null;
   /** Waits that are complete. Their callers continue at the start of a turn, not inside a partition's flush. */
-  readonly #done: { readonly wait: RegionWait; readonly regions: readonly RegionId[] }[] = [];
+  readonly #done: { readonly wait: RegionWait; readonly regions: readonly RegionId[]; readonly reports: Reports }[] =
+    [];
   #nextNumber = 0;
   #requestCount = 0;
   /** True if `flush` has work to do. */
@@ -144,6 +153,7 @@ export class PositionRounds {
       else if (isFresh) {
         const wanted = requiredBy(from, message);
         round.reported.set(from, wanted);
+        round.reports.set(from, message);
         if (!this.#hurryHere(group, wanted)) group.mustAskOwn = this.isBehind = true;
       }
     }
@@ -160,7 +170,7 @@ export class PositionRounds {
 
   flush(): void {
     if (!this.isBehind) return;
-    for (const { wait, regions } of this.#done.splice(0)) if (wait.isOpen()) wait.onDone(regions);
+    for (const { wait, regions, reports } of this.#done.splice(0)) if (wait.isOpen()) wait.onDone(regions, reports);
     this.#restartIfChanged();
     this.isBehind = false;
     for (const group of this.#groups.values()) if (group.mustAskOwn || group.mustAskOthers) this.#ask(group);
@@ -202,10 +212,12 @@ export class PositionRounds {
     const last = group.rounds.at(-1);
     if (last?.number === Infinity) return last;
     const round: Round = {
+      partition,
       number: Infinity,
       waits: new Set(),
       target: null,
       reported: new Map(),
+      reports: new Map(),
       confirmed: new Set(),
       hasOwnReport: false,
     };
@@ -270,6 +282,7 @@ export class PositionRounds {
       const positions = report.positions.filter((one) => group.purpose === 'everything' || one.region === region);
       round.target = { positions, proof: report.proof && { ...report.proof, source: { region, positions } } };
       group.mustAskOthers = this.isBehind = true;
+      confirmByEarlierReports(round, round.target);
     }
     round.hasOwnReport ||= report.counts;
     if (report.counts) round.confirmed.add(region);
@@ -313,8 +326,8 @@ export class PositionRounds {
     for (const wait of waits) {
       const regions = this.confirmedRegions(wait);
       if (!isMet(wait.quorum(), regions, this.#parts.view.electorate)) continue;
+      this.#done.push({ wait, regions, reports: this.#waits.get(wait) ?? [] });
       this.#removeWait(wait);
-      this.#done.push({ wait, regions });
       this.isBehind = true;
     }
   }
@@ -326,6 +339,12 @@ export class PositionRounds {
 }
 
 const nothing: Progress = { positions: [] };
+
+function confirmByEarlierReports({ partition, waits, confirmed }: Round, target: Progress): void {
+  for (const { earlier } of waits)
+    for (const [region, report] of earlier?.find((one) => one.partition === partition)?.reports ?? [])
+      if (hasReached(report, target)) confirmed.add(region);
+}
 
 /**
  * A read needs only applied entries: a transaction that the other region still holds back has not been acknowledged. An exchange

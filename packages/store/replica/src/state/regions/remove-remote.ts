@@ -3,16 +3,19 @@ import {
   decodeOperation,
   encodeOperation,
   isTombstone,
+  prepareBlindDelete,
   valueDots,
   type Dot,
   type Operation,
+  type Stamp,
 } from '@skerry/crdt';
 import { commandId, type CommandId } from '../retries/command-id.ts';
 import { storedValueAt, type Machine, type WriteDefinitions } from '../machine.ts';
-import { list, text } from '../encoding/record.ts';
+import { count, list, record, stamp, text } from '../encoding/record.ts';
+import { tagged } from '../encoding/tagged.ts';
 
 /**
- * The second step of a removal with the option `regions`: removes the writes that other regions made to the key.
+ * The second step of a removal: removes the writes that other regions made to the key.
  */
 export interface RemoveRemoteCommand {
   readonly kind: 'removeRemote';
@@ -20,21 +23,53 @@ export interface RemoveRemoteCommand {
   readonly key: string;
   /** From `prepareRemoteRemoval`. Each gets the region's next dot. */
   readonly ops: readonly Operation[];
+  /** Only from cluster version 0.9. */
+  readonly added?: AddedFields;
+}
+
+interface AddedFields {
+  /** A region has not responded, so the delete leaves a tombstone for the writes that it may have. */
+  readonly tombstone?: TombstoneRequest;
+}
+
+export interface TombstoneRequest {
+  /** The time of the first step. A later write survives, however late this command is applied. */
+  readonly stamp: Stamp;
+  /** The proposer's `limits.blindTombstonesMax`. */
+  readonly countMax: number;
 }
 
 export const removeRemoteCommands: WriteDefinitions<RemoveRemoteCommand> = {
   removeRemote: {
     code: 66,
     fields: { id: commandId, key: text, ops: list<Operation>({ write: encodeOperation, read: decodeOperation }) },
-    answer(machine, { key, ops }) {
+    added: tagged<AddedFields>({ tombstone: [1, record<TombstoneRequest>({ stamp, countMax: count })] }),
+    answer(machine, { key, ops, added }) {
       for (const prepared of ops) {
         const op = { ...prepared, dot: machine.values.own.nextDot() };
         if (isStillApplicable(machine, key, op)) machine.values.writePrepared(key, op);
       }
+      if (added?.tombstone !== undefined) leaveTombstone(machine, key, added.tombstone);
       return { kind: 'applied', stamp: null };
     },
   },
 };
+
+function leaveTombstone(machine: Machine, key: string, { stamp: at, countMax }: TombstoneRequest): void {
+  const { header, values } = machine;
+  const used = blindTombstoneCount(machine);
+  const op = prepareBlindDelete(storedValueAt(machine, key), { dot: values.own.nextDot(), stamp: at });
+  if (op === null || used >= countMax) return;
+  values.writePrepared(key, op);
+  header.blindTombstones = { count: used + 1, ...values.own.nextPosition() };
+}
+
+/** The used part of the budget. No tombstone is collected while a region is down, and a cache deletes absent keys without end. */
+export function blindTombstoneCount({ header, regions }: Machine): number {
+  const last = header.blindTombstones;
+  if (last?.origin !== header.origin) return 0;
+  return (regions.stablePositions().get(last.origin) ?? 0) >= last.sequence ? 0 : last.count;
+}
 
 /** False if a write since the preparation has deleted or replaced the value, or has changed the document that `op` would end. */
 function isStillApplicable(machine: Machine, key: string, op: Operation): boolean {

@@ -1,4 +1,11 @@
-import { hasSmallView, isReadStep, type TxnReadStep, type TxnOperation, type ValueView } from '@skerry/api';
+import {
+  hasSmallView,
+  isReadStep,
+  isRemovalStep,
+  type TxnReadStep,
+  type TxnOperation,
+  type ValueView,
+} from '@skerry/api';
 import {
   applyOperation,
   CausalContext,
@@ -21,6 +28,7 @@ import { deadlineFieldOf, viewOf } from '../values/view.ts';
 import { prepareStep, requestOfStep, type StepTimes, type TriedSteps, type WriteStep } from './steps.ts';
 import { stampOfStep, type StepEffect } from './step-effects.ts';
 import { isTake, lastTakesOf } from './takes.ts';
+import { missOf } from '../regions/missed-removals.ts';
 import { remedyOf } from '../values/limit-remedies.ts';
 
 export interface StepFailure {
@@ -63,7 +71,7 @@ export class Draft implements TriedSteps {
     for (const [index, step] of steps.entries()) {
       try {
         this.effects.push(isReadStep(step) ? this.#checkType(step) : this.#write(step, index));
-        if (this.failure === null) this.#addResult(this.#resultOf(step));
+        if (this.failure === null) this.#addResult(this.#withMiss(this.#resultOf(step), step));
       } catch (error) {
         // A later take may be short, in which case this branch does not run at all.
         const failure = failureOf(step, error);
@@ -123,6 +131,11 @@ export class Draft implements TriedSteps {
       state = compactValue(state, seen);
     }
     this.#written.set(key, state);
+  }
+
+  #withMiss(result: TxnResult, step: TxnOperation): TxnResult {
+    if (isReadStep(step) || !isRemovalStep(step)) return result;
+    return { ...result, ...missOf(this.#machine, step.key, requestOfStep(step)) };
   }
 
   #addResult(result: TxnResult): void {

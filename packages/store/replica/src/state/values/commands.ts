@@ -8,6 +8,7 @@ import { bytes, optional, text, deadline, uint48, list } from '../encoding/recor
 import type { CommandResult, Rejection } from '../result.ts';
 import type { WriteResult } from './values.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
+import { missOf } from '../regions/missed-removals.ts';
 import { sameRegister } from './value-comparison.ts';
 
 /**
@@ -69,8 +70,9 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
     code: 2,
     fields: { id: commandId, key: text },
     answer(machine, { key }) {
+      const miss = missOf(machine, key, { type: 'delete' });
       deleteKey(machine, key);
-      return { kind: 'applied', stamp: null };
+      return { kind: 'applied', stamp: null, ...miss };
     },
   },
 
@@ -108,6 +110,7 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
         const refusal = refusalOfEdit(machine.header, request.bytes, { value, timeMs: machine.values.expiry.timeMs });
         if (refusal !== null) return refusal;
       }
+      const miss = missOf(machine, key, request);
       const isDeclined = machine.values.declines(key, request);
       const resolved = machine.duplicates.resolveContext(withCompactionRules(machine.header, request));
       const written = machine.values.write(
@@ -122,7 +125,7 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
       }
       // A set, a map or a document may be large, so the result omits it. A client that needs the value reads it.
       const isLarge = request.type === 'set' || request.type === 'map' || request.type === 'document';
-      return { ...written, kind: 'updated', value: isLarge ? null : valueAt(machine, key) };
+      return { ...written, kind: 'updated', value: isLarge ? null : valueAt(machine, key), ...miss };
     },
   },
 

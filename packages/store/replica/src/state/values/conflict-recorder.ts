@@ -2,6 +2,7 @@ import type { RegionId } from '@skerry/base';
 import {
   deadlineOf,
   equalDots,
+  isBlindTombstone,
   operationDelta,
   partOf,
   visiblePart,
@@ -17,6 +18,7 @@ import {
 } from '@skerry/crdt';
 import type { ConflictReason } from '@skerry/api';
 import { hasRule } from '../legacy/replay-rules.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import type { GlobalState } from '../global/global-state.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { encodeConflict, type ConflictRecord } from './ledger.ts';
@@ -62,6 +64,7 @@ export class ConflictRecorder {
     const recordsDeadlines = hasRule(this.#parts.header.clusterVersion, 'ledgerHasDeadlines');
     for (const { reason, loser, stamp, winnerStamp, field } of discarded) {
       if (this.#isGlobalSuccession(loser, value)) continue;
+      if (this.#losesNothing(loser, value)) continue;
       const visible = field?.winner ?? visiblePart(value);
       const isIncoming = own && op !== undefined && isWrittenBy(loser, op);
       const winner = reason === 'otherType' || field ? visible : value.parts.find(({ type }) => type === 'register');
@@ -89,6 +92,17 @@ export class ConflictRecorder {
     const era = loser.type === 'register' ? this.#global.writerOf({ parts: [loser] })?.replica : undefined;
     const writer = era === undefined ? undefined : partOf(winner, 'register')?.dot.replica;
     return writer !== undefined && (writer === era || writer === 0);
+  }
+
+  /**
+   * True if a tombstone has lost, and it or the winner is the blind tombstone of a consistent delete. Caches leave many of those,
+   * which would push real conflicts out of the ledger.
+   */
+  #losesNothing(loser: Discarded['loser'], value: Value): boolean {
+    const { origins, clusterVersion } = this.#parts.header;
+    if (loser.type !== 'register' || loser.value !== null || !isAtLeast(clusterVersion, 9)) return false;
+    const parts = [loser, partOf(value, 'register')];
+    return parts.some((part) => part !== null && isBlindTombstone(part) && origins.has(part.dot.replica));
   }
 
   /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */

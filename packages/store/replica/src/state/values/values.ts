@@ -8,10 +8,13 @@ import {
   adjustForPromotion,
   editsCollectedDocument,
   equalStamps,
+  isBlindTombstone,
   isOrphan,
   isRefused,
   isTombstone,
   LimitError,
+  partOf,
+  prepareLateRemoval,
   prepareOperation,
   reactionTo,
   stampAfter,
@@ -43,6 +46,7 @@ import type { Promotion } from '../offline/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
 import { recordFeaturesOf, safeEvictionFeature } from '../upgrades/features.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { GlobalState } from '../global/global-state.ts';
 import { History } from '../history/history.ts';
 import { hasRule } from '../legacy/replay-rules.ts';
@@ -227,9 +231,9 @@ export class Values {
   }
 
   /** Returns a timestamp above every timestamp in the partition. */
-  nextStamp(): Stamp {
+  nextStamp(aheadMs = 0): Stamp {
     const { header } = this.#parts;
-    const stamp = stampAfter(header.clock, this.#batch.wallMs, this.#batch.replica);
+    const stamp = stampAfter(header.clock, this.#batch.wallMs + aheadMs, this.#batch.replica);
     return stamp;
   }
 
@@ -430,9 +434,23 @@ export class Values {
 
   /** Makes the follow-up write, if any, that the value's type requires after a write from another region. */
   applyFollowUp(key: string, value: Value): void {
+    if (value.parts.length > 1 && this.#removeLateWrites(key, value)) return;
     const request = this.#parts.header.reseeding === null ? reactionTo(value) : null;
     // The write could give away the reserved share. It is made when the transaction ends.
     if (request !== null && !this.#parts.isReserved(key)) this.write(key, request, null);
+  }
+
+  /** Deletes the writes of a merging type that precede this region's blind tombstone. Returns false if there are none. */
+  #removeLateWrites(key: string, value: Value): boolean {
+    const { header, region } = this.#parts;
+    const tombstone = partOf(value, 'register');
+    if (tombstone?.dot.replica !== header.origin || !isBlindTombstone(tombstone)) return false;
+    if (!isAtLeast(header.clusterVersion, 9)) return false;
+    const isLocal = ({ replica }: Dot): boolean =>
+      header.origins.has(replica) ? replica === header.origin : header.replicaRegions.get(replica) === region;
+    const ops = prepareLateRemoval(value, tombstone.stamp, { dot: tombstone.dot, isLocal });
+    for (const op of ops) this.writePrepared(key, { ...op, dot: this.own.nextDot() });
+    return ops.length > 0;
   }
 
   /** Marks a dot as seen without sending an effect to other regions. */

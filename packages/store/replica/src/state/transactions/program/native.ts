@@ -3,6 +3,7 @@ import { assert } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import { registerAt, type Machine } from '../../machine.ts';
 import type { CommandErrorCode, TxnResult } from '../../result.ts';
+import { missOf } from '../../regions/missed-removals.ts';
 import { Budget } from './budget.ts';
 import { Evaluation, type Step } from './evaluation.ts';
 import type { Write } from './overlay.ts';
@@ -43,6 +44,7 @@ export class NativeTxn {
               stamp: null,
               write,
               ...deadlineField(write?.expiresAtMs),
+              ...(write === null && missOf(machine, key, { type: 'delete' })),
             },
       );
   }
