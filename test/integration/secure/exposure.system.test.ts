@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { connect } from '@skerry/client';
 import { request } from '@skerry/sockets';
 import { expect, onTestFinished, test } from 'vitest';
 import { filesOf } from '../../../packages/apps/cli/src/commands/certs/files.ts';
@@ -55,6 +56,9 @@ test('an exposed node starts only with a source of access rules, and a reload do
   const headers = { 'content-type': 'application/json' };
   expect(await statusOf(role, { method: 'PUT', headers, body, accessToken: bootstrapToken })).toBe(200);
   expect(await statusOf(role, { method: 'DELETE', accessToken: bootstrapToken })).toBe(200);
+  // The client also accepts its PEM files as bytes.
+  const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  await (await connect({ endpoints: [`wss://${client}`], tls: files, accessToken: bootstrapToken })).close();
   await server.stop();
 
   await region.startNode('a', exposed);

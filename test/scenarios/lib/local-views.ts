@@ -21,7 +21,7 @@ export async function localViews(cluster: Cluster, prefix: string): Promise<Loca
 export async function localView(region: Region, node: RegionNode, prefix: string): Promise<LocalView> {
   const client = await region.pinned(node);
   const entries = new Map<string, Entry>();
-  for await (const entry of client.entries(prefix, { consistent: false, limit: 1_000 })) entries.set(entry.key, entry);
+  for await (const entry of client.entries(prefix, { consistent: false })) entries.set(entry.key, entry);
   await client.close();
   return { node: node.name, entries };
 }

@@ -119,8 +119,7 @@ export async function lostAt(
 ): Promise<string[]> {
   const client = await region.pinned(node);
   const found = new Map<string, string | null>();
-  for await (const { key, value = null } of client.entries(prefix, { consistent: false, limit: 1_000 }))
-    found.set(key, value);
+  for await (const { key, value = null } of client.entries(prefix, { consistent: false })) found.set(key, value);
   await client.close();
   const lost: string[] = [];
   for (const write of writers.acknowledged) {

@@ -90,7 +90,7 @@ async function readSome(region: Region, keyCount: number): Promise<string[]> {
     }),
   );
   let listed = 0;
-  for await (const _ of client.entries('key/002', { limit: 1_000 })) listed++;
+  for await (const _ of client.entries('key/002')) listed++;
   if (listed !== 10_000) wrong.push(`${listed} keys are listed, not 10000`);
   await client.close();
   return wrong.slice(0, 5);
@@ -99,7 +99,7 @@ async function readSome(region: Region, keyCount: number): Promise<string[]> {
 async function countKeys(region: Region): Promise<number> {
   const client = await region.client();
   let count = 0;
-  for await (const _ of client.entries('key/', { limit: 1_000 })) count++;
+  for await (const _ of client.entries('key/')) count++;
   await client.close();
   return count;
 }

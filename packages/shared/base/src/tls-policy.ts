@@ -14,7 +14,7 @@ export interface TlsPolicy {
 interface TlsPolicyOptions {
   readonly warn: Warn;
   /** The caller's certificates. Having them suggests that it expects every endpoint to use TLS. */
-  readonly tls?: { readonly ca?: string | undefined; readonly cert?: string | undefined } | undefined;
+  readonly tls?: { readonly ca?: unknown; readonly cert?: unknown } | undefined;
   /** Accepts an endpoint without TLS although the caller has certificates. */
   readonly allowPlaintext?: boolean | undefined;
 }

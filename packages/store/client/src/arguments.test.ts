@@ -50,7 +50,7 @@ const wrong: readonly (readonly [string, (db: Untyped) => unknown])[] = [
   ['key: expected a string, got a Uint8Array', (db) => db['counter']?.(new Uint8Array(1))],
   ['key: expected a string, got null', (db) => db['watch']?.(null)],
   ['prefix: expected a string, got an Array', (db) => db['list']?.([])],
-  ['after: expected a string, got null', (db) => db['list']?.('', { after: null })],
+  ['after: expected a string, got a number (7)', (db) => db['list']?.('', { after: 7 })],
   ['prefix: expected a string, got undefined', (db) => db['conflicts']?.()],
   [
     'element: expected a string or a Uint8Array, got a Blob: use new Uint8Array(await blob.arrayBuffer())',

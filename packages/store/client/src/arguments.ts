@@ -94,6 +94,12 @@ const abortSignal: Kind = {
   test: (value) => typeof (value as AbortSignal).addEventListener === 'function',
 };
 
+/** The text of a PEM file that is given as a string or as bytes. Undefined for any other value. */
+export function pemText(file: unknown): string | undefined {
+  if (isBytes(file)) return new TextDecoder().decode(file);
+  return typeof file === 'string' ? file : undefined;
+}
+
 const pems: Kind = {
   expected: 'an object with ca, cert and key, each holding the contents of a PEM file',
   test: (value) =>
@@ -102,7 +108,7 @@ const pems: Kind = {
     Object.entries(value).every(
       ([name, part]) =>
         ['ca', 'cert', 'key'].includes(name) &&
-        (part === undefined || (typeof part === 'string' && part.includes('-----BEGIN '))),
+        (part === undefined || (pemText(part)?.includes('-----BEGIN ') ?? false)),
     ),
 };
 
@@ -142,7 +148,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     regions: orNull(regionCount),
     limit: number,
     bufferBytesMax: number,
-    after: text,
+    after: textOrNull,
     under: text,
     before: orNull(text),
     afterRevisions: list,

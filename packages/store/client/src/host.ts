@@ -24,14 +24,14 @@ export interface Host {
 /** The part of a {@link Host} that does no I/O. */
 export type Runtime = Pick<Host, 'nowMs' | 'wallMs' | 'setTimer' | 'random'>;
 
-/** TLS options for connections from Node.js. Each field holds the contents of a PEM file, not its path. */
+/** TLS options for connections from Node.js. Each field holds the contents of a PEM file, as text or a `Buffer`, and not its path. */
 export interface ClientTls {
   /** The CA certificates to trust. The default is the trust store of Node.js. */
-  readonly ca?: string;
+  readonly ca?: string | Uint8Array | undefined;
   /** The client certificate, for nodes that require mutual TLS (`tlsClients`). */
-  readonly cert?: string;
+  readonly cert?: string | Uint8Array | undefined;
   /** The private key of the client certificate. */
-  readonly key?: string;
+  readonly key?: string | Uint8Array | undefined;
 }
 
 export interface SocketOptions {

@@ -1,6 +1,7 @@
 import { headerLimitProblem, headerToken, mayRefuseHeaders } from '@skerry/base';
 import { knowsRemovalHeader } from '@skerry/protocol';
 import { dial, dialFailure, refusalHeader } from '@skerry/sockets';
+import { pemText } from './arguments.ts';
 import { closeAsUnauthenticated, unlessOversized } from './connection/token-refusal.ts';
 import type { OpenSocket, Socket, SocketListener, SocketOptions } from './host.ts';
 
@@ -46,7 +47,7 @@ function openSocket(
       request.end();
     },
     skipUTF8Validation: true,
-    tls,
+    tls: tls && { ca: pemText(tls.ca), cert: pemText(tls.cert), key: pemText(tls.key) },
     headers: {
       [knowsRemovalHeader]: '1',
       // A node without access control ignores this header.

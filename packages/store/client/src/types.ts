@@ -297,10 +297,13 @@ export type View<V = string> = (
 export interface ListOptions<F extends Form = Form> extends ConsistencyOptions, CatchUpOptions, StalenessOptions {
   /** The form of the values. The default is `'text'`. For values that are not UTF-8, see `notText()`. */
   readonly as?: F;
-  /** The maximum number of entries per page. The default is 256, and the node's limit caps it. */
-  readonly limit?: number;
-  /** Lists only the keys that sort after this key. */
-  readonly after?: string;
+  /**
+   * The maximum number of entries. For the one page of `list()`, the default is 256, and the node's limit caps it. By default,
+   * `entries()` yields every key.
+   */
+  readonly limit?: number | undefined;
+  /** Lists only the keys that sort after this key, such as the `next` of the previous page. Null starts at the first key. */
+  readonly after?: string | null;
   /** If true, the entries contain no values. The default is false. */
   readonly keysOnly?: boolean;
   /**
@@ -353,7 +356,7 @@ export interface WatchOptions<F extends Form = Form> {
   /** If true, watches every key that starts with the given key. The default is false. */
   readonly prefix?: boolean;
   /** Resumes after this cursor. Without one, or with `''`, the watch first delivers the current state. */
-  readonly cursor?: string;
+  readonly cursor?: string | null;
   /**
    * If true, the watch starts with this call and omits the current state. It delivers every write that this client makes after the
    * call, so those writes wait until the watch has started. If that takes more than a second, the watch delivers the current
@@ -462,7 +465,7 @@ export interface ConflictsOptions<F extends Form = Form> extends CallOptions {
    * The `next` of the previous page. You can also pass a comma-separated list of `PARTITION:NUMBER`, which selects the
    * records below those numbers in those partitions only.
    */
-  readonly before?: string;
+  readonly before?: string | null;
 }
 
 /** One page of the conflict ledger. */
@@ -480,7 +483,7 @@ export interface ConflictPage<V = string> {
 /** Options for watching a typed value, as in `db.counter(key).watch()`. */
 export interface FollowOptions {
   /** Resumes after this cursor from an earlier watch. By default, the watch starts with the current value. */
-  readonly cursor?: string;
+  readonly cursor?: string | null;
   /** If false, the watch also follows pending writes. See {@link WatchOptions.consistent}. */
   readonly consistent?: boolean;
   /** Stops the watch when aborted. */

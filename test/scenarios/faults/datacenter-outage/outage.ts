@@ -144,7 +144,6 @@ function hasWriteAfter(writes: readonly Write[], sinceMs: number): boolean {
 
 async function keysIn(db: Client): Promise<Set<string>> {
   const keys = new Set<string>();
-  for await (const { key, value } of db.entries(keyPrefix, { ...majority, limit: 10_000 }))
-    if (value === key) keys.add(key);
+  for await (const { key, value } of db.entries(keyPrefix, majority)) if (value === key) keys.add(key);
   return keys;
 }

@@ -86,7 +86,7 @@ export class Instances {
   /** Whether every instance reports that it is healthy on the same stored version. */
   async isSettled(): Promise<boolean> {
     const versions: (string | null)[] = [];
-    for await (const { value } of this.#admin.entries(rolloutKeys(prefix).report(''), { limit: 1_000 })) {
+    for await (const { value } of this.#admin.entries(rolloutKeys(prefix).report(''))) {
       const { state, rollout, version } = JSON.parse(value ?? '') as InstanceReport;
       if (state === 'healthy' && rollout === null) versions.push(version);
     }

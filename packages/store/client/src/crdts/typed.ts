@@ -100,14 +100,14 @@ export abstract class Handle<T extends ValueType> {
   }
 
   async *#follow<V>(
-    { cursor = '', ...options }: FollowOptions,
+    { cursor, ...options }: FollowOptions,
     valueOf: (view: ViewOf<T>, region: string) => V | Promise<V>,
   ): AsyncGenerator<Followed<V>, void, undefined> {
     this.#calls.checkOptions('A watch of a data type', options, followNames);
     const { key } = this;
     /** True while the watch is delivering the current state and the key has not appeared in it. */
     let missing = false;
-    for await (const batch of this.#calls.watch(key, { cursor, ...options })) {
+    for await (const batch of this.#calls.watch(key, { cursor: cursor ?? '', ...options })) {
       if (batch.resetBegins === true) missing = true;
       for (const { key: _, value, view, ...change } of batch.events) {
         missing = false;

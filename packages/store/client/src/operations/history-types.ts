@@ -21,7 +21,7 @@ export interface HistoryOptions<F extends Form = Form> extends ConsistencyOption
   /** The maximum number of changes per page. The default is 256, and the node's limit caps it. */
   readonly limit?: number;
   /** The `next` of the previous page. */
-  readonly before?: string;
+  readonly before?: string | null;
   /**
    * With `prefix`: a revision for each partition, by its number, as `db.historyStatus()` returns them. The node then searches only the
    * later revisions.

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { isName } from '@skerry/base';
+import { checkOptions, isName } from '@skerry/base';
 import type { Release } from '@skerry/replica';
 import type { MachineSettings } from '../machines/settings.ts';
 import type { ClusterOptions } from './api.ts';
@@ -31,12 +31,9 @@ export function nodeNamesOf(region: string, count: number): string[] {
 }
 
 /** Throws if the options of an application, which may have no type checker, describe no cluster. `caller` also accepts `otherNames`. */
-export function checkOptions(options: ClusterOptions, caller: string, otherNames: readonly string[] = []): void {
+export function checkClusterOptions(options: ClusterOptions, caller: string, otherNames: readonly string[] = []): void {
   if (!isRecord(options)) throw new TypeError(`${caller} takes an object, such as { regions: { eu: 3, us: 1 } }`);
-  const optionNames = [...clusterNames, ...otherNames];
-  const unknown = Object.keys(options).find((key) => !optionNames.includes(key));
-  if (unknown !== undefined)
-    throw new TypeError(`${caller} has no option "${unknown}"; its options are ${optionNames.join(', ')}`);
+  checkOptions(`${caller}()`, options, [...clusterNames, ...otherNames]);
   const { regions = defaultRegions, partitions = 1, history = true, latencyMs = 0, name } = options;
   if (typeof latencyMs !== 'number' || !(latencyMs >= 0 && latencyMs <= latencyMsMax))
     throw new RangeError(`latencyMs must be a number from 0 to ${latencyMsMax}, not ${inspect(latencyMs)}`);

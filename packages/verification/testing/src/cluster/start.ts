@@ -1,5 +1,5 @@
 import type { Cluster, ClusterOptions } from './api.ts';
-import { checkOptions, latencyMsDefault } from './options.ts';
+import { checkClusterOptions, latencyMsDefault } from './options.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 import { requireRealTimers } from '../time/real-time.ts';
 
@@ -8,7 +8,7 @@ import { requireRealTimers } from '../time/real-time.ts';
  * needs no disk, port or child process. It is for tests and not for production, because it stores nothing.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  checkOptions(options, 'startCluster');
+  checkClusterOptions(options, 'startCluster');
   requireRealTimers();
   return new VirtualCluster({ ...options, latencyMs: options.latencyMs ?? latencyMsDefault }).start({
     isRealTime: true,

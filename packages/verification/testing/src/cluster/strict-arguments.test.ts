@@ -1,5 +1,5 @@
-import type { TxnCompare } from '@skerry/client';
-import { expect, test } from 'vitest';
+import type { Page, TxnCompare } from '@skerry/client';
+import { expect, onTestFinished, test } from 'vitest';
 import { startVirtualCluster } from './virtual-cluster.ts';
 
 const cluster = await startVirtualCluster();
@@ -94,4 +94,43 @@ test('only a missing key has the value null', async () => {
   expect(results[1]!.value).toBeNull();
   await db.delete('null/binary');
   expect((await db.history('null/binary')).entries.map(({ value }) => value)).toEqual([null, undefined]);
+});
+
+test('a position of null starts at the beginning, so that one loop reads all pages', async () => {
+  for (const name of ['a', 'b', 'c']) await db.set(`page/${name}`, name);
+  const keys: string[] = [];
+  let after: string | null = null;
+  do {
+    const page: Page = await db.list('page/', { after, limit: 2 });
+    keys.push(...page.entries.map(({ key }) => key));
+    after = page.next;
+  } while (after !== null);
+  expect(keys).toEqual(['page/a', 'page/b', 'page/c']);
+  expect((await db.conflicts('page/', { before: null })).entries).toEqual([]);
+  expect((await db.history('page/a', { before: null })).entries).toHaveLength(1);
+  await db.counter('page/count').add(1);
+  const watch = db.counter('page/count').watch({ cursor: null });
+  expect((await cluster.finish(watch.next())).value?.value).toBe(1n);
+  await watch.return();
+});
+
+test('entries yields no more keys than its limit, across pages', async () => {
+  const small = await startVirtualCluster({ limits: { listLimitMax: 2 } });
+  onTestFinished(() => small.close());
+  const client = await small.connect();
+  for (const key of 'abcde') await client.set(key, key);
+  const found: string[] = [];
+  for (const limit of [1, 3, Infinity, undefined]) {
+    let keys = '';
+    for await (const { key } of client.entries('', { limit })) keys += key;
+    found.push(keys);
+  }
+  expect(found).toEqual(['a', 'abc', 'abcde', 'abcde']);
+  for (const limit of [-1, 1.5, Number.NaN])
+    await expect(client.entries('', { limit }).next()).rejects.toThrow('limit');
+});
+
+test('the calls of the cluster refuse an unknown option', async () => {
+  await expect(cluster.converged({ timeout: 5 } as object)).rejects.toThrow('converged() has no option "timeout"');
+  await expect(cluster.connect('local', { endpoints: [] } as object)).rejects.toThrow('has no option "endpoints"');
 });

@@ -1,5 +1,13 @@
 import { inspect } from 'node:util';
-import { assertPresent, nodeId, regionId, SeededRandom, type RegionId } from '@skerry/base';
+import {
+  assertPresent,
+  nodeId,
+  regionId,
+  SeededRandom,
+  type RegionId,
+  checkOptions,
+  unknownOptionError,
+} from '@skerry/base';
 import { connectWith, type Client } from '@skerry/client';
 import { currentRelease } from '@skerry/replica';
 import { ClientListeners } from '../clients/client-listeners.ts';
@@ -91,6 +99,10 @@ export class VirtualCluster implements Cluster {
     region?: string,
     { accessToken, ...options }: ClusterConnectOptions & Credentials = {},
   ): Promise<Client> {
+    // The client checks the other options.
+    for (const name of ['endpoints', 'tls'])
+      if (options[name as keyof object] !== undefined)
+        throw unknownOptionError('connect()', name, 'A test cluster has no network; name a region instead.');
     const home = region ?? assertPresent(this.regions[0], 'a region').region;
     if (this.#region(home).isGone)
       throw new Error(
@@ -178,6 +190,7 @@ export class VirtualCluster implements Cluster {
 
   async converged(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     if (typeof options !== 'object') throw new TypeError(`converged takes { timeoutMs }, not ${inspect(options)}`);
+    checkOptions('converged()', options, ['timeoutMs']);
     const { timeoutMs = convergeMsDefault } = options;
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
       throw new RangeError(`timeoutMs must be a number of at least 0, not ${inspect(timeoutMs)}`);

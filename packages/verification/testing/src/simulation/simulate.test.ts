@@ -119,6 +119,19 @@ test.for<[string, Scenario]>([
   );
 });
 
+test('a run that hangs names its open calls', async () => {
+  const { message } = await failureOf({ timeLimitMs: 2_000 }, async (cluster) => {
+    const db = await cluster.connect();
+    cluster.stop('local');
+    const step = { counter: 'n', add: 1 };
+    await Promise.all([db.get('k'), db.get('k'), db.list('p/'), db.txn({ then: [step] }), db.watch('w').next()]);
+  });
+  expect(message).toContain(
+    'still open: get "k" (client of local), 2 times; list "p/" (client of local); txn "n" (client of local); ' +
+      'a watch or a call through inRegion() (client of local)',
+  );
+});
+
 test('withFaults passes on the failure of its action, and refuses to nest', async () => {
   const error = await failureOf({}, (cluster) => cluster.withFaults(() => cluster.withFaults(() => {})));
   expect(error.message).toContain('withFaults is already running');
@@ -139,7 +152,7 @@ test('a signal of the cluster aborts in virtual time', () =>
   }));
 
 test.for<[unknown, string]>([
-  [{ run: 5 }, 'simulate has no option "run"'],
+  [{ run: 5 }, 'simulate() has no option "run"'],
   [{ runs: 0 }, 'runs must be an integer from 1'],
   [{ seed: '7' }, "seed must be an integer of at least 0, not '7'"],
   [{ faults: ['partition'] }, 'faults must be an array of delay, cut, restart, skew'],

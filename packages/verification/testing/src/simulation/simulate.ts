@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { inspect } from 'node:util';
 import { documentChange } from '@skerry/client';
-import { checkCount, checkOptions, latencyMsDefault } from '../cluster/options.ts';
+import { checkClusterOptions, checkCount, latencyMsDefault } from '../cluster/options.ts';
 import { streamOf } from '../faults/schedule.ts';
 import { requireRealTimers } from '../time/real-time.ts';
 import { SimulationError, type FaultKind, type Scenario, type SimulationOptions } from './api.ts';
@@ -53,7 +53,7 @@ function failureOf(run: string, facts: Pick<SimulationError, 'seed' | 'faults' |
 }
 
 function checkSimulation(options: SimulationOptions, scenario: Scenario): void {
-  checkOptions(options, 'simulate', ['runs', 'seed', 'faults', 'timeLimitMs']);
+  checkClusterOptions(options, 'simulate', ['runs', 'seed', 'faults', 'timeLimitMs']);
   if (typeof scenario !== 'function')
     throw new TypeError('simulate takes the options, and then a function of the cluster');
   const { runs = 1, seed = 0, faults = [], timeLimitMs = 1 } = options;

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { randomInt, type SeededRandom } from '@skerry/base';
+import type { Client, OpenCall } from '@skerry/client';
 import { obstacleToServing } from '../cluster/conditions.ts';
 import type { ClusterOptions } from '../cluster/api.ts';
 import { VirtualCluster } from '../cluster/virtual-cluster.ts';
@@ -19,6 +20,7 @@ const yearMs = 365 * 86_400_000;
 /** A client returns to its home region once that has been healthy for 10 seconds. One that the test has closed never does. */
 const returnMsMax = 15_000;
 const convergeMsMax = 60_000;
+const namedCallsMax = 10;
 
 /** The cluster of one run of `simulate`. */
 export class SimulationRun extends VirtualCluster implements SimulatedCluster {
@@ -77,7 +79,7 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
     }
     const cause =
       this.#openCount > 0
-        ? `calls or watches that are still open: ${this.#openCount}`
+        ? `still open: ${openCallsText(this.clients)}`
         : 'no call or watch is open, so the test waits for sleep(), for real I/O or a real timer, or for nothing';
     throw new Error(`the run did not finish within ${timeText(timeLimitMs)} of virtual time (timeLimitMs); ${cause}`);
   }
@@ -130,6 +132,27 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
     for (const client of this.clients) count += client.openCount;
     return count;
   }
+}
+
+/** Lists the open calls, such as `get "k" (client of eu), 2 times`. */
+function openCallsText(clients: Iterable<Client>): string {
+  const counts = new Map<string, number>();
+  for (const { home, openCalls, openCount } of clients)
+    for (let at = 0; at < openCount; at++) {
+      const call = openCalls[at];
+      const text = `${call === undefined ? 'a watch or a call through inRegion()' : callText(call)} (client of ${home})`;
+      counts.set(text, (counts.get(text) ?? 0) + 1);
+    }
+  const texts = [...counts].map(([text, count]) => (count === 1 ? text : `${text}, ${count} times`));
+  const more = texts.length > namedCallsMax ? [`and ${texts.length - namedCallsMax} more`] : [];
+  return [...texts.slice(0, namedCallsMax), ...more].join('; ');
+}
+
+function callText({ operation, regions }: OpenCall): string {
+  const { key, prefix, then } = operation as { key?: string; prefix?: string; then?: readonly { key: string }[] };
+  const target = key ?? prefix ?? then?.[0]?.key;
+  const words = [operation.kind, target && JSON.stringify(target), regions && `with regions: ${inspect(regions)}`];
+  return words.filter(Boolean).join(' ');
 }
 
 function checkDelay(call: string, ms: number): number {

@@ -101,7 +101,7 @@ export class RolloutStore {
     const reportNames = withReports ? [''] : ['failure/', 'heartbeat/', 'stopped/'];
     const reports = reportNames.map((name) => recordKey('report', this.prefix, name));
     for (const under of [recordKey('rollout', this.prefix), ...reports]) {
-      const entries = this.db.entries(under, { ...this.#call, as: 'bytes', limit: 1_000 });
+      const entries = this.db.entries(under, { ...this.#call, as: 'bytes' });
       for await (const { key, value = null, version } of entries) records.take(key, { value, version });
     }
     return records;
