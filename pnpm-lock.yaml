@@ -519,6 +519,9 @@ importers:
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
+      '@skerry/recipes':
+        specifier: workspace:*
+        version: link:../../store/recipes
     devDependencies:
       '@skerry/node':
         specifier: workspace:*

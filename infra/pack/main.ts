@@ -27,7 +27,7 @@ const client = '@skerry/client';
 // An exact version would conflict with the Automerge that an application already has.
 const optional = { '@automerge/automerge': '^3.5.0' };
 await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional });
-await bundleLibrary(repository, { name: 'recipes', forBrowsers: false, peers: [client] });
+await bundleLibrary(repository, { name: 'recipes', forBrowsers: true, peers: [client] });
 await bundleLibrary(repository, { name: 'express', forBrowsers: false, peers: [client] });
 await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client] });
 await bundleLibrary(repository, {

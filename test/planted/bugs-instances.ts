@@ -43,7 +43,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'An instance revives a deleted key that a lagging region still has.',
     edits: [
       {
-        file: 'packages/delivery/config/src/values/store-state.ts',
+        file: 'packages/store/recipes/src/copy/key-copy.ts',
         find: 'deleted.set(key, theirs.version);',
         replace: '',
       },
@@ -51,6 +51,17 @@ export const instanceBugs: readonly PlantedBug[] = [
     caughtBy: test(
       'packages/delivery/config/src/values/stored-versions.test.ts',
       "keeps all writes of a transaction that a lagging region lacks, reports those keys, and still applies that region's newer changes",
+    ),
+  },
+  {
+    name: 'copy-merges-all-keys',
+    what: 'Each change makes a mirror visit all of its keys.',
+    edits: [
+      { file: 'packages/store/recipes/src/copy/key-copy.ts', find: 'isTrustSame && ', replace: '!isTrustSame && ' },
+    ],
+    caughtBy: test(
+      'packages/store/recipes/src/mirror.test.ts',
+      'a change costs a copy of 100,000 keys as many operations on maps and sets as one of 100',
     ),
   },
   {
@@ -70,7 +81,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'An instance merges the values of a restored cluster into its own.',
     edits: [
       {
-        file: 'packages/delivery/config/src/values/store-state.ts',
+        file: 'packages/store/recipes/src/copy/key-copy.ts',
         find: '      // The versions of another cluster say nothing about ours.\n      return false;',
         replace: '      return order > 0;',
       },
@@ -91,7 +102,7 @@ export const instanceBugs: readonly PlantedBug[] = [
   {
     name: 'instance-resets-silently',
     what: 'An instance gives up lost values without saying so.',
-    edits: [{ file: storedVersions, find: '    if (keys.length > 0)\n', replace: '    if (keys.length < 0)\n' }],
+    edits: [{ file: storedVersions, find: 'if (keys.length > 0) ', replace: 'if (keys.length < 0) ' }],
     caughtBy: plan('instances-101001'),
   },
   {

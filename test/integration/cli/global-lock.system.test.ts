@@ -1,5 +1,5 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
-import { lock } from '@skerry/recipes';
+import { lock, mirror } from '@skerry/recipes';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -60,4 +60,31 @@ test('a token that is limited to the prefix of a lock can take that global lock 
   const db = await connectTo(1, { accessToken: limited });
   expect(await (await lock(db, 'nightly', { scope: 'global' })).release()).toBe(true);
   await expect(lock(db, 'other', { scope: 'global' })).rejects.toMatchObject({ code: 'FORBIDDEN' });
+});
+
+// This test kills a region, so it comes last.
+test('a mirror keeps its keys when its token loses its rights, and when it fails over to a region that lags', async () => {
+  const allow = (rule: string): Promise<unknown> => runOn(dev, 'access', 'role', 'set', 'gateway', '--allow', rule);
+  await allow('watch:apikey/');
+  const limited = (await runOn(dev, 'access', 'token', 'create', 'gateway', '--role', 'gateway')).out.trim();
+  const [operator, far] = [await connectTo(1), await connectTo(2)];
+  for (const key of ['apikey/1', 'apikey/2']) await operator.set(key, '"basic"', { regions: 'all' });
+  const db = await vi.waitFor(() => connectTo(1, { accessToken: limited }), eventually);
+  await expect(mirror(db, 'api')).rejects.toMatchObject({ code: 'FORBIDDEN' });
+  const problems: string[] = [];
+  const keys = await mirror(db, 'apikey/', { parse: JSON.parse, onProblem: ({ kind }) => problems.push(kind) });
+  await allow('watch:apikey/1');
+  await vi.waitFor(() => expect(problems).toContain('unavailable'), eventually);
+  expect(keys.size).toBe(2);
+  await allow('watch:apikey/');
+  await operator.set('apikey/1', '"gold"', { regions: 'all' });
+
+  for (const other of ['region-2', 'region-3']) await runOn(dev, 'chaos', 'cut', 'region-1', other);
+  await operator.delete('apikey/2');
+  await vi.waitFor(() => expect([...keys]).toEqual([['apikey/1', 'gold']]), eventually);
+  await runOn(dev, 'chaos', 'kill', 'region-1-1');
+  await far.set('apikey/3', '"new"');
+  await vi.waitFor(() => expect(keys.get('apikey/3')).toBe('new'), eventually);
+  expect([...keys.keys()]).toEqual(['apikey/1', 'apikey/3']);
+  await keys.close();
 });

@@ -1,6 +1,7 @@
 import { messageOf } from '@skerry/base';
 import { SkerryError, type Runtime } from '@skerry/client';
-import { backoffMs, passed } from './timing.ts';
+import { passed } from '@skerry/recipes/copy';
+import { backoffMs } from './timing.ts';
 
 interface Closable {
   close(): Promise<void>;

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { withLongDelays } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
+import { passed } from '@skerry/recipes/copy';
 
 /** For a binding that has no client yet. */
 export const systemRuntime: Runtime = {
@@ -18,20 +19,6 @@ const retryMsMax = 10_000;
 /** The pause before a retry, after this many earlier retries. */
 export function backoffMs(retries: number): number {
   return Math.min(retryMsMax, retryMsMin * 2 ** Math.min(retries, 10));
-}
-
-/** Resolves after that time, or when `signal` is aborted. */
-export function passed(runtime: Runtime, ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const cancel = runtime.setTimer(ms, end);
-    signal.addEventListener('abort', end);
-    if (signal.aborted) end();
-  });
 }
 
 export function aborted(signal: AbortSignal): Promise<void> {

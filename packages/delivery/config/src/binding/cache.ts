@@ -1,7 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Binding, Raw } from '../values/entries.ts';
+import type { Raw } from '@skerry/recipes/copy';
+import type { Binding } from '../values/entries.ts';
 
 /** A value that the cache can hold. An unreadable value is never valid, so it is never cached. */
 export type Kept = Exclude<Raw, { readonly kind: 'unreadable' }>;

@@ -1,5 +1,6 @@
 import { interruptible, messageOf } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
+import { passed } from '@skerry/recipes/copy';
 import { CacheFile } from './cache-file.ts';
 import {
   ConfigError,
@@ -15,7 +16,7 @@ import { bindingOf, Layers } from '../values/layers.ts';
 import { decodeMemory, savedKeyVersion } from '../values/memory.ts';
 import { causeOf, followSource } from '../source.ts';
 import type { Layered } from '../values/stored-versions.ts';
-import { backoffMs, passed, systemRuntime } from '../timing.ts';
+import { backoffMs, systemRuntime } from '../timing.ts';
 import { Validator, type Invalid, type Valid } from './validator.ts';
 import { versionOf, type Version } from '../values/version.ts';
 

@@ -1,5 +1,6 @@
 import type { Runtime } from '@skerry/client';
-import type { Binding, Raw } from '../values/entries.ts';
+import { passed, requireRights, type Raw } from '@skerry/recipes/copy';
+import type { Binding } from '../values/entries.ts';
 import type {
   FollowPrefixOptions,
   InstanceClient,
@@ -17,7 +18,7 @@ import { noSecrets, type Secrets } from '../values/secrets.ts';
 import { causeOf, followSource, type Source } from '../source.ts';
 import type { Steps } from '../instance/step-runner.ts';
 import type { Layered } from '../values/stored-versions.ts';
-import { passed, systemRuntime } from '../timing.ts';
+import { systemRuntime } from '../timing.ts';
 import { versionOf } from '../values/version.ts';
 
 const contactCheckMs = 1_000;
@@ -286,16 +287,4 @@ function bindingOfLayers(prefix: string, layers: readonly string[] = []): Bindin
     throw new TypeError("layers must be a list of directories, such as ['default', '{region}']");
   if (layers.length === 0) return { prefix };
   return { prefixes: layers.map((layer: string) => prefix + (layer.endsWith('/') ? layer : `${layer}/`)) };
-}
-
-/**
- * A watch omits forbidden keys, and sends its state again when the rules change. Each state is therefore followed by a watch of each
- * prefix as a single key, which fails unless one rule covers all of it. Missing rights then never look like missing keys.
- */
-async function requireRights(client: InstanceClient, prefixes: readonly string[], signal: AbortSignal): Promise<void> {
-  for (const prefix of prefixes) {
-    const probe = client.watch(prefix, { fromNow: true, as: 'bytes', signal });
-    await probe.next();
-    await probe.return();
-  }
 }

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { encryptionFormats, type EncryptionFormat } from '@skerry/protocol';
-import type { Raw } from '../values/entries.ts';
+import type { Raw } from '@skerry/recipes/copy';
 import type { FollowPrefixOptions, PrefixVersion } from '../instance-types.ts';
 import { Decrypter, noSecrets, withPlaintext, type Secrets } from '../values/secrets.ts';
 import type { Version } from '../values/version.ts';

@@ -1,5 +1,6 @@
 import { messageOf } from '@skerry/base';
-import { assemble, type Binding, type Format, type Raw } from '../values/entries.ts';
+import type { Raw } from '@skerry/recipes/copy';
+import { assemble, type Binding, type Format } from '../values/entries.ts';
 import { issueOf, type ConfigIssue, type StandardSchema } from '../values/schema.ts';
 
 export interface Terms<T> {

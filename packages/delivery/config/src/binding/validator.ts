@@ -1,7 +1,7 @@
 import { messageOf } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import { encryptionFormats, type EncryptionFormat } from '@skerry/protocol';
-import type { Raw } from '../values/entries.ts';
+import type { Raw } from '@skerry/recipes/copy';
 import { judge, type Terms } from './validate-entries.ts';
 import { describeIssues, type ConfigIssue } from '../values/schema.ts';
 import { Decrypter, DecryptionError, noSecrets, withPlaintext, type Decrypt, type Secrets } from '../values/secrets.ts';

@@ -1,6 +1,7 @@
 import type { Client, Lease, Runtime } from '@skerry/client';
 import { noticeLeaseMs, type StopNotice } from '@skerry/delivery-records';
-import { backoffMs, passed, waitAtMost } from '../timing.ts';
+import { passed } from '@skerry/recipes/copy';
+import { backoffMs, waitAtMost } from '../timing.ts';
 
 /* The last writes of a registration. Each has a time limit, so that an unreachable region cannot hold up a shutdown. */
 

@@ -1,7 +1,8 @@
 import type { Lease, Runtime } from '@skerry/client';
+import { passed } from '@skerry/recipes/copy';
 import { farewellMs, revokeWithin } from './farewell.ts';
 import type { RegionCalls } from './region-calls.ts';
-import { aborted, backoffMs, passed, waitAtMost, Wakeup } from '../timing.ts';
+import { aborted, backoffMs, waitAtMost, Wakeup } from '../timing.ts';
 
 /** A record with a lease of its own. A lease covers one partition, and the key decides the partition. */
 export interface Leased {

@@ -1,9 +1,10 @@
 import { compareText } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { readInstanceFailure, readRollCall, readRolloutStart, type RolloutKeys } from '@skerry/delivery-records';
+import type { Entry } from '@skerry/recipes/copy';
 import type { RolloutView } from '../values/candidates.ts';
 import { plainFeed } from '../values/feed.ts';
-import { StoreState, type Entry } from '../values/store-state.ts';
+import { StoreState } from '../values/store-state.ts';
 
 /* The watches through which an instance learns of rollouts. Each runs until its signal aborts, or rejects. */
 

@@ -8,13 +8,14 @@ import {
   type InstanceReport,
   type RolloutKeys,
 } from '@skerry/delivery-records';
+import { passed } from '@skerry/recipes/copy';
 import type { Candidates } from '../values/candidates.ts';
 import { farewellMs, revokeWithin, storeNotice } from './farewell.ts';
 import type { InstanceClient } from '../instance-types.ts';
 import { watchRecord, watchRollout } from './record-watches.ts';
 import { markSeen } from './seen-marker.ts';
 import { RegionCalls, type RegionClient } from './region-calls.ts';
-import { backoffMs, passed } from '../timing.ts';
+import { backoffMs } from '../timing.ts';
 
 /** The instance, as its registration sees it. */
 export interface Registrant {

@@ -1,9 +1,10 @@
 import { randomFloat } from '@skerry/base';
 import type { InstanceFailure } from '@skerry/delivery-records';
+import { passed } from '@skerry/recipes/copy';
 import { farewellMs } from './farewell.ts';
 import type { InstanceClient } from '../instance-types.ts';
 import { Registration, type Lineage, type Registrant } from './registration.ts';
-import { backoffMs, passed, waitAtMost } from '../timing.ts';
+import { backoffMs, waitAtMost } from '../timing.ts';
 
 /** A second loss within this time suggests that the region cannot keep up with a fleet that registers all at once. */
 const repeatedLossMs = 60_000;

@@ -1,7 +1,7 @@
 import { randomFloat } from '@skerry/base';
 import type { Client, Runtime } from '@skerry/client';
 import { reportLeaseMs, type RolloutKeys } from '@skerry/delivery-records';
-import { passed } from '../timing.ts';
+import { passed } from '@skerry/recipes/copy';
 
 export interface Sighting {
   readonly keys: RolloutKeys;

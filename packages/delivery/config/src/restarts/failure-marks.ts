@@ -1,10 +1,11 @@
 import type { Runtime } from '@skerry/client';
 import { readFailureMark, type FailureMark, type HarmMark, type RolloutKeys } from '@skerry/delivery-records';
+import { passed } from '@skerry/recipes/copy';
 import { HarmWatch } from './harm-watch.ts';
 import type { Attempt, Leased, LeasedRecords } from '../reports/leased-records.ts';
 import type { Listing, RegionCalls } from '../reports/region-calls.ts';
 import type { Refusal } from '../state/start.ts';
-import { backoffMs, passed } from '../timing.ts';
+import { backoffMs } from '../timing.ts';
 
 export interface StoredMark extends FailureMark {
   readonly key: string;

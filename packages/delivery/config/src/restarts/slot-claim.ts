@@ -1,12 +1,13 @@
 import { randomFloat } from '@skerry/base';
 import type { RegionCount, Runtime } from '@skerry/client';
 import { readSlotClaim, type RolloutKeys, type SlotClaim } from '@skerry/delivery-records';
+import { passed } from '@skerry/recipes/copy';
 import { latestMark } from './failure-marks.ts';
 import { blockingHarm, harmMarksOf } from './harm-watch.ts';
 import type { Leased, LeasedRecords } from '../reports/leased-records.ts';
 import { tryBackoffMs, type Budget } from '../state/restart-limits.ts';
 import { regionsPollMs, type Listing, type RegionCalls } from '../reports/region-calls.ts';
-import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
+import { aborted, backoffMs, Wakeup } from '../timing.ts';
 
 /*
  * Takes one of the slots of a budget (I32), in three steps:

@@ -1,6 +1,6 @@
+import { passed } from '@skerry/recipes/copy';
 import type { Claimant } from './slot-claim.ts';
 import type { Attempt, Leased } from '../reports/leased-records.ts';
-import { passed } from '../timing.ts';
 
 /** Tells the other instances that this one has survived a reload, and waits for the same news from them (I32). */
 export class Survivals {

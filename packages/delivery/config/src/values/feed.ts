@@ -1,9 +1,7 @@
-import type { Client, Coverage, WatchedChange, WholeBatch } from '@skerry/client';
+import type { Client, WatchedChange, WholeBatch } from '@skerry/client';
+import type { CopyBatch } from '@skerry/recipes/copy';
 
-/** A batch from `watchWhole` or from a plain `watch`. A plain watch has no session token, so its coverage is `unknown`. */
-export interface FeedBatch extends Pick<WholeBatch, 'events' | 'isState' | 'isBehind' | 'region'> {
-  readonly coverage: Coverage | 'unknown';
-}
+export type FeedBatch = CopyBatch & Pick<WholeBatch, 'region'>;
 
 export interface FeedOptions {
   readonly prefix: boolean;

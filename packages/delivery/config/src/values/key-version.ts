@@ -1,5 +1,4 @@
-import type { Raw } from './entries.ts';
-import { lostValue, type Knowledge } from './store-state.ts';
+import { lostValue, type Knowledge, type Raw } from '@skerry/recipes/copy';
 
 /**
  * Returns the version of the newest write or delete behind `entries`, which are the merged `layers`. `skerry changes` finds that

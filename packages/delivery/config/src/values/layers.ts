@@ -1,4 +1,5 @@
 import { SkerryError, type Client, type Runtime } from '@skerry/client';
+import { ReplacementTimer } from '@skerry/recipes/copy';
 import type { Binding } from './entries.ts';
 import type { Memory } from './memory.ts';
 import { StoredVersions, type FeedView, type Layered, type Notice } from './stored-versions.ts';
@@ -9,10 +10,6 @@ export type Watcher = Pick<Client, 'watchWhole' | 'cluster' | 'home'>;
 const regionPlaceholder = '{region}';
 /** The client has no event for `setHome()`, and its watches need not move when the home changes. */
 const homeCheckMs = 1_000;
-/** A restore writes its keys in many steps, so the state of a replaced cluster is taken once it has not changed for this long. */
-const settleMs = 3_000;
-/** The longest wait for a replaced cluster to settle, in case its prefix never stops changing. */
-const settleMsMax = 60_000;
 
 /** Validates the options `key` and `prefix`. */
 export function bindingOf(key: string | undefined, prefix: string | readonly string[] | undefined): Binding {
@@ -114,22 +111,15 @@ export class Layers {
     const feed = client.watchWhole(targets, { ...options, consistent, tokens: versions.tokens });
     const view: FeedView = { feed, consistent, cluster: client.cluster, latest: null };
     versions.setFeed(view);
-    let cancelSettle = (): void => {};
-    let replacedSinceMs: number | null = null;
+    const accept = (): void => void update(() => versions.acceptReplacement()).catch(() => {});
+    const replacement = new ReplacementTimer(runtime, accept);
     let queue = Promise.resolve();
     /** Makes a change, and delivers the resulting version. */
     const update = (change: () => void | Promise<void>): Promise<void> =>
       (queue = queue.then(async () => {
-        cancelSettle();
+        replacement.pause();
         await change();
-        replacedSinceMs = versions.isReplaced && !stop.signal.aborted ? (replacedSinceMs ?? runtime.nowMs()) : null;
-        if (replacedSinceMs !== null) {
-          const accept = (): void => void update(() => versions.acceptReplacement()).catch(() => {});
-          cancelSettle = runtime.setTimer(
-            Math.max(0, Math.min(settleMs, replacedSinceMs + settleMsMax - runtime.nowMs())),
-            accept,
-          );
-        }
+        replacement.resume({ isReplaced: versions.isReplaced && !stop.signal.aborted });
         const state = versions.current();
         if (state !== null) await following.onState(state);
         else if (view.latest !== null) following.onIncomplete?.(versions.gap());
@@ -144,7 +134,7 @@ export class Layers {
     } finally {
       stop.abort();
       await Promise.allSettled([queue]);
-      cancelSettle();
+      replacement.pause();
     }
   }
 }

@@ -1,9 +1,8 @@
 import { utf8Encode } from '@skerry/base';
+import { lostValue, type Raw } from '@skerry/recipes/copy';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Raw } from './entries.ts';
 import { decodeMemory, encodeMemory, withTypes, type Memory } from './memory.ts';
-import { lostValue } from './store-state.ts';
 import { entriesOf, versionOf } from './version.ts';
 
 const register = (text: string): Raw => ({ kind: 'register', bytes: utf8Encode(text) });

@@ -1,8 +1,7 @@
 import { deflateSync, inflateSync } from 'node:zlib';
 import { utf8Decode } from '@skerry/base';
-import type { Raw } from './entries.ts';
+import { lostValue, type Knowledge, type Raw } from '@skerry/recipes/copy';
 import { keyVersionOf } from './key-version.ts';
-import { lostValue, type Knowledge } from './store-state.ts';
 import { entriesOf, versionOf, type Version } from './version.ts';
 
 /*

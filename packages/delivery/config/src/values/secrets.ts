@@ -1,7 +1,7 @@
 import { equalBytes, messageOf, utf8Encode } from '@skerry/base';
 import { decryptedName, encryptionOf } from '@skerry/delivery-records';
 import type { EncryptionFormat } from '@skerry/protocol';
-import type { Raw } from './entries.ts';
+import type { Raw } from '@skerry/recipes/copy';
 
 /** Describes the value that a {@link Decrypt} function receives. */
 export interface EncryptedValue {

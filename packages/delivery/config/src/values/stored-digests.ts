@@ -1,6 +1,6 @@
 import { SkerryError, type CallOptions, type Client, type Page } from '@skerry/client';
 import type { InstanceReport } from '@skerry/delivery-records';
-import { rawOfView, type Raw } from './entries.ts';
+import { rawOfView, type Raw } from '@skerry/recipes/copy';
 import { entriesOf, versionOf } from './version.ts';
 
 type Reads = InstanceReport['reads'];

@@ -2,12 +2,21 @@ import { assertPresent, compareText } from '@skerry/base';
 import type { WholeWatch, WatchedChange } from '@skerry/client';
 import type { InstanceReport } from '@skerry/delivery-records';
 import { noVersion } from '@skerry/protocol';
+import {
+  lossCauses,
+  lossMessage,
+  lostValue,
+  namedKeys,
+  noKnowledge,
+  rawOfEvent,
+  type Knowledge,
+  type Raw,
+} from '@skerry/recipes/copy';
 import type { FeedBatch } from './feed.ts';
 import { keyVersionOf } from './key-version.ts';
 import { encodeMemory, type Memory } from './memory.ts';
-import { lostValue, noKnowledge, StoreState, type Knowledge, type LayerState } from './store-state.ts';
+import { StoreState, type LayerState } from './store-state.ts';
 import { entriesOf, pendingOver, versionOf, type Pending, type Version } from './version.ts';
-import { rawOfEvent, type Raw } from './entries.ts';
 
 /** The stored values of a binding, and the layers that they come from. */
 export interface Layered {
@@ -61,8 +70,6 @@ export interface FeedView {
 interface Targets extends Pick<Layered, 'isPrefix'>, Partial<Pick<Layered, 'decrypts'>> {
   readonly targets: readonly string[];
 }
-
-const keysNamedMax = 5;
 
 /** Turns the batches of an instance's watch into the versions that it may run (I24). It has no I/O and no timers. */
 export class StoredVersions {
@@ -149,16 +156,13 @@ export class StoredVersions {
     }
     view.latest = batch;
     if (!isUnrelated(batch)) this.#setCluster();
-    if (batch.coverage === 'lost')
-      this.#giveUp(
-        `values that this instance had read are lost, because their region was evicted, rebuilt or restored`,
-      );
+    if (batch.coverage === 'lost') this.#giveUp(lossCauses.lost);
   }
 
   /** Takes the state of the cluster that replaced the earlier one. */
   acceptReplacement(): void {
     this.#setCluster();
-    this.#giveUp('the cluster was replaced, or restored from a backup');
+    this.#giveUp(lossCauses.replaced);
   }
 
   #setCluster(): void {
@@ -208,8 +212,8 @@ export class StoredVersions {
     const { region, coverage } = this.#view?.latest ?? {};
     if (keys.length === 0) return null;
     if (coverage === 'replaced' || coverage === 'unrelated')
-      return `${region} knows nothing of the data that was read before, as after a loss or a restore; keeping the values of: ${named(keys)}`;
-    return `${region} returned older values than were read before; keeping the newer values of: ${named(keys)}`;
+      return `${region} knows nothing of the data that was read before, as after a loss or a restore; keeping the values of: ${namedKeys(keys)}`;
+    return `${region} returned older values than were read before; keeping the newer values of: ${namedKeys(keys)}`;
   }
 
   #versionOf(entries: Version['entries'], layers: Layered['layers']): Version {
@@ -231,8 +235,7 @@ export class StoredVersions {
     view.latest &&= { ...view.latest, coverage: 'complete', isBehind: false };
     view.feed.acceptLoss();
     this.#losses++;
-    if (keys.length > 0)
-      this.#onNotice({ kind: 'reset', message: `${cause}; taking the stored state, which differs in: ${named(keys)}` });
+    if (keys.length > 0) this.#onNotice({ kind: 'reset', message: lossMessage(cause, keys) });
   }
 
   #olderKeys(): readonly string[] {
@@ -247,10 +250,6 @@ export class StoredVersions {
 /** True if the batch's node knows nothing of the data that was read before. */
 function isUnrelated({ coverage }: FeedBatch): boolean {
   return coverage === 'replaced' || coverage === 'unrelated';
-}
-
-function named(keys: readonly string[]): string {
-  return (keys.length > keysNamedMax ? [...keys.slice(0, keysNamedMax), '…'] : keys).join(', ');
 }
 
 /**

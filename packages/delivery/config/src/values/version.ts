@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { decryptedName } from '@skerry/delivery-records';
-import type { Raw } from './entries.ts';
+import type { Raw } from '@skerry/recipes/copy';
 
 /** The changes of a candidate that take effect after an instance's layers. */
 export interface Effect {
