@@ -70,4 +70,46 @@ export const clientBugs: readonly PlantedBug[] = [
       'partitioned regions can each take their share of a bounded counter, and together never more than the total',
     ),
   },
+  {
+    name: 'read-passes-own-write',
+    what: 'A consistent read does not wait for the earlier writes of its client.',
+    edits: [
+      {
+        file: 'packages/store/client/src/dispatch/call-order.ts',
+        find: 'return turn.isHeld ? turn : null;',
+        replace: 'return null;',
+      },
+    ],
+    caughtBy: test('test/integration/client/order.test.ts', 'a consistent read sees each kind of earlier write'),
+  },
+  {
+    name: 'lost-write-resolves',
+    what: 'A call without `blocking` returns an undecided write.',
+    edits: [
+      {
+        file: 'packages/store/client/src/operations/timeouts.ts',
+        find: 'return blocking !== false;',
+        replace: 'return blocking === true;',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/timeouts.test.ts',
+      'throws for a write that is lost with its region, with %j',
+    ),
+  },
+  {
+    name: 'own-delete-read-again',
+    what: 'A consistent read returns a value that its client has deleted in another region.',
+    edits: [
+      {
+        file: 'packages/store/client/src/session/seen.ts',
+        find: 'known.version === version ? known.isDeleted : this.isBehind(key, version)',
+        replace: 'known.version === version && known.isDeleted',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'a read of the key that %s wrote throws BEHIND until it is written again',
+    ),
+  },
 ];

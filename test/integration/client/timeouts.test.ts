@@ -96,7 +96,7 @@ describe('a client with timeoutMs', () => {
     const startMs = cluster.nowMs;
     expect(await cluster.finish(db.get('k', { blocking: false }))).toMatchObject({ timeout: true, value: null });
     expect(cluster.nowMs - startMs).toBeCloseTo(1_000, -2);
-    const waiting = [db.get('k', { blocking: true, timeoutMs: 1 }), db.get('k', { timeoutMs: Infinity })];
+    const waiting = [db.get('k', { blocking: true }), db.get('k', { timeoutMs: Infinity })];
     await cluster.advance(5 * timeoutMs);
     await cluster.restart('eu');
     expect(await cluster.finish(Promise.all(waiting))).toMatchObject([{ value: 'v' }, { value: 'v' }]);
@@ -117,7 +117,10 @@ describe('a client with timeoutMs', () => {
     expect((await db.get('k')).value).toBe('v');
     expect((await failureOf(cluster, db.swap('k', 'w', 'v', majority))).error.outcome).toBe('notApplied');
     const { error } = await failureOf(cluster, db.deletePrefix('gone/', majority));
-    expect(error).toMatchObject({ definite: false, detail: '1 keys were deleted before the error' });
+    expect(error).toMatchObject({
+      definite: false,
+      detail: expect.stringContaining('; 1 keys were deleted before the error'),
+    });
     const { receipt } = await db.set('pending', 'v', { consistent: false });
     expect((await failureOf(cluster, db.receipt(receipt!).wait(majority))).error.replicatedTo).toEqual(['eu']);
   });
@@ -147,7 +150,7 @@ describe('a client with timeoutMs', () => {
     expect(db.connection?.region).not.toBe('eu');
   });
 
-  test('has one budget for all requests of a call, but a new one for each page of entries', async () => {
+  test('gives each request of a bulk call the full time, unless the call has its own timeoutMs', async () => {
     const { cluster, db } = await start({ regions: { eu: 1, us: 1 }, latencyMs: 100, limits: { listLimitMax: 2 } });
     const keys = Array.from({ length: 30 }, (_, at) => `k/${at}`);
     await db.txn({ then: keys.map((set) => ({ set, value: 'old' })) });
@@ -167,13 +170,14 @@ describe('a client with timeoutMs', () => {
     expect(await cluster.finish(listed())).toBe(keys.length);
     expect(cluster.nowMs - startMs).toBeGreaterThan(timeoutMs);
     for (const call of [
-      () => far.diff('k/', { prefix: true, time }),
-      () => far.rollback('k/', { prefix: true, time }),
-      () => far.deletePrefix('k/'),
+      (own: object) => far.diff('k/', { prefix: true, time, ...own }),
+      (own: object) => far.rollback('k/', { prefix: true, time, ...own }),
+      (own: object) => far.deletePrefix('k/', own),
     ]) {
-      const { error, tookMs } = await failureOf(cluster, call());
+      const { error, tookMs } = await failureOf(cluster, call({ timeoutMs }));
       expect(error.code).toBe('TIMEOUT');
       expect(tookMs).toBeLessThanOrEqual(timeoutMs + 200);
+      await cluster.finish<unknown>(call({}));
     }
   });
 
@@ -239,33 +243,35 @@ describe('a client with timeoutMs', () => {
   });
 });
 
-describe('a client without timeoutMs', () => {
-  test.for<[string, Calls[string]]>([
-    ['get', (db) => db.get('k', { timeoutMs: 5 })],
-    ['list', (db) => db.list('k', { consistent: false, timeoutMs: 5 })],
-    ['document.save', (db) => db.document('d').save({ a: 1 }, { timeoutMs: 5 })],
-    ['deletePrefix', (db) => db.deletePrefix('k', { timeoutMs: 5 })],
-  ])('warns once that %s ignores a lone timeoutMs', async ([, call]) => {
-    const { db, warnings } = await start({ regions: { eu: 1 } }, {});
-    await call(db);
-    await call(db);
-    expect(warnings).toEqual([expect.stringContaining('Pass "timeoutMs" to connect()')]);
-  });
-
-  test('waits despite a lone timeoutMs', async () => {
+describe('a client with default options (I39)', () => {
+  test('throws after 30 seconds, and names the key and what the call waited for', async () => {
     const { cluster, db } = await startWithoutQuorum({});
-    const read = db.get('k', { timeoutMs: 5 });
-    await cluster.advance(5_000);
-    await cluster.restart('eu');
-    expect((await cluster.finish(read)).value).toBe('v');
+    const calls = [db.set('a', 'v'), db.get('b'), db.document('d').save({}), db.deletePrefix('p/')];
+    const failures = await Promise.all(calls.map((call) => failureOf(cluster, call)));
+    expect(failures.map(({ error }) => error.details.key)).toEqual(['a', 'b', 'd', 'p/']);
+    for (const { error, tookMs } of failures) {
+      expect(error.message).toMatch(/of "[a-z/]+" .*; it waited for a quorum of eu/);
+      expect(tookMs).toBeCloseTo(30_000, -3);
+    }
   });
 
-  test('does not warn where timeoutMs has an effect, or blocking is stated', async () => {
-    const { db, warnings } = await start({ regions: { eu: 1 } }, {});
-    await db.status({ timeoutMs: 500 });
-    await db.regions({ timeoutMs: 500 });
-    await db.get('k', { consistent: false, timeoutMs: 500 });
-    for (const blocking of [true, false]) await db.set('k', 'v', { blocking, timeoutMs: 500 });
-    expect(warnings).toEqual([]);
+  test("uses a call's own timeoutMs, which excludes blocking: true", async () => {
+    const { cluster, db } = await startWithoutQuorum({});
+    expect((await failureOf(cluster, db.set('k', 'w', { timeoutMs: 500 }))).tookMs).toBeCloseTo(500, -2);
+    for (const [name, call] of Object.entries({
+      get: () => db.get('k', { blocking: true, timeoutMs: 5 }),
+      deletePrefix: () => db.deletePrefix('k', { blocking: true, timeoutMs: 5 }),
+      save: () => db.document('d').save({}, { blocking: true, timeoutMs: 5 }),
+    }))
+      await expect(call(), name).rejects.toThrow(TypeError);
+  });
+
+  test.for([{}, { blocking: true }])('throws for a write that is lost with its region, with %j', async (options) => {
+    const { cluster, db } = await start({ regions: threeRegions }, {});
+    const write = db.set('k', 'v', options);
+    const [eu] = cluster.regions;
+    for (const machine of eu!.machines.values()) eu!.crash(machine, false);
+    const { error } = await failureOf(cluster, write);
+    expect(error).toMatchObject({ outcome: 'undecided', definite: false, ticket: expect.any(String) });
   });
 });

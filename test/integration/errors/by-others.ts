@@ -1,3 +1,4 @@
+import { startVirtualCluster } from '@skerry/testing/internal';
 import { connect } from '../../../packages/store/client/src/index.ts';
 import type { ErrorCode } from '../../../packages/store/protocol/src/index.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
@@ -251,6 +252,23 @@ export const byClient: Partial<Record<ErrorCode, readonly Provocation[]>> = {
         const waiting = rejectionOf(db.get('k'));
         await db.close();
         return waiting;
+      },
+      counted: null,
+    },
+  ],
+  BEHIND: [
+    {
+      what: 'a read of a key whose write was lost with its region',
+      provoke: async () => {
+        const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
+        const db = await cluster.connect('eu');
+        cluster.cut('eu');
+        await db.set('k', 'v');
+        cluster.stop('eu');
+        cluster.heal();
+        const code = await cluster.finish(rejectionOf(db.get('k')));
+        await cluster.close();
+        return code;
       },
       counted: null,
     },

@@ -4,7 +4,7 @@ import { passed } from '@skerry/recipes/copy';
 import { backoffMs } from './timing.ts';
 
 interface Closable {
-  close(): Promise<void>;
+  close(options: { readonly force: boolean }): Promise<void>;
 }
 
 /** A client of the caller, or a function that connects one. */
@@ -38,7 +38,7 @@ export async function followSource<C extends Closable>(
       onError(error);
       if (error instanceof SkerryError && error.code === 'CLOSED' && typeof source !== 'function') return;
     } finally {
-      if (client !== null && typeof source === 'function') await client.close();
+      if (client !== null && typeof source === 'function') await client.close({ force: true });
     }
     await passed(runtime, backoffMs(failures), signal);
   }
@@ -54,7 +54,7 @@ async function connectUnless<C extends Closable>(connect: () => Promise<C>, sign
   });
   try {
     const client = await Promise.race([connecting, ended]);
-    if (client === null) connecting.then((late) => late.close()).catch(() => {});
+    if (client === null) connecting.then((late) => late.close({ force: true })).catch(() => {});
     return client;
   } finally {
     signal.removeEventListener('abort', onEnd);

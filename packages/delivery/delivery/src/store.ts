@@ -1,3 +1,4 @@
+import { unlimitedWait } from '@skerry/base';
 import { SkerryError, type CallOptions, type Client, type ClientLimits } from '@skerry/client';
 
 /** The calls of a client that plans and applies use. */
@@ -14,11 +15,20 @@ export function limitsOf({ limits }: Pick<Store, 'limits'>): Limits {
   return limits ?? { keyBytesMax: 1_024, valueBytesMax: 2 ** 19, txnOperationsMax: 512, frameBytesMax: 2 ** 22 };
 }
 
-/** The options that go to the client with each request. They are explicit about `blocking`, so that a client's timeout does not apply. */
-export function callOptionsOf({ blocking = true, timeoutMs, signal, failover, regions }: CallOptions): CallOptions {
+/** How long each request may take. It returns its timeout, which delivery reports itself, and a client's timeout does not apply. */
+export function waitOf({
+  blocking,
+  timeoutMs,
+}: Pick<CallOptions, 'blocking' | 'timeoutMs'>): Pick<CallOptions, 'blocking' | 'timeoutMs'> {
+  if (timeoutMs === undefined) return blocking === false ? { blocking } : unlimitedWait;
+  if (blocking !== true) return { blocking: false, timeoutMs };
+  throw new TypeError('blocking: true waits without a limit, so it excludes timeoutMs; remove one of the two');
+}
+
+/** The options that go to the client with each request. */
+export function callOptionsOf({ signal, failover, regions, ...wait }: CallOptions): CallOptions {
   return {
-    blocking,
-    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...waitOf(wait),
     ...(signal !== undefined && { signal }),
     ...(failover !== undefined && { failover }),
     ...(regions !== undefined && { regions }),

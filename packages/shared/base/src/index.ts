@@ -98,4 +98,11 @@ export { wallMsMaxFor } from './cpu-limit.ts';
 export { closeReason } from './close-reason.ts';
 export { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 export { nearest, spellingOf } from './nearest.ts';
-export { adviceOnOption, checkOptions, unknownOptionError, unknownOptionOf, type OptionNames } from './options.ts';
+export {
+  adviceOnOption,
+  checkOptions,
+  unknownOptionError,
+  unknownOptionOf,
+  unlimitedWait,
+  type OptionNames,
+} from './options.ts';

@@ -33,3 +33,12 @@ export function adviceOnOption(name: string, known: OptionNames): string {
   if (similar !== null) return `Did you mean "${similar}"?`;
   return known.size === 0 ? 'It has no options.' : `It accepts ${[...known].join(', ')}.`;
 }
+
+/**
+ * The options of a client's call that waits without a limit, like `blocking: true`, but returns an undecided write instead of throwing it.
+ * They are for callers that handle that outcome.
+ */
+export const unlimitedWait: { readonly blocking: false; readonly timeoutMs: number } = {
+  blocking: false,
+  timeoutMs: Number.POSITIVE_INFINITY,
+};

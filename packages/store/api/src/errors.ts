@@ -282,6 +282,12 @@ const otherErrors = {
   ABORTED: { text: 'The caller aborted the call.', httpStatus: 499, definite: false, retry: 'no' },
   TIMEOUT: { text: 'The request timed out.', httpStatus: 504, definite: false, retry: 'later' },
   CLOSED: { text: 'The client was closed.', httpStatus: 499, definite: false, retry: 'no' },
+  BEHIND: {
+    text: 'The region has an older state of the key than this client knows, because a write has not arrived from another region.',
+    httpStatus: 503,
+    definite: true,
+    retry: 'later',
+  },
   VALUE_NOT_TEXT: {
     text: "The value is not UTF-8. Read it with as: 'bytes'.",
     httpStatus: 422,

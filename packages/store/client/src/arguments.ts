@@ -131,6 +131,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     all: yesOrNo,
     dryRun: yesOrNo,
     atomic: yesOrNo,
+    force: yesOrNo,
     enabled: yesOrNo,
     skipSchema: yesOrNo,
     allowPlaintext: yesOrNo,
@@ -184,14 +185,6 @@ export function checkKinds(given: object, what = 'options'): void {
       throw new SkerryError({ code: 'BAD_REQUEST', detail: notAGlobalCall });
     throw wrongKind(name, kind.expected, value);
   }
-}
-
-/** Like {@link checkKinds}, for calls where an ignored option, such as a misspelled `dryRun`, would change what is written. */
-export function checkKnownOptions(given: object, known: readonly string[]): void {
-  checkKinds(given);
-  for (const [name, value] of Object.entries(given))
-    if (value !== undefined && !known.includes(name))
-      throw new TypeError(`${name}: unknown option; expected one of ${known.join(', ')}`);
 }
 
 /** Describes a value for an error message, such as `a number (5)`, `a Blob` or `null`. */

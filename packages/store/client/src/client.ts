@@ -64,6 +64,7 @@ import { entriesOf, listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
 import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/txn-step-types.ts';
 import type { Txn, TxnResponse } from './operations/txn-types.ts';
+import { timeoutMsDefault } from './operations/timeouts.ts';
 import { checkTxnNames, runTxn, TxnBuilder } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
 import { openWatch, watchBatches } from './operations/watch.ts';
@@ -108,7 +109,7 @@ import {
   type KeyResult,
 } from './values.ts';
 import * as names from './option-names.ts';
-import type { CheckOptions } from './unknown-options.ts';
+import { checkOptions } from './unknown-options.ts';
 import type { WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -128,7 +129,6 @@ export class Client extends TypedValues {
   readonly #regions: Regions;
   readonly #defaults: CallDefaults;
   readonly #calls: CallRunner;
-  readonly #check: CheckOptions;
   readonly #leases: Leases;
   readonly #restores: Restores;
   readonly #editors: DocumentEditors;
@@ -140,7 +140,6 @@ export class Client extends TypedValues {
     this.#host = host;
     this.#regions = regions;
     this.#defaults = defaults;
-    this.#check = defaults.checkOptions;
     this.#calls = new CallRunner(regions, defaults);
     this.#restores = new Restores(this.#calls);
     this.#leases = new Leases(host, this.#calls);
@@ -148,7 +147,7 @@ export class Client extends TypedValues {
     this.typed = {
       host,
       timeouts: defaults.timeouts,
-      checkOptions: this.#check,
+      writeInSteps: (write, options, run) => this.#calls.writeInSteps(write, options, run),
       read: (key, type, options) => {
         const { consistent = true, r } = options;
         return this.#calls.read(
@@ -183,8 +182,8 @@ export class Client extends TypedValues {
    * not a register.
    */
   get<F extends Form = 'text'>(key: string, options: WithGlobal<GetOptions<F>> = {}): Promise<Response<ValueOf<F>>> {
-    this.#check('get()', options, names.getNames);
     try {
+      checkOptions('get()', options, names.getNames);
       const { consistent = true, r, as: form = 'text' as F, revision, time } = options;
       checkKey(key);
       if (revision != null || time != null) return getPastValue(this.#calls, key, options);
@@ -208,8 +207,8 @@ export class Client extends TypedValues {
     value: V,
     options: WithGlobal<SetOptions> = {},
   ): Promise<Response<ValueOf<FormOf<V>>>> {
-    this.#check('set()', options, names.setNames);
     try {
+      checkOptions('set()', options, names.setNames);
       const { consistent = true, w, lease } = options;
       const expiry = registerExpiryOf(options);
       const operation: SetOperation = { kind: 'set', key: checkKey(key), value: toBytes(value), consistent };
@@ -239,8 +238,8 @@ export class Client extends TypedValues {
     oldValue: W,
     options: WithGlobal<SwapOptions> = {},
   ): Promise<Response<ValueOf<FormOf<V | W>>>> {
-    this.#check('swap()', options, names.swapNames);
     return promised(() => {
+      checkOptions('swap()', options, names.swapNames);
       const { lease } = options;
       const expiry = registerExpiryOf(options);
       const bytes = {
@@ -267,13 +266,13 @@ export class Client extends TypedValues {
    * does not exist or has expired, `valid` is false and `outcome` is `refused`. A concurrent `set` or delete wins.
    */
   async expire(key: string, expiresInMs: number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
-    this.#check('expire()', options, names.deleteNames);
+    checkOptions('expire()', options, names.deleteNames);
     return responseOf<never>(await this.#expire(key, expiryIn(expiresInMs), options), null);
   }
 
   /** Like {@link expire}, with an absolute time: a `Date`, or milliseconds since the Unix epoch. */
   async expireAt(key: string, time: Date | number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
-    this.#check('expireAt()', options, names.deleteNames);
+    checkOptions('expireAt()', options, names.deleteNames);
     return responseOf<never>(await this.#expire(key, expiryAt(time), options), null);
   }
 
@@ -291,7 +290,7 @@ export class Client extends TypedValues {
    * value may exceed the limits of a value and of a frame.
    */
   async restore(key: string, changes: readonly ValueChange[], options: RestoreOptions = {}): Promise<WriteResponse> {
-    this.#check('restore()', options, names.restoreNames);
+    checkOptions('restore()', options, names.restoreNames);
     return responseOf<never>(await this.#restores.restore(checkKey(key), changes, options), null);
   }
 
@@ -300,8 +299,8 @@ export class Client extends TypedValues {
    * consistent delete without `regions` finds nothing, it waits up to a second for a key that is on its way from another region.
    */
   delete(key: string, options: WithGlobal<DeleteOptions> = {}): Promise<Response> {
-    this.#check('delete()', options, names.deleteNames);
     return promised(() => {
+      checkOptions('delete()', options, names.deleteNames);
       const { consistent = true, w } = options;
       return this.#calls.call(
         { kind: 'delete', key: checkKey(key), consistent, ...(w === undefined ? {} : { w }) },
@@ -316,14 +315,14 @@ export class Client extends TypedValues {
    * atomic: keys written meanwhile may survive, and an aborted or timed-out call may have deleted some keys.
    * It deletes nothing if the prefix could contain a protected or frozen key.
    */
-  deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
-    this.#check('deletePrefix()', options, names.deletePrefixNames);
+  async deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
+    checkOptions('deletePrefix()', options, names.deletePrefixNames);
     return deletePrefix(this.#calls, prefix, options);
   }
 
   /** Lists one page of the keys that start with `prefix`, sorted by their UTF-8 bytes. */
-  list<F extends Form = 'text'>(prefix: string, options: ListOptions<F> = {}): Promise<Page<ValueOf<F>>> {
-    this.#check('list()', options, names.listNames);
+  async list<F extends Form = 'text'>(prefix: string, options: ListOptions<F> = {}): Promise<Page<ValueOf<F>>> {
+    checkOptions('list()', options, names.listNames);
     return listKeys(this.#calls, prefix, options);
   }
 
@@ -332,7 +331,7 @@ export class Client extends TypedValues {
     prefix: string,
     options: ListOptions<F> = {},
   ): AsyncGenerator<Entry<ValueOf<F>>, void, undefined> {
-    this.#check('entries()', options, names.listNames);
+    checkOptions('entries()', options, names.listNames);
     return interruptible(options, (own) => entriesOf(this.#calls, prefix, own));
   }
 
@@ -349,13 +348,15 @@ export class Client extends TypedValues {
   /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
   txn(txn?: TypedTxn, options: TxnOptions = {}): TxnBuilder<unknown> | Promise<TxnResponse<unknown>> {
-    return txn === undefined ? new TxnBuilder((parts, its) => this.#txn(parts, its)) : this.#txn(txn, options);
+    if (txn !== undefined) return this.#txn(txn, options);
+    checkOptions('Without a transaction, txn()', options, names.noNames);
+    return new TxnBuilder((parts, its) => this.#txn(parts, its));
   }
 
   #txn(txn: TypedTxn, options: TxnOptions): Promise<TxnResponse<unknown>> {
     return promised(() => {
-      this.#check('txn()', options, names.writeNames);
-      checkTxnNames(txn, this.#check);
+      checkOptions('txn()', options, names.writeNames);
+      checkTxnNames(txn);
       return runTxn(this.#calls, txn, options);
     });
   }
@@ -370,7 +371,7 @@ export class Client extends TypedValues {
     key: string,
     options: WatchOptions<F> = {},
   ): AsyncGenerator<WatchBatch<ValueOf<F>>, void, undefined> {
-    this.#check('watch()', options, names.watchNames);
+    checkOptions('watch()', options, names.watchNames);
     const form = options.as ?? ('text' as F);
     const checked = options.prefix === true ? checkPrefix(key) : checkKey(key);
     const parts = { regions: this.#regions, host: this.#host };
@@ -379,7 +380,7 @@ export class Client extends TypedValues {
 
   /** Watches a key or several prefixes from their current state, so that each transaction arrives entirely or not at all. */
   watchWhole(targets: readonly string[], options: WholeWatchOptions = {}): WholeWatch {
-    this.#check('watchWhole()', options, names.wholeWatchNames);
+    checkOptions('watchWhole()', options, names.wholeWatchNames);
     return new WholeWatcher({ regions: this.#regions, host: this.#host }, targets, options);
   }
 
@@ -387,7 +388,7 @@ export class Client extends TypedValues {
 
   /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */
   document<T extends object = Record<string, unknown>>(key: string, options: DocumentOptions<T> = {}): DocumentOf<T> {
-    this.#check('document()', options, names.documentNames);
+    checkOptions('document()', options, names.documentNames);
     return new DocumentOf<T>(this.typed, checkKey(key), {
       ...options,
       editors: this.#editors,
@@ -396,8 +397,8 @@ export class Client extends TypedValues {
   }
 
   /** Waits until the home region grants a lease with a TTL of `ttlMs` milliseconds, then keeps renewing it. */
-  lease(ttlMs: number, options: LeaseOptions): Promise<Lease> {
-    this.#check('lease()', options, names.leaseNames);
+  async lease(ttlMs: number, options: LeaseOptions): Promise<Lease> {
+    checkOptions('lease()', options, names.leaseNames);
     return this.#leases.grant(ttlMs, options);
   }
 
@@ -405,15 +406,15 @@ export class Client extends TypedValues {
 
   /** Returns a handle for tracking a quorum-less write, given the `receipt` from its response. */
   receipt(text: string): Receipt {
-    return trackReceipt(this.#calls, text, this.#check);
+    return trackReceipt(this.#calls, text);
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
-  resolve(
+  async resolve(
     ticket: string,
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {},
   ): Promise<ResolvedResponse> {
-    this.#check('resolve()', options, names.callNames);
+    checkOptions('resolve()', options, names.callNames);
     return resolveTicket(this.#calls, ticket, options);
   }
 
@@ -421,17 +422,17 @@ export class Client extends TypedValues {
    * Waits until `regions` regions (`'majority'` by default) have everything that this session has written or read,
    * including its quorum-less writes, and everything else that the responding region has committed so far.
    */
-  replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
-    this.#check('replicated()', options, names.callNames);
+  async replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
+    checkOptions('replicated()', options, names.callNames);
     return awaitReplication(this.#calls, options);
   }
 
   /** Reads one page of the conflict ledger for the keys under `prefix`, newest first. */
-  conflicts<F extends Form = 'text'>(
+  async conflicts<F extends Form = 'text'>(
     prefix: string,
     options: ConflictsOptions<F> = {},
   ): Promise<ConflictPage<ValueOf<F>>> {
-    this.#check('conflicts()', options, names.conflictsNames);
+    checkOptions('conflicts()', options, names.conflictsNames);
     return listConflicts(this.#calls, prefix, options);
   }
 
@@ -479,31 +480,31 @@ export class Client extends TypedValues {
   }
 
   /** Validates values as a write would, and writes nothing. It needs read access to the keys, and returns one result for each. */
-  validate(
+  async validate(
     values: readonly ValueToValidate[],
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal' | 'failover'> = {},
   ): Promise<Validation[]> {
-    this.#check('validate()', options, names.callNames);
+    checkOptions('validate()', options, names.callNames);
     return validateValues(this.#calls, values, options);
   }
 
   // Protections and freezes
 
   /** Lists the rules that can cover keys which the token may read or write: the freezes, also ended ones, and then the protections. */
-  changeRules(options: ConsistencyOptions = {}): Promise<ChangeRule[]> {
-    this.#check('changeRules()', options, names.readNames);
+  async changeRules(options: ConsistencyOptions = {}): Promise<ChangeRule[]> {
+    checkOptions('changeRules()', options, names.readNames);
     return listChangeRules(this.#calls, options);
   }
 
   /** Creates or replaces a protection or a freeze. It needs the right to operate. */
-  setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
-    this.#check('setChangeRule()', options, names.writeNames);
+  async setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
+    checkOptions('setChangeRule()', options, names.writeNames);
     return setChangeRule(this.#calls, rule, options);
   }
 
   /** Deletes a protection or a freeze, if it exists. It needs the right to operate. */
-  deleteChangeRule(rule: ChangeRuleName, options: CallOptions = {}): Promise<ChangeRuleResponse> {
-    this.#check('deleteChangeRule()', options, names.writeNames);
+  async deleteChangeRule(rule: ChangeRuleName, options: CallOptions = {}): Promise<ChangeRuleResponse> {
+    checkOptions('deleteChangeRule()', options, names.writeNames);
     return deleteChangeRule(this.#calls, rule, options);
   }
 
@@ -511,11 +512,11 @@ export class Client extends TypedValues {
 
   /** Returns the status of the connected node. Rejects with `TIMEOUT` if no node responds within `timeoutMs`. */
   async status(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<NodeStatus> {
-    this.#check('status()', options, names.callNames);
+    checkOptions('status()', options, names.callNames);
     return answerOf(await this.#calls.ask({ kind: 'status' }, this.#neverBlocking(options)), 'status').status;
   }
 
-  /** The calls that ask how the cluster is doing have a timeout on every client. */
+  /** The calls that ask how the cluster is doing have a short timeout, unless the client has its own. */
   #neverBlocking(options: CallOptions): CallOptions {
     return this.timeoutMs === null ? { blocking: false, ...options } : options;
   }
@@ -532,7 +533,7 @@ export class Client extends TypedValues {
     to = null,
     ...options
   }: { readonly partition?: number | null; readonly to?: string | null } & CallOptions = {}): Promise<void> {
-    this.#check('transferLeadership()', options, names.callNamesAnd('partition', 'to'));
+    checkOptions('transferLeadership()', options, names.callNamesAnd('partition', 'to'));
     answerOf(
       await this.#calls.ask({ kind: 'transferLeadership', partition, to: to as NodeId | null }, options),
       'done',
@@ -553,7 +554,7 @@ export class Client extends TypedValues {
     readonly remove?: readonly string[];
     readonly force?: boolean;
   } & CallOptions): Promise<void> {
-    this.#check('changeMembers()', options, names.callNamesAnd('add', 'remove', 'force'));
+    checkOptions('changeMembers()', options, names.callNamesAnd('add', 'remove', 'force'));
     const call = this.#calls.timeouts.start(options);
     const ask = async (change: MemberChange): Promise<void> => {
       answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change, ...(force && { force }) }, call), 'done');
@@ -563,13 +564,13 @@ export class Client extends TypedValues {
 
   /** Doubles the partitions until the home region has `count`, then resolves. Other regions follow automatically. */
   async splitPartitions(count: number, options: CallOptions = {}): Promise<void> {
-    this.#check('splitPartitions()', options, names.callNames);
+    checkOptions('splitPartitions()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'splitPartitions', count }, options), 'done');
   }
 
   /** Returns the state and replication lag of every region, as seen by the connected node. */
   async regions(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<readonly RegionStatus[]> {
-    this.#check('regions()', options, names.callNames);
+    checkOptions('regions()', options, names.callNames);
     return answerOf(await this.#calls.ask({ kind: 'regions' }, this.#neverBlocking(options)), 'regions').regions;
   }
 
@@ -580,7 +581,7 @@ export class Client extends TypedValues {
   async voters(
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> & { readonly region?: string } = {},
   ): Promise<Voters> {
-    this.#check('voters()', options, names.callNamesAnd('region'));
+    checkOptions('voters()', options, names.callNamesAnd('region'));
     const asked = (options.region ?? null) as RegionId | null;
     const result = await this.#calls.ask({ kind: 'voters' }, options, asked);
     const region = result.region ?? this.home;
@@ -595,7 +596,7 @@ export class Client extends TypedValues {
    * for good: majority reads can then miss earlier majority writes, and a global lock can have two holders.
    */
   async forceVoters(region: string, { voting, ...options }: { readonly voting: boolean } & CallOptions): Promise<void> {
-    this.#check('forceVoters()', options, names.callNamesAnd('voting'));
+    checkOptions('forceVoters()', options, names.callNamesAnd('voting'));
     answerOf(await this.#calls.ask({ kind: 'forceVoters', region: region as RegionId, voting }, options), 'done');
   }
 
@@ -609,7 +610,7 @@ export class Client extends TypedValues {
     urls: readonly string[],
     { voting, ...options }: { readonly voting?: false } & CallOptions = {},
   ): Promise<void> {
-    this.#check('addRegion()', options, names.callNamesAnd('voting'));
+    checkOptions('addRegion()', options, names.callNamesAnd('voting'));
     const kind = voting === false ? 'addNonVoter' : 'addRegion';
     answerOf(await this.#calls.ask({ kind, region: region as RegionId, urls }, options), 'done');
   }
@@ -619,7 +620,7 @@ export class Client extends TypedValues {
    * voting regions have followed. The client does not retry this call.
    */
   async setVoting(region: string, voting: boolean, options: CallOptions = {}): Promise<void> {
-    this.#check('setVoting()', options, names.callNames);
+    checkOptions('setVoting()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'setVoting', region: region as RegionId, voting }, options), 'done');
   }
 
@@ -629,7 +630,7 @@ export class Client extends TypedValues {
    * not have been evicted.
    */
   async evictRegion(region: string, options: CallOptions = {}): Promise<void> {
-    this.#check('evictRegion()', options, names.callNames);
+    checkOptions('evictRegion()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
   }
 
@@ -638,13 +639,13 @@ export class Client extends TypedValues {
    * its name again. After `CONNECTION_LOST`, it is safe to repeat the call.
    */
   async removeRegion(region: string, options: CallOptions = {}): Promise<void> {
-    this.#check('removeRegion()', options, names.callNames);
+    checkOptions('removeRegion()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'removeRegion', region: region as RegionId }, options), 'done');
   }
 
   /** Returns the rules that name the region in which the etcd and Consul APIs grant locks, and whether each is in effect. */
   async lockRegions(options: CallOptions = {}): Promise<readonly LockRegionRule[]> {
-    this.#check('lockRegions()', options, names.callNames);
+    checkOptions('lockRegions()', options, names.callNames);
     return answerOf(await this.#calls.ask({ kind: 'lockRegions' }, options), 'lockRegions').rules;
   }
 
@@ -654,7 +655,7 @@ export class Client extends TypedValues {
    * this call, but repeating it is safe.
    */
   async setLockRegion(prefix: string, region: string | null, options: CallOptions = {}): Promise<void> {
-    this.#check('setLockRegion()', options, names.callNames);
+    checkOptions('setLockRegion()', options, names.callNames);
     answerOf(
       await this.#calls.ask({ kind: 'setLockRegion', prefix, region: region as RegionId | null }, options),
       'done',
@@ -690,7 +691,7 @@ export class Client extends TypedValues {
     return this.#regions.failover;
   }
 
-  /** The option `timeoutMs` of `connect()`, or null if calls wait indefinitely by default. */
+  /** The option `timeoutMs` of `connect()`, or null if it was not given. */
   get timeoutMs(): number | null {
     return this.#defaults.timeouts.clientMs;
   }
@@ -776,12 +777,21 @@ export class Client extends TypedValues {
     return this.#host;
   }
 
-  /** Closes the client without waiting for open calls, which reject with `CLOSED`. Leases are no longer renewed, and expire after their TTL. */
-  close(): Promise<void> {
-    this.#leases.stopAll();
-    this.#editors.loaded.clear();
-    for (const client of this.#regionClients.values()) void client.close();
-    this.#regions.close();
-    return Promise.resolve();
+  /**
+   * Closes the client. New calls reject with `CLOSED` at once. It first waits for the open writes, for at most 30 seconds, unless `force` is
+   * set. The calls and watches that are then still open reject with `CLOSED` too. Leases are no longer renewed, and expire after their TTL.
+   */
+  async close(options: { readonly force?: boolean | undefined } = {}): Promise<void> {
+    checkOptions('close()', options, names.closeNames);
+    const clients = [this, ...this.#regionClients.values()];
+    const finishing = clients.flatMap(
+      (client) => client.#regions.writes.finish(options.force === true ? 0 : timeoutMsDefault) ?? [],
+    );
+    if (finishing.length > 0) await Promise.all(finishing);
+    for (const client of clients) {
+      client.#leases.stopAll();
+      client.#editors.loaded.clear();
+      client.#regions.close();
+    }
   }
 }

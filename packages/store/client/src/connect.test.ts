@@ -350,7 +350,7 @@ describe('a connection', () => {
   it('stays open while the node responds to pings', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
-    void db.get('k');
+    void db.get('k', { blocking: true });
     await cluster.host.advance(60_000);
     expect(cluster.dials).toEqual(['a']);
     expect(cluster.frames.flat().filter(({ kind }) => kind === 'ping').length).toBeGreaterThan(30);
@@ -401,13 +401,13 @@ describe('a connection', () => {
 });
 
 describe('closing the client', () => {
-  it('rejects open calls, watches and later calls with CLOSED', async () => {
+  it('by force rejects open calls, watches and later calls with CLOSED', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const open = track(db.set('k', 'v'));
     const watching = track(db.watch('k').next());
     await cluster.host.settle();
-    await db.close();
+    await db.close({ force: true });
     await cluster.host.settle();
     expect(open.error).toMatchObject({ code: 'CLOSED', definite: false });
     expect((open.error as { ticket: string }).ticket).toMatch(/^region-1:\d:[0-9a-f]{32}:1$/);

@@ -8,11 +8,11 @@ import { SkerryError } from './errors.ts';
 import type { ClientTls, Host } from './host.ts';
 import type { RegionCount } from './types.ts';
 import { connectNames } from './option-names.ts';
-import { optionChecker } from './unknown-options.ts';
+import { checkOptions } from './unknown-options.ts';
 import { Regions } from './failover/regions.ts';
 import { Timeouts } from './operations/timeouts.ts';
 import { SessionToken } from './session/token.ts';
-import { ignoredTimeoutWarner, warnOfPlaintext, warningListener } from './warnings.ts';
+import { warnOfPlaintext } from './warnings.ts';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions {
@@ -35,9 +35,9 @@ export interface ConnectOptions {
   /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. */
   readonly regions?: RegionCount;
   /**
-   * How long a call may take, in milliseconds, before it rejects with `TIMEOUT`. A call's own `timeoutMs` overrides the time,
-   * and a call with `blocking` ignores this option. Watches, leases and the libraries that build on the client keep their own
-   * waits. Without this option, calls wait indefinitely.
+   * How long a call may take, in milliseconds, before it rejects with `TIMEOUT`. The default is 30000, and `Infinity` removes the limit.
+   * A call's own `timeoutMs` overrides the time, and a call with `blocking` ignores this option. Watches, leases and the libraries that
+   * build on the client keep their own waits.
    */
   readonly timeoutMs?: number;
   /**
@@ -48,8 +48,7 @@ export interface ConnectOptions {
   /** Called with the new region whenever the client fails over or returns to its home region. */
   readonly onMove?: (region: string) => void;
   /**
-   * Called once for each option that a call ignores, and once if the client skips addresses without TLS. The default emits a process
-   * warning, or writes to a browser's console. Pass `() => {}` to silence the warnings.
+   * Called once if the client skips addresses without TLS. The default emits a process warning, or writes to a browser's console.
    */
   readonly onWarning?: (message: string) => void;
   /** If false, the client uses only the given endpoints and does not discover other nodes. The default is true. */
@@ -191,12 +190,12 @@ export async function connect(options: ConnectOptions): Promise<Client> {
 /** Like {@link connect}, but takes the clock, timers and sockets from `host`. Use it for tests or other runtimes. */
 export async function connectWith(host: Host, options: ConnectOptions): Promise<Client> {
   checkKinds(options);
-  const checkOptions = optionChecker(options.onWarning);
   checkOptions('connect()', options, connectNames);
   checkOptions('The timing of connect()', options.timing, new Set(Object.keys(defaultTiming)));
   if (options.endpoints.length === 0) throw new SkerryError({ code: 'NO_ENDPOINT', detail: 'no endpoint was given' });
   // Many libraries take 0 for "no timeout", but here it would fail every call.
-  if (options.timeoutMs === 0) throw new TypeError('timeoutMs: expected more than 0; to wait indefinitely, omit it');
+  if (options.timeoutMs === 0)
+    throw new TypeError('timeoutMs: expected more than 0; to wait without a limit, pass Infinity');
   const token = new SessionToken(options.token);
   const timing = { ...defaultTiming, ...options.timing };
   const regions = new Regions(
@@ -206,7 +205,7 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
       endpoints: options.endpoints,
       discover: options.discover ?? true,
       tlsPolicy: tlsPolicyOf(options.endpoints, {
-        warn: warningListener(options.onWarning, warnOfPlaintext),
+        warn: options.onWarning ?? warnOfPlaintext,
         tls: options.tls,
         allowPlaintext: options.allowPlaintext,
       }),
@@ -232,8 +231,6 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
     seenKeysMax: options.seenKeysMax ?? 10_000,
     regions: options.regions ?? undefined,
     timeouts: new Timeouts(options.timeoutMs ?? null, () => host.nowMs()),
-    checkOptions,
-    warnOfIgnoredTimeout: ignoredTimeoutWarner(options.onWarning),
   });
 }
 

@@ -1,15 +1,14 @@
-/* The options that the calls read. The calls on the history have their own lists, and reject an unknown option. */
-
-export type OptionNames = ReadonlySet<string>;
+/* The options that the calls accept. */
+import type { OptionNames } from '@skerry/base';
 
 const call = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions', 'catchUpMs'];
-const localRead = [...call, 'consistent', 'maxStalenessMs'];
+/** A read that precedes a write can share its options, because these say nothing about the read. */
+const ofLaterWrite = ['w', 'message', 'skipSchema', 'bypass'];
+const localRead = [...call, 'consistent', 'maxStalenessMs', ...ofLaterWrite];
 const write = [...call, 'message', 'skipSchema', 'bypass'];
 const localWrite = [...write, 'consistent', 'w'];
 const deadline = ['expiresInMs', 'expiresAtMs'];
 const follow = ['cursor', 'consistent', 'bufferBytesMax', 'signal', 'failover'];
-/** `@skerry/recipes` of 0.8 passes these to leases and watches too, so they must cause no warning there. */
-const atHome = ['failover', 'regions'];
 
 export const connectNames: OptionNames = new Set([
   'endpoints',
@@ -41,10 +40,12 @@ export const restoreNames: OptionNames = new Set([...write, ...deadline, 'mode']
 export const deleteNames: OptionNames = new Set(localWrite);
 export const deletePrefixNames: OptionNames = new Set([...localWrite, 'all', 'onProgress']);
 export const writeNames: OptionNames = new Set(write);
-export const watchNames: OptionNames = new Set([...follow, ...atHome, 'as', 'prefix', 'fromNow']);
+export const watchNames: OptionNames = new Set([...follow, 'as', 'prefix', 'fromNow']);
 export const wholeWatchNames: OptionNames = new Set(['prefix', 'tokens', 'consistent', 'signal', 'failover']);
-export const leaseNames: OptionNames = new Set([...atHome, 'key', 'id', 'signal']);
+export const leaseNames: OptionNames = new Set(['key', 'id', 'signal']);
 export const conflictsNames: OptionNames = new Set([...call, 'as', 'limit', 'before']);
+export const closeNames: OptionNames = new Set(['force']);
+export const signalNames: OptionNames = new Set(['signal']);
 export const waitNames: OptionNames = new Set(['blocking', 'timeoutMs', 'signal']);
 
 // The handles of the data types

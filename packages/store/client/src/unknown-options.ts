@@ -1,17 +1,9 @@
-/*
- * Warns about options that no call reads, which JavaScript would otherwise ignore silently. It never throws, because
- * released applications may pass extra properties.
- */
-import { nearest, spellingOf } from '@skerry/base';
-import { getNames, setNames, type OptionNames } from './option-names.ts';
-import { problemsReportedTo, warningListener, warnOfUnknownOption, type Warn } from './warnings.ts';
+/* Refuses the options that a call does not know, and suggests the option that users of other stores mean. */
+import { adviceOnOption, spellingOf, unknownOptionError, unknownOptionOf, type OptionNames } from '@skerry/base';
+import { getNames, setNames } from './option-names.ts';
 
-/** Checks the names in `given`. `place` is the subject of the warning, such as `set()`. */
-export type CheckOptions = (place: string, given: unknown, known: OptionNames) => void;
-
-/** The limits keep an application that passes its data as options from filling the memory and the log. */
-const warningsMax = 100;
-const nameLengthMax = 64;
+/** The options that any call accepts with the value that describes what a call without that option does. */
+const neutralValues: Readonly<Record<string, unknown>> = { consistent: true, regions: 1, failover: false };
 
 /** The names that other stores use for an option, as {@link spellingOf} returns them. The first that the call knows wins. */
 const synonyms: readonly (readonly [RegExp, string])[] = [
@@ -22,35 +14,21 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(url|host|server|node)s?$/, 'endpoints'],
   [/^(auth|authtoken|password|apikey)$/, 'accessToken'],
   [/^(stale|local|linearizable|serializable)$/, 'consistent'],
+  [/^(nx|xx|ifnotexists|ifexists|onlyif.*|prevexist)$/, 'swap'],
   [/^recurs(e|ive)$/, 'prefix'],
   [/^(compares?|conditions?|checks?|guards?|when|where)$/, 'if'],
   [/^success$/, 'then'],
   [/^(otherwise|failure)$/, 'else'],
 ];
 
-/** Returns a check that reports each unknown option of each call once, by default as a process warning. */
-export function optionChecker(onWarning: Warn | undefined): CheckOptions {
-  const warn = warningListener(onWarning, warnOfUnknownOption);
-  const warned = problemsReportedTo(warn);
-  return (place, given, known) => {
-    if (typeof given !== 'object') return;
-    for (const name in given) {
-      if (known.has(name) || warned.size >= warningsMax || isHarmless(name, given[name as keyof object], known))
-        continue;
-      const shortName = name.slice(0, nameLengthMax);
-      const problem = `${place} ignores the unknown option ${JSON.stringify(shortName)}.`;
-      if (warned.has(problem)) continue;
-      warned.add(problem);
-      warn(`${problem} ${adviceFor(shortName, known)}`);
-    }
-  };
-}
-
-/** True if the call does what its caller expects, although it ignores the option. */
-function isHarmless(name: string, value: unknown, known: OptionNames): boolean {
-  if (value === undefined || (name === 'consistent' && value === true)) return true;
-  // Applications, and the CLI, pass the options of a write to the reads that precede it.
-  return known.has('blocking') && ['w', 'message', 'skipSchema', 'bypass'].includes(name);
+/** Throws a `TypeError` for an unknown option in `given`. `place` is the subject of the message, such as `set()`. */
+export function checkOptions(place: string, given: unknown, known: OptionNames): void {
+  const name = unknownOptionOf(given, known);
+  if (name === null) return;
+  const { [name]: value, ...others } = given as Record<string, unknown>;
+  if (!known.has('endpoints') && value !== undefined && value === neutralValues[name])
+    return checkOptions(place, others, known);
+  throw unknownOptionError(place, name, adviceFor(name, known));
 }
 
 function adviceFor(name: string, known: OptionNames): string {
@@ -61,11 +39,11 @@ function adviceFor(name: string, known: OptionNames): string {
   const [meant = name] = meanings;
   if (meant === 'expiresInMs' || meant === 'expiresAtMs')
     return `To let a value expire, pass "${meant}", in milliseconds, to the call or the transaction step that writes it.`;
+  if (meant === 'swap') return 'For a conditional write, call swap(). It creates a key if the old value is null.';
   if (getNames.has(name) || setNames.has(name))
     return `Pass it to each call that supports it, such as ${getNames.has(name) ? 'get()' : 'set()'}.`;
-  const similar = nearest(name, known);
-  if (similar !== null) return suggestion(similar);
-  return known.size === 0 ? 'It has no options.' : `It accepts ${[...known].join(', ')}.`;
+  const advice = adviceOnOption(name, known);
+  return advice.endsWith('"expiresInMs"?') ? suggestion('expiresInMs') : advice;
 }
 
 /** Other stores count a TTL in seconds, so a caller that only renames the option would lose its keys early. */

@@ -1,4 +1,4 @@
-import { SkerryError, type CallOptions, type Client, type Response } from '@skerry/client';
+import { type CallOptions, type Client } from '@skerry/client';
 import { decodePosition, encodePosition, findPosition, HashedLog, positionAfter, positionStart } from './position.ts';
 
 /** Options for {@link getLastLog}. */
@@ -68,19 +68,8 @@ async function claim(
     const swapped = await db.swap(key, after, stored, options);
     if (swapped.outcome === 'applied') return records.slice(from);
     // Another caller advanced the position first, so continue from its position.
-    if (swapped.outcome === 'refused') stored = swapped.value;
-    else throw openEnd(key, swapped);
+    stored = swapped.value;
   }
-}
-
-function openEnd(key: string, { outcome, ticket, region }: Response<Uint8Array>): SkerryError {
-  return new SkerryError({
-    code: 'TIMEOUT',
-    detail: `the outcome of updating the log position in ${key} is ${outcome}`,
-    definite: outcome === 'notApplied',
-    region,
-    ...(ticket === undefined ? {} : { ticket }),
-  });
 }
 
 /** Returns the complete lines of `text`, each with its newline. */

@@ -1,3 +1,4 @@
+import { unlimitedWait } from '@skerry/base';
 import { SkerryError, type Lease } from '@skerry/client';
 import { endLease, holdOf, ttlMsDefault, type Hold, type HoldDb, type HoldOptions } from './hold.ts';
 import { unavailableAfterMs, WaitReporter } from './waiting.ts';
@@ -37,7 +38,7 @@ export async function take(
         if (lease === null) continue;
       }
       const value = valueOf(lease.id);
-      const swapped = await call(db.swap(key, value, null, { lease: lease.id, ...options, ...waitingAtHome }));
+      const swapped = await call(db.swap(key, value, null, { lease: lease.id, ...options, ...unlimitedWait }));
       if (swapped === null || swapped.timeout) {
         void endLease(lease);
         lease = null;

@@ -46,7 +46,7 @@ export class Databases {
     const live = nodes.filter(answers);
     if (known !== undefined && (live.length === 0 || live.some(({ id }) => known.nodes.includes(id))))
       return known.client;
-    void known?.client.then((client) => client.close()).catch(() => {});
+    void known?.client.then((client) => client.close({ force: true })).catch(() => {});
     const endpoints = nodes.flatMap((node) => this.#nodes.clientAddresses(node));
     const made = access.open({ endpoints, region, failover: false, discover: false, connectTimeoutMs });
     this.#open.set(name, { client: made, nodes: nodes.map(({ id }) => id) });

@@ -157,6 +157,12 @@ export class ClientConnection implements RequestOwner {
     this.#host.scheduleFlush(this);
   }
 
+  onParked(requestId: RequestId): void {
+    if (!this.#isCurrentClient) return;
+    this.#outbox.push({ kind: 'parked', requestId });
+    this.#host.scheduleFlush(this);
+  }
+
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.

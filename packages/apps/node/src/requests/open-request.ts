@@ -12,6 +12,8 @@ import type { Rights } from '../callers/rights.ts';
  */
 export interface RequestOwner {
   onAnswer(tag: number, answer: NodeAnswer): void;
+  /** The write has begun to wait for other regions. */
+  onParked?(tag: number): void;
   /** Grants the owner flow-control credit: it may have this many requests open in the admission queue `queueId`. */
   onCredit?(queueId: number, requests: number): void;
   /**

@@ -178,6 +178,7 @@ export class OpenRequests implements RequestTable {
     for (const { handle, isServed } of parked) {
       const open = this.#open.get(handle);
       open?.flow?.queue.park(open, open.flow, isServed ? this.#options.nowMs() : null);
+      if (open?.request.id !== undefined && open.request.regions !== 'global') open.source.owner.onParked?.(open.tag);
     }
   }
 

@@ -1,3 +1,4 @@
+import { unlimitedWait } from '@skerry/base';
 import type { Client, Lease, Runtime } from '@skerry/client';
 import { noticeLeaseMs, type StopNotice } from '@skerry/delivery-records';
 import { passed } from '@skerry/recipes/copy';
@@ -27,7 +28,7 @@ export async function storeNotice(notice: StopNotice, write: NoticeWrite): Promi
     await after;
     const lease = notice.rollout === null ? await client.lease(noticeLeaseMs, { key, signal }) : null;
     lease?.stop();
-    const options = { blocking: true, failover: false, signal, ...(lease !== null && { lease: lease.id }) };
+    const options = { ...unlimitedWait, failover: false, signal, ...(lease !== null && { lease: lease.id }) };
     for (let retries = 0; !signal.aborted; retries++) {
       if ((await client.set(key, JSON.stringify(notice), options)).valid) return;
       await passed(runtime, backoffMs(retries), signal);

@@ -1,4 +1,4 @@
-import { randomHex } from '@skerry/base';
+import { randomHex, unlimitedWait } from '@skerry/base';
 import { SkerryError, type Client, type Lease, type Runtime } from '@skerry/client';
 import {
   readCurrentRollout,
@@ -210,7 +210,7 @@ export class Registration {
         const value = sinceMs === null ? text : JSON.stringify({ ...report, sinceMs } satisfies InstanceReport);
         const response = await this.#served.set(lease.key, value, {
           lease: lease.id,
-          blocking: true,
+          ...unlimitedWait,
           failover: false,
           signal,
         });

@@ -1,4 +1,4 @@
-import { randomFloat } from '@skerry/base';
+import { randomFloat, unlimitedWait } from '@skerry/base';
 import type { InstanceFailure } from '@skerry/delivery-records';
 import { passed } from '@skerry/recipes/copy';
 import { farewellMs } from './farewell.ts';
@@ -81,7 +81,7 @@ export class Reporter {
           // Any node can take a quorum-less write, in any region.
           const { valid } = await client.set(key, JSON.stringify(failure), {
             consistent: false,
-            blocking: true,
+            ...unlimitedWait,
             signal,
           });
           if (valid) this.#failures.delete(key);

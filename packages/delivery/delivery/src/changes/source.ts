@@ -1,3 +1,4 @@
+import { waitOf } from '../store.ts';
 import { SkerryError, type CallOptions, type Client } from '@skerry/client';
 import type { RolloutCallOptions } from '../rollout/records/store.ts';
 
@@ -16,9 +17,9 @@ export interface Source {
 }
 
 export function sourceOf(db: ChangesClient, prefix: string, options: RolloutCallOptions): Source {
-  const { blocking = true, timeoutMs, signal } = options;
+  const { signal } = options;
   // Each region has its own history, so the records of rollouts must come from the same one.
-  const call = { blocking, regions: 1, failover: false, ...(timeoutMs !== undefined && { timeoutMs }) };
+  const call = { ...waitOf(options), regions: 1, failover: false };
   return { db, prefix, call: { ...call, ...(signal && { signal }) } };
 }
 

@@ -25,7 +25,7 @@ describe('a client that was given only TLS endpoints (I17)', () => {
       cluster.onRequest = () => applied;
       cluster.dead.add('a');
       cluster.cut('a');
-      const sent = track(db.set('k', 'v'));
+      const sent = track(db.set('k', 'v', { blocking: true }));
       await cluster.host.advance(60_000);
       expect(new Set(cluster.dials)).toEqual(new Set(['a']));
       cluster.dead.delete('a');

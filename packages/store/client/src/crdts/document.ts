@@ -14,6 +14,7 @@ import { addsNothing, documentEngine } from './document-engine.ts';
 import type { LoadedDocuments } from './loaded-documents.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
+import { earlierWrite } from '../dispatch/call-entry.ts';
 import { timeoutError } from '../operations/timeouts.ts';
 import { viewOf, Handle, type TypedCalls, type ViewOf } from './typed.ts';
 import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, WriteResponse } from '../types.ts';
@@ -156,8 +157,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
 
   /** Compacts the document's chunks into one, which frees bytes but no operations. Changes do this automatically from time to time. */
   compact(options: UpdateOptions = {}): Promise<WriteResponse> {
-    const { timeouts } = this.#calls;
-    return timeouts.write(options, (limited) => this.#compact(timeouts.share(limited)));
+    const { timeouts, writeInSteps } = this.#calls;
+    return writeInSteps({ key: this.key }, options, (limited) => this.#compact(timeouts.share(limited)));
   }
 
   /** Yields the current document, and the new document after each change. */
@@ -194,14 +195,14 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     options: UpdateOptions,
     run: (options: UpdateOptions) => Promise<R>,
   ): Promise<R> {
-    const { timeouts, host } = this.#calls;
-    return timeouts.write(options, (limited) => {
+    const { timeouts, host, writeInSteps } = this.#calls;
+    return writeInSteps({ key: this.key }, options, (limited) => {
       const waitMs = timeouts.throws(options) ? timeouts.remainingMs(limited) : null;
       return new Promise<R>((resolve, reject) => {
         let isLate = false;
         const giveUp = (): void => {
           isLate = true;
-          reject(timeoutError({ outcome: 'notApplied' }));
+          reject(timeoutError({ outcome: 'notApplied' }, { key: this.key, waitedFor: earlierWrite }));
         };
         const cancel = waitMs === null ? null : host.setTimer(waitMs, giveUp);
         void this.#editor.inTurn(async () => {

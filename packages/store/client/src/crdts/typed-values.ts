@@ -6,6 +6,7 @@ import { Multi } from './multi.ts';
 import { SetOf } from './set-of.ts';
 import type { TypedCalls } from './typed.ts';
 import { formNames, noNames } from '../option-names.ts';
+import { checkOptions } from '../unknown-options.ts';
 import type { Form } from '../types.ts';
 import { checkKey } from '../values.ts';
 
@@ -26,14 +27,14 @@ export abstract class TypedValues {
   /** Returns a handle to the counter at `key`. Concurrent additions are summed. */
   counter(key: string): Counter;
   counter(key: string, misplaced?: unknown): Counter {
-    this.typed.checkOptions('counter()', misplaced, noNames);
+    checkOptions('counter()', misplaced, noNames);
     return new Counter(this.typed, checkKey(key), 'counter');
   }
 
   /** Returns a handle to the bounded counter at `key`, which never drops below 0, even across regions. */
   boundedCounter(key: string): BoundedCounter;
   boundedCounter(key: string, misplaced?: unknown): BoundedCounter {
-    this.typed.checkOptions('boundedCounter()', misplaced, noNames);
+    checkOptions('boundedCounter()', misplaced, noNames);
     return new BoundedCounter(this.typed, checkKey(key), 'boundedCounter');
   }
 
@@ -42,7 +43,7 @@ export abstract class TypedValues {
    * bytes with `as: 'bytes'`. To write a plain value, use `set()`.
    */
   setOf<F extends Form = 'text'>(key: string, options: { readonly as?: F } = {}): SetOf<F> {
-    this.typed.checkOptions('setOf()', options, formNames);
+    checkOptions('setOf()', options, formNames);
     const { as = 'text' as F } = options;
     return new SetOf(this.typed, checkKey(key), as);
   }
@@ -50,20 +51,20 @@ export abstract class TypedValues {
   /** Returns a handle to the map at `key`, whose fields hold JSON values and merge separately. Nothing checks the fields against `T`. */
   map<T extends object = MapFields>(key: string): MapOf<T>;
   map<T extends object>(key: string, misplaced?: unknown): MapOf<T> {
-    this.typed.checkOptions('map()', misplaced, noNames);
+    checkOptions('map()', misplaced, noNames);
     return new MapOf(this.typed, checkKey(key));
   }
 
   /** Returns a handle to the flag at `key`. An enable wins over a concurrent disable. */
   flag(key: string): Flag;
   flag(key: string, misplaced?: unknown): Flag {
-    this.typed.checkOptions('flag()', misplaced, noNames);
+    checkOptions('flag()', misplaced, noNames);
     return new Flag(this.typed, checkKey(key), 'flag');
   }
 
   /** Returns a handle to the multi-value register at `key`, which keeps all concurrently written values. */
   multi<F extends Form = 'text'>(key: string, options: { readonly as?: F } = {}): Multi<F> {
-    this.typed.checkOptions('multi()', options, formNames);
+    checkOptions('multi()', options, formNames);
     const { as = 'text' as F } = options;
     return new Multi(this.typed, checkKey(key), as);
   }

@@ -178,7 +178,8 @@ describe('a set', () => {
       version: null,
     });
     expect(
-      (await ask(keyAnswer({ valid: false, timeout: true }), (db) => db.setOf('s').has('c'))).result.value,
+      (await ask(keyAnswer({ valid: false, timeout: true }), (db) => db.setOf('s').has('c', { blocking: false })))
+        .result.value,
     ).toMatchObject({ valid: false, value: null });
   });
 

@@ -4,6 +4,7 @@ import { wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import type { Confirmation } from '../operations/call-runner.ts';
+import type { CallRunner } from '../operations/call-runner.ts';
 import type { Timeouts } from '../operations/timeouts.ts';
 import type {
   Followed,
@@ -16,14 +17,14 @@ import type {
   WatchOptions,
 } from '../types.ts';
 import { followNames, readNames, updateNames } from '../option-names.ts';
-import type { CheckOptions } from '../unknown-options.ts';
+import { checkOptions } from '../unknown-options.ts';
 import { fromBytes, type KeyResult } from '../values.ts';
 
 /** The calls of the client on which the handles of all value types are built. */
 export interface TypedCalls {
   readonly host: Host;
   readonly timeouts: Timeouts;
-  readonly checkOptions: CheckOptions;
+  readonly writeInSteps: CallRunner['writeInSteps'];
   readonly read: (key: string, type: ValueType, options: ReadOptions) => Promise<KeyResult>;
   readonly update: (key: string, change: ValueChange, options: UpdateOptions) => Promise<KeyResult>;
   readonly expire: (key: string, expiry: Expiry, options: UpdateOptions) => Promise<KeyResult>;
@@ -78,7 +79,7 @@ export abstract class Handle<T extends ValueType> {
   }
 
   protected read(options: ReadOptions): Promise<KeyResult> {
-    this.#calls.checkOptions('A read of a data type', options, readNames);
+    checkOptions('A read of a data type', options, readNames);
     return this.#calls.read(this.key, this.#type, options);
   }
 
@@ -88,7 +89,7 @@ export abstract class Handle<T extends ValueType> {
   }
 
   protected checkUpdate(options: UpdateOptions): void {
-    this.#calls.checkOptions('An update of a data type', options, updateNames);
+    checkOptions('An update of a data type', options, updateNames);
   }
 
   /** Yields the current value, and then each new one. Rejects with `WRONG_TYPE` when the key gets another type. */
@@ -103,7 +104,7 @@ export abstract class Handle<T extends ValueType> {
     { cursor, ...options }: FollowOptions,
     valueOf: (view: ViewOf<T>, region: string) => V | Promise<V>,
   ): AsyncGenerator<Followed<V>, void, undefined> {
-    this.#calls.checkOptions('A watch of a data type', options, followNames);
+    checkOptions('A watch of a data type', options, followNames);
     const { key } = this;
     /** True while the watch is delivering the current state and the key has not appeared in it. */
     let missing = false;

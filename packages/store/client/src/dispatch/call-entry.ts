@@ -4,11 +4,13 @@ import {
   type After,
   type Answer,
   type ControlOperation,
+  type ErrorCode,
   type Operation,
   type RegionCount,
   type RequestMessage,
 } from '@skerry/protocol';
 import type { Call, Settlement } from './call.ts';
+import type { Turn } from './call-order.ts';
 import type { SkerryError } from '../errors.ts';
 import type { Session } from '../session/session.ts';
 import type { NodeSeen } from '../session/token.ts';
@@ -16,11 +18,27 @@ import type { Route } from './route.ts';
 import type { Pipeline, SendQueue } from './send-queue.ts';
 import type { Traits } from './traits.ts';
 
+export const earlierWrite = 'an earlier write of this client';
+
+/** A write that takes several requests. */
+export interface WriteInSteps {
+  /** Null for a quorum-less write. */
+  readonly turn: Turn | null;
+  readonly outlastsOverload: boolean;
+  /** True if the caller has asked for other regions. */
+  readonly countsRegions: boolean;
+  /** What its last request that timed out had waited for. */
+  waitedFor?: string;
+}
+
 export interface CallRequest extends Traits {
   readonly operation: Operation | ControlOperation;
   /** The only region that can respond, for a ticket, receipt or lease. Null means any region. */
   readonly region: RegionId | null;
   readonly timeoutMs: number | null;
+  /** True if the call waits out an overload or a rate limit for as long as its timeout allows. */
+  readonly outlastsOverload: boolean;
+  readonly stepOf: WriteInSteps | undefined;
   /** How many regions the call waits for. If absent, it waits only for the region that serves it. */
   readonly regions?: RegionCount | 'global' | undefined;
   /** True for a global call, and for the resolution of its ticket. Every region recognizes the retry of such a write. */
@@ -44,6 +62,8 @@ export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>
   readonly behind: boolean;
   /** When the call was first sent, if it was. */
   readonly sentMs: number | null;
+  /** If the client has ended the call at its deadline, what the call was waiting for. */
+  readonly waitedFor?: string | undefined;
 }
 
 /** A long-lived request with many responses. It is sent again on every new connection. */
@@ -96,6 +116,10 @@ export class CallEntry implements Linked<CallEntry> {
   } | null = null;
   /** True while the write waits for an earlier watch to start; see `StartingWatches`. */
   isHeld = false;
+  /** Null if the call neither waits for the client's other calls, nor delays them. */
+  turn: Turn | null = null;
+  /** The error with which a node refused the last attempt. */
+  refusal: ErrorCode | null = null;
   id: { readonly session: Session; readonly sequence: number } | null = null;
   /** A global write belongs to no session, and has this client ID of its own instead of `id`. */
   globalClient: ClientId | null = null;
@@ -157,6 +181,7 @@ export class CallEntry implements Linked<CallEntry> {
   settle(result: CallResult<Settlement>): void {
     this.#unwatchSignal?.();
     this.#settle(result);
+    this.turn?.end();
   }
 }
 

@@ -160,7 +160,10 @@ export class Call {
 
   #retriesByItself(code: ErrorCode): boolean {
     if (code === 'NO_LEADER' || code === 'STOPPING') return true;
-    return (code === 'OVERLOADED' || code === 'RATE_LIMITED') && this.#options.timeoutMs === null;
+    return (
+      (code === 'OVERLOADED' || code === 'RATE_LIMITED') &&
+      (this.#options.outlastsOverload ?? this.#options.timeoutMs === null)
+    );
   }
 
   #fail(code: ErrorCode, detail: string, details?: ErrorDetails): CallAction {
@@ -188,6 +191,8 @@ export interface CallOptions {
   readonly repeatable: boolean;
   /** The timeout, or null for a blocking call. */
   readonly timeoutMs: number | null;
+  /** True if the call is repeated after `OVERLOADED` and `RATE_LIMITED`. The default is true if it has no timeout. */
+  readonly outlastsOverload?: boolean;
   /**
    * How long to wait for an outstanding response after the deadline, because a fence takes one Raft round to commit.
    */
@@ -277,6 +282,11 @@ const aboutAttemptOnly: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'SESSION_EXPIRED',
   'SEQUENCE_ANSWERED',
 ]);
+
+export function isAboutAttempt(code: ErrorCode): boolean {
+  return aboutAttemptOnly.has(code);
+}
+
 const ofClient: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['ABORTED', 'CLOSED', 'CONNECTION_LOST']);
 
 const retryDelays = { minMs: 20, maxMs: 1_000, jitter: 1 };

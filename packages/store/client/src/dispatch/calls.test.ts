@@ -247,9 +247,8 @@ describe('the ID of a write', () => {
     cluster.onRequest = () => errorAnswer('SESSION_EXPIRED');
     cluster.cut('a');
     await cluster.host.advance(100);
-    expect(set.value).toMatchObject({
-      valid: false,
-      timeout: true,
+    expect(set.error).toMatchObject({
+      code: 'TIMEOUT',
       outcome: 'undecided',
       ticket: `region-1:${partitionOf('k', 4)}:${id?.client}:1`,
     });

@@ -1,7 +1,7 @@
 import { LinkedList, unreachable, type RegionId } from '@skerry/base';
 import { type Answer, type MembersMessage, type ServerMessage, type WelcomeMessage } from '@skerry/protocol';
 import { Alarm, graceMs } from '../alarm.ts';
-import { isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
+import { isAboutAttempt, isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
 import { afterOf, noteAnswer } from '../session/after.ts';
 import { Connector } from '../connection/connector.ts';
 import type { Host } from '../host.ts';
@@ -11,16 +11,19 @@ import { LocalWatchNode } from './local-watch-node.ts';
 import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
-import type { CallEntry, CallRequest, Stream, StreamEntry } from './call-entry.ts';
+import { earlierWrite, type CallEntry, type CallRequest, type Stream, type StreamEntry } from './call-entry.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
 import { countAwaited, type Route } from './route.ts';
 import { Routes } from './routes.ts';
-import { isLocal } from './traits.ts';
+import { commutes, isLocal } from './traits.ts';
 import { WriteIds } from './write-ids.ts';
 
 /** How long a write waits for a failover from a removed region, before it fails with the reason. */
 const failoverMsMax = 5_000;
+
+const overtakenCheckMs = 50;
+const overtaken = 'the write was not repeated, because a later write of this client to the same key has passed it';
 
 /** True if a region that was removed from its cluster cannot serve the call. */
 function needsLiveRegion({ write, isGlobal }: CallRequest): boolean {
@@ -308,7 +311,8 @@ export class Dispatcher {
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
     const { request } = entry;
     const countsRegions = (request.regions ?? 1) !== 1 || request.isGlobal === true;
-    const isHeld = entry.isHeld || this.#isConfirming || (countsRegions && this.#holdsRegionCalls());
+    const isHeld =
+      entry.isHeld || entry.turn?.isHeld === true || this.#isConfirming || (countsRegions && this.#holdsRegionCalls());
     if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) return this.#hold(entry, nowMs, entry.heldUntilMs);
     if (needsLiveRegion(request) && entry.requestId === null && this.isRemoved)
@@ -322,6 +326,15 @@ export class Dispatcher {
       const life = this.#open.routeOf(entry).link?.life ?? entry.life;
       if (life !== entry.life)
         return this.#apply(entry, life === 0 ? entry.call.tick(nowMs) : entry.call.regionLost(nowMs));
+    }
+    if (
+      entry.refusal !== null &&
+      entry.requestId === null &&
+      !entry.call.mayBeApplied &&
+      !commutes(request.operation)
+    ) {
+      if (entry.turn?.isOvertaken === true) return this.#apply(entry, entry.call.refuse(entry.refusal, overtaken));
+      if (entry.turn?.mayBeOvertaken === true) return this.#hold(entry, nowMs, nowMs + overtakenCheckMs);
     }
     this.#writeIds.refresh(entry);
     this.#apply(entry, entry.call.ready(nowMs), nowMs);
@@ -410,6 +423,7 @@ export class Dispatcher {
 
   #settle(entry: CallEntry, settlement: Settlement): void {
     const { views } = entry.route ?? this.#routes.main;
+    const waitedFor = settlement.kind === 'expired' ? this.#obstacleOf(entry) : undefined;
     this.#cancel(entry);
     this.#open.dequeue(entry);
     this.#calls.remove(entry);
@@ -422,10 +436,21 @@ export class Dispatcher {
       region: isOfNode(settlement) ? this.#region : null,
       behind: answered && 'behind' in settlement.answer,
       sentMs: entry.firstSentMs,
+      waitedFor,
     });
     if (this.#wanted) return;
     this.#unusedMs = this.#host.nowMs();
     this.#alarm.at(this.#unusedMs + this.#options.lingerMs);
+  }
+
+  #obstacleOf({ turn, requestId, refusal, firstSentMs }: CallEntry): string {
+    const region = this.#region ?? 'the cluster';
+    if (turn?.isHeld === true) return earlierWrite;
+    if (!this.isUp) return `a connection to ${region}`;
+    if (requestId === null && refusal !== null) return `${region}, which responded with ${refusal}`;
+    return firstSentMs === null
+      ? `earlier calls to ${region}, which is overloaded or has no quorum`
+      : `a response from ${region}`;
   }
 
   #up(link: Link, welcome: WelcomeMessage): void {
@@ -534,6 +559,9 @@ export class Dispatcher {
         case 'credit':
           route.credit.grant(message.queue, message.requests);
           break;
+        case 'parked':
+          this.#parked(message.requestId);
+          break;
         case 'rejected':
           this.#rejected(message.requestId, nowMs);
           break;
@@ -558,6 +586,14 @@ export class Dispatcher {
     this.#connector.setLeaders(message);
     this.welcome = { ...this.welcome, members, leaders, regions };
     this.#listener.onMembers(this, message);
+  }
+
+  /** The client's other calls never wait for other regions. */
+  #parked(requestId: number): void {
+    const entry = this.#open.find(requestId);
+    if (entry === undefined || 'stream' in entry) return;
+    const { stepOf } = entry.request;
+    (stepOf?.countsRegions === true ? stepOf.turn : entry.turn)?.end();
   }
 
   #rejected(requestId: number, nowMs: number): void {
@@ -591,6 +627,10 @@ export class Dispatcher {
     }
     const route = entry.route as Route;
     this.#open.remove(entry);
+    if (answer.kind === 'error' && isAboutAttempt(answer.code)) {
+      entry.refusal = answer.code;
+      entry.turn?.refused();
+    }
     if (answer.kind === 'error' && this.#health.refused(route, answer.code, nowMs)) {
       this.#apply(entry, entry.call.turnedAway(nowMs));
       return this.#advance(entry, nowMs);

@@ -98,7 +98,7 @@ describe('a local read, listing, lease, cross-partition transaction, status call
       () => db.watch(key).next(),
     ];
     for (const call of others) expect(await asked(region, () => call().catch(() => {}))).toEqual(['a']);
-    await db.close();
+    await db.close({ force: true });
   });
 });
 

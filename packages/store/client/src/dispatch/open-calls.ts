@@ -58,7 +58,8 @@ export class OpenCalls {
 
   /** True if a new non-blocking call should be rejected immediately, because its queue is overloaded and full. */
   rejectsOnArrival(request: CallRequest): boolean {
-    if (this.#waitingCount === 0 || request.timeoutMs === null || request.queue === null) return false;
+    if (this.#waitingCount === 0 || request.timeoutMs === null || request.outlastsOverload || request.queue === null)
+      return false;
     const queue = this.#queueOf(request);
     if (!queue.policy.rejectsOnArrival(queue.waiting.size, request.timeoutMs)) return false;
     queue.policy.arrived();
@@ -95,7 +96,7 @@ export class OpenCalls {
         next(entry, false);
       }
       for (const entry of waiting) {
-        const { timeoutMs } = entry.request;
+        const timeoutMs = entry.request.outlastsOverload ? null : entry.request.timeoutMs;
         const waitedMs = nowMs - (entry.queuedMs ?? nowMs);
         const isRejected = timeoutMs !== null && !entry.call.mayBeApplied && policy.rejects(waitedMs, timeoutMs);
         if (!isRejected && !this.#hasRoom(queue, entry, nowMs)) break;

@@ -124,14 +124,14 @@ describe('concurrent calls for one partition', () => {
     expect(db.connection?.node).toBe('a');
     const before = region.requests.length;
     void db.set(key, '2');
-    void db.get(key);
+    void db.delete(key);
     await region.host.settle();
     expect(region.requests.slice(before)).toEqual([]);
     first?.answer(keyAnswer({ outcome: 'applied' }));
     await region.host.settle();
     expect(region.requests.slice(before).map(({ node, request }) => [node, request.operation.kind])).toEqual([
       ['b', 'set'],
-      ['b', 'get'],
+      ['b', 'delete'],
     ]);
   });
 });

@@ -1,5 +1,6 @@
 import { ShedPolicy, type ControlOperation, type Operation } from '@skerry/protocol';
 import type { Route } from './route.ts';
+import { namedKeys } from './traits.ts';
 
 interface WithOperation {
   readonly request: { readonly operation: Operation | ControlOperation };
@@ -91,7 +92,6 @@ class DeferredCalls<Entry extends WithOperation> {
   }
 }
 
-function keysOf({ request: { operation } }: WithOperation): readonly string[] {
-  if (operation.kind !== 'txn') return 'key' in operation && operation.key != null ? [operation.key] : [];
-  return [...operation.compares, ...operation.then, ...operation.otherwise].map(({ key }) => key);
+function keysOf({ request }: WithOperation): readonly string[] {
+  return namedKeys(request.operation);
 }

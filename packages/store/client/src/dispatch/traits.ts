@@ -179,6 +179,48 @@ export function isQuorumless(operation: Operation | ControlOperation): boolean {
   return (kind === 'set' || kind === 'delete' || kind === 'update' || kind === 'expire') && !operation.consistent;
 }
 
+export function namedKeys(operation: Operation | ControlOperation): readonly string[] {
+  if (operation.kind !== 'txn') return 'key' in operation && operation.key != null ? [operation.key] : [];
+  return [...operation.compares, ...operation.then, ...operation.otherwise].map(({ key }) => key);
+}
+
+/** The keys that a call reads or writes, or as a string their common prefix. Null if it is not about keys. */
+export function keysOfCall(operation: Operation | ControlOperation): readonly string[] | string | null {
+  switch (operation.kind) {
+    case 'list':
+      return operation.prefix;
+    case 'history':
+    case 'range':
+      return operation.prefix ? operation.key : [operation.key];
+    case 'replicated':
+      return '';
+    case 'get':
+    case 'read':
+    case 'set':
+    case 'swap':
+    case 'delete':
+    case 'update':
+    case 'expire':
+    case 'restore':
+    case 'purge':
+    case 'txn':
+      return namedKeys(operation);
+    default:
+      return null;
+  }
+}
+
+/** True for a transaction that only reads. */
+export function isReadingTxn(operation: Operation | ControlOperation): boolean {
+  if (operation.kind !== 'txn') return false;
+  return [...operation.then, ...operation.otherwise].every(({ kind }) => kind === 'get' || kind === 'read');
+}
+
+/** True for an addition to a counter, which has the same effect before and after another one. */
+export function commutes(operation: Operation | ControlOperation): boolean {
+  return operation.kind === 'update' && operation.change.type === 'counter' && operation.change.action === 'add';
+}
+
 function valueBytes(operation: Operation): number {
   switch (operation.kind) {
     case 'set':

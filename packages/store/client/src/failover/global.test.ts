@@ -149,8 +149,6 @@ describe("regions: 'global' is refused before anything is sent", () => {
     // @ts-expect-error -- see above
     document: (db) => db.document('k').get(global),
     // @ts-expect-error -- see above
-    lease: (db) => db.lease(1_000, { key: 'k', regions: 'global' }),
-    // @ts-expect-error -- see above
     receipt: (db) => db.receipt('region-1:0:5f0c9a7be214-1').wait(global),
     // @ts-expect-error -- see above
     replicated: (db) => db.replicated(global),
@@ -158,8 +156,6 @@ describe("regions: 'global' is refused before anything is sent", () => {
     rollback: (db) => db.rollback('k', global),
     // @ts-expect-error -- see above
     deleteChangeRule: (db) => db.deleteChangeRule({ kind: 'freeze', name: 'f' }, global),
-    // @ts-expect-error -- see above
-    watch: (db) => db.watch('k', global).next(),
     'a past value': (db) => db.get('k', { ...global, revision: 1 }),
   };
 

@@ -128,7 +128,7 @@ describe('a client that has failed over', () => {
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
     cluster.onRequest = ({ node }) => (cluster.regionOf(node) === 'region-1' ? keyAnswer({}) : undefined);
-    const [write, read] = [track(db.set('k', 'slow')), track(db.get('k'))];
+    const [write, read] = [track(db.set('k', 'slow')), track(db.get('j'))];
     await cluster.host.settle();
     cluster.revive('region-1');
     await cluster.host.advance(18_000);
@@ -136,7 +136,7 @@ describe('a client that has failed over', () => {
     expect([write.done, read.done]).toEqual([false, false]);
     cluster.kill('region-2');
     await cluster.host.advance(goneMs);
-    expect(write.value).toMatchObject({ outcome: 'undecided', ticket: expect.stringMatching(/^region-2:/) });
+    expect(write.error).toMatchObject({ outcome: 'undecided', ticket: expect.stringMatching(/^region-2:/) });
     expect(read.value).toMatchObject({ valid: true });
   });
 

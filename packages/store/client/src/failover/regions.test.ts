@@ -1,5 +1,6 @@
 import { lifeField, nodeFeatures, partitionOf, type Answer } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
+import type { SkerryError } from '../errors.ts';
 import type { Client } from '../client.ts';
 import type { ConnectOptions } from '../connect.ts';
 import { applied, errorAnswer, FakeCluster, keyAnswer, track } from '../testing/fake-cluster.ts';
@@ -34,7 +35,7 @@ describe('a write whose connection was lost', () => {
     cluster.dead.add('a');
     cluster.cut('a');
     await cluster.host.advance(500);
-    return [sent.value?.outcome, cluster.requests.length];
+    return [(sent.value ?? (sent.error as SkerryError | undefined))?.outcome, cluster.requests.length];
   }
 
   it('is retried in the same life of its region', async () => {
@@ -78,9 +79,8 @@ describe('when its region is down, a client', () => {
     const { id } = cluster.last.request;
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
-    expect(sent.value).toMatchObject({
-      valid: false,
-      timeout: true,
+    expect(sent.error).toMatchObject({
+      code: 'TIMEOUT',
       outcome: 'undecided',
       ticket: `region-1:${partitionOf('k', 4)}:${id?.client}:1`,
     });
@@ -279,7 +279,7 @@ describe('tickets, receipts and leases stay with their region:', () => {
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
     cluster.onRequest = ({ request }) => answer(request.operation);
-    return { cluster, db, ticket: sent.value?.ticket ?? '' };
+    return { cluster, db, ticket: (sent.error as SkerryError).ticket ?? '' };
   };
 
   it('resolve() waits for the region that received the write, while other calls use the failover region', async () => {
@@ -373,7 +373,7 @@ describe('endpoints of several regions', () => {
     cluster.kill('region-1');
     const read = track(db.get('k'));
     await cluster.host.advance(goneMs);
-    expect([write.value, read.value]).toMatchObject([
+    expect([write.error, read.value]).toMatchObject([
       { outcome: 'undecided', ticket: expect.stringMatching(/^region-1:/) },
       { valid: true },
     ]);
@@ -400,7 +400,7 @@ describe('endpoints of several regions', () => {
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
     expect(db.connection?.region).toBe('region-2');
-    expect(write.value).toMatchObject({ outcome: 'undecided' });
+    expect(write.error).toMatchObject({ outcome: 'undecided' });
     expect(cluster.requests.length).toBe(1);
   });
 });

@@ -12,6 +12,7 @@ import { StartingWatches } from '../dispatch/starting-watches.ts';
 import type { LinkEnd } from '../connection/link.ts';
 import { LoneVoterCheck } from './lone-voter-check.ts';
 import { followsHome } from './of-home.ts';
+import { isAwaitedWrite, OpenWrites } from './open-writes.ts';
 import { nearestOf } from './nearest.ts';
 import { CallEntry, type CallRequest, type CallResult, type Stream, type StreamEntry } from '../dispatch/call-entry.ts';
 import { RegionSelector, type RegionSelectorOptions } from './region-selector.ts';
@@ -55,6 +56,7 @@ export class Regions {
   readonly loneVoters: LoneVoterCheck;
   /** Shared likewise. */
   readonly startingWatches: StartingWatches;
+  readonly writes: OpenWrites;
   readonly #host: Host;
   readonly #options: RegionsOptions;
   /** The endpoints of all regions. They are shared with the instances that {@link pinnedTo} creates. */
@@ -83,6 +85,7 @@ export class Regions {
     this.#host = host;
     this.#options = options;
     this.#token = token;
+    this.writes = new OpenWrites(host);
     const { endpoints, discover, tlsPolicy, pinned } = options;
     this.#cluster = pinned === undefined ? new Directory(endpoints, discover, tlsPolicy) : pinned.parent.#cluster;
     this.#directory = pinned === undefined ? this.#cluster : new RegionDirectory(pinned.region, this.#cluster);
@@ -243,7 +246,7 @@ export class Regions {
   pinnedTo(region: RegionId): Regions {
     const options = { ...this.#options, failover: false, catchUpMs: 0, pinned: { region, parent: this } };
     const pinned = new Regions(this.#host, options, new SessionToken());
-    if (this.#closed) pinned.close();
+    if (this.#closed || this.writes.isFinishing) pinned.close();
     return pinned;
   }
 
@@ -251,7 +254,7 @@ export class Regions {
   call<T>(request: CallRequest, finish: (result: CallResult) => T | PromiseLike<T>): Promise<T> {
     const refusal = this.#refusalOf(request);
     if (refusal !== null) return Promise.reject(refusal);
-    const { write, isGlobal, repeatable, timeoutMs, operation } = request;
+    const { write, isGlobal, repeatable, timeoutMs, outlastsOverload, operation } = request;
     const dispatcher = this.#laneFor(request);
     if (dispatcher.rejectsOnArrival(request)) return this.#rejection(write).then(finish);
     const graceMs = write ? this.#options.graceMs : this.#options.readGraceMs;
@@ -259,10 +262,21 @@ export class Regions {
     const nowMs = this.#host.nowMs();
     const isChange = isAdminChange(request);
     const call = new Call(
-      { write, isChange, isGlobal, repeatable, timeoutMs, graceMs, random: this.#host.random, retryBudget },
+      {
+        write,
+        isChange,
+        isGlobal,
+        repeatable,
+        timeoutMs,
+        outlastsOverload,
+        graceMs,
+        random: this.#host.random,
+        retryBudget,
+      },
       nowMs,
     );
     this.#callCount++;
+    if (isAwaitedWrite(request)) this.writes.begin();
     this.#bytes += request.bytes;
     return new Promise((resolve, reject) => {
       const entry = new CallEntry(request, call, (result) => {
@@ -274,6 +288,9 @@ export class Regions {
       });
       if (request.signal !== undefined) entry.watchSignal(request.signal);
       if (write) this.startingWatches.hold(entry);
+      const { leaders = [], partitionCount = 1 } = this.welcome ?? {};
+      entry.turn = this.writes.turnOf(request, leaders.length > partitionCount);
+      if (entry.turn !== null) entry.turn.onFree = () => entry.owner?.resume(entry);
       dispatcher.take(entry, nowMs);
     });
   }
@@ -287,13 +304,14 @@ export class Regions {
     await new Promise<void>((resolve) => this.#host.setTimer(rejectAfterMs, resolve));
     this.#rejections[Number(write)] = undefined;
     const settlement = { kind: 'expired', outcome: write ? 'notApplied' : null } as const;
-    return { settlement, ticket: null, region: null, behind: false, sentMs: null };
+    return { settlement, ticket: null, region: null, behind: false, sentMs: null, waitedFor: 'an overloaded region' };
   }
 
   /** Throws if the call failed. */
   #ended(request: CallRequest, result: CallResult<Settlement>): CallResult {
     const { settlement, ticket, region } = result;
     this.#callCount--;
+    if (isAwaitedWrite(request)) this.writes.end();
     this.#bytes -= request.bytes;
     if (settlement.kind === 'answer') this.#retryBudget.earn();
     if (settlement.kind !== 'failed') return result as CallResult;
@@ -304,8 +322,11 @@ export class Regions {
   #refusalOf(request: CallRequest): SkerryError | null {
     const { signal, bytes } = request;
     const region = request.region ?? this.#options.pinned?.region;
-    if (this.#closed || signal?.aborted === true)
-      return new SkerryError({ code: this.#closed ? 'CLOSED' : 'ABORTED', definite: true });
+    // The open writes of a closing client may need further steps, and their leases.
+    const isClosed =
+      this.#closed || (this.writes.isFinishing && request.stepOf === undefined && !isRenewal(request.operation));
+    if (isClosed || signal?.aborted === true)
+      return new SkerryError({ code: isClosed ? 'CLOSED' : 'ABORTED', definite: true });
     const { inFlightMax, inFlightBytesMax } = this.#options;
     const tooLarge = refusalOfSize(request, this.welcome?.limits ?? null, inFlightBytesMax);
     if (tooLarge !== null) return new SkerryError(tooLarge);
@@ -329,7 +350,7 @@ export class Regions {
       hasBatch: false,
       isBehind: false,
     };
-    if (this.#closed) {
+    if (this.#closed || this.writes.isFinishing) {
       stream.onClosed(new SkerryError({ code: 'CLOSED', definite: true }));
       return () => {};
     }

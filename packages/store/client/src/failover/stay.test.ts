@@ -27,7 +27,7 @@ async function askedDuring(
   let ended = false;
   const next = (): void => {
     if (ended) return;
-    void db.set('k', 'v').then(({ region }) => regions.add(region));
+    void db.set('k', 'v', { blocking: true }).then(({ region }) => regions.add(region));
     cluster.host.setTimer(20, next);
   };
   next();

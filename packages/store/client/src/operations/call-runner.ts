@@ -11,14 +11,14 @@ import {
   type ControlOperation,
   type Operation,
 } from '@skerry/protocol';
-import { expect } from '../answers.ts';
+import { answerOf, expect } from '../answers.ts';
 import { checkKinds } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import { isOfHome } from '../failover/of-home.ts';
-import type { CallRequest, CallResult } from '../dispatch/call-entry.ts';
+import type { CallRequest, CallResult, WriteInSteps } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
 import { SeenVersions, type Versioned } from '../session/seen.ts';
-import { isAdminChange, isQuorumless, traitsOf } from '../dispatch/traits.ts';
+import { isAdminChange, isLocal, isQuorumless, keysOfCall, traitsOf } from '../dispatch/traits.ts';
 import type {
   BypassOptions,
   CallOptions,
@@ -32,8 +32,15 @@ import type {
 } from '../types.ts';
 import { requireFresh } from './staleness.ts';
 import { regionCountOf } from './region-count.ts';
-import { timeoutError, timeoutMsDefault, type Timeouts } from './timeouts.ts';
-import type { CheckOptions } from '../unknown-options.ts';
+import {
+  nonBlockingTimeoutMsDefault,
+  stepOf,
+  timeoutError,
+  type Limited,
+  type Progress,
+  type Subject,
+  type Timeouts,
+} from './timeouts.ts';
 import type { KeyResult } from '../values.ts';
 
 export type ReadOfKey = Extract<Operation, { readonly kind: 'get' | 'read' }>;
@@ -43,14 +50,22 @@ export interface CallDefaults {
   readonly seenKeysMax: number;
   readonly regions: RegionCount | undefined;
   readonly timeouts: Timeouts;
-  readonly checkOptions: CheckOptions;
-  readonly warnOfIgnoredTimeout: () => void;
 }
 
 export interface RenewalOptions {
   readonly signal: AbortSignal;
   readonly region: RegionId | null;
   readonly unhurriedMs: number;
+}
+
+/** Describes a write that takes several requests. */
+interface Steps<R> {
+  readonly key: string;
+  readonly isPrefix?: boolean | undefined;
+  /** True if the number of requests grows with the data; see {@link Timeouts.startBulk}. */
+  readonly isBulk?: boolean;
+  /** Turns a response with a timeout into the error. With null, the requests throw their timeouts, and `run` handles that. */
+  readonly errorOf?: ((response: R, subject: Subject) => SkerryError) | null;
 }
 
 export type Confirmation = Required<Pick<KeyResult, 'valid' | 'timeout' | 'replicatedTo'>>;
@@ -70,23 +85,35 @@ function withBypass(operation: Operation | ControlOperation, reason: string): Op
   return bypassing(operation, reason);
 }
 
-/** True if a client without a timeout has no use for the call's `timeoutMs`. A local read of a key uses it to catch up. */
-function isTimeoutIgnored(
-  operation: Operation | ControlOperation,
-  { blocking, timeoutMs }: WithGlobal<CallOptions>,
-): boolean {
-  if (blocking !== undefined || !Number.isFinite(timeoutMs)) return false;
-  return (operation.kind !== 'get' && operation.kind !== 'read') || operation.consistent;
+/** What a call had waited for when its node reported the timeout. */
+function nodeWaitOf({ operation, regions, isGlobal }: CallRequest, region: string | null): string {
+  if (isGlobal === true) return 'a majority of the regions';
+  if (regions !== undefined && regions !== 1) return `a quorum of ${region}, and for other regions`;
+  return isLocal(operation) ? `the nodes of ${region}` : `a quorum of ${region}`;
 }
 
-function throwIfTimedOut(request: CallRequest, { settlement, ticket, region }: CallResult): void {
-  const { operation } = request;
+/** Throws the timeout of a request, if it has one and `throws` is set. */
+function checkInTime(request: CallRequest, result: CallResult, throws: boolean): void {
+  const { settlement, ticket, region } = result;
   const response = settlement.kind === 'expired' ? { timeout: true, outcome: settlement.outcome } : settlement.answer;
   if (!('timeout' in response) || !response.timeout) return;
-  if (operation.kind === 'resolve') throw timeoutError({ outcome: 'undecided', ticket: operation.ticket, region });
+  const { operation } = request;
+  // A response with `replicatedTo` says by itself what is missing.
+  const waitedFor = 'replicatedTo' in response ? undefined : (result.waitedFor ?? nodeWaitOf(request, region));
+  if (request.stepOf !== undefined && waitedFor !== undefined) request.stepOf.waitedFor = waitedFor;
+  if (!throws) return;
   if (isAdminChange(request))
     throw new SkerryError({ code: 'TIMEOUT', detail: 'the change may still take effect', region });
-  throw timeoutError({ ticket, ...response, region });
+  if (operation.kind === 'resolve')
+    throw timeoutError({ outcome: 'undecided', ticket: operation.ticket, region }, { waitedFor });
+  const keys = operation.kind === 'replicated' ? null : keysOfCall(operation);
+  const progress = { ticket, ...response, ...(isQuorumless(operation) && { ticket: null }), region };
+  throw timeoutError(progress, { key: typeof keys === 'string' ? keys : keys?.[0], waitedFor });
+}
+
+function behindError(key: string, region: string | null | undefined): SkerryError {
+  const detail = `${region} lacks a write of ${JSON.stringify(key)} that this client has made or read; retry later, or write the key again`;
+  return new SkerryError({ code: 'BEHIND', detail, details: { key }, region });
 }
 
 /** The identity function, for callers that want a result unchanged. */
@@ -106,11 +133,9 @@ export class CallRunner {
   readonly #regions: Regions;
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount | undefined;
-  readonly #warnOfIgnoredTimeout: () => void;
 
-  constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts, warnOfIgnoredTimeout }: CallDefaults) {
+  constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts }: CallDefaults) {
     this.timeouts = timeouts;
-    this.#warnOfIgnoredTimeout = warnOfIgnoredTimeout;
     this.#regionCount = regionCount;
     this.#regions = regions;
     this.#seen = new SeenVersions(seenKeysMax);
@@ -131,14 +156,17 @@ export class CallRunner {
   }
 
   /** Reads a key. The result is never older than a version that this client has seen, unless it is marked `behind`. */
-  read<T>(operation: ReadOfKey, given: WithGlobal<ReadOptions>, shape: (answer: KeyResult) => T): Promise<T> {
+  read<T>(operation: ReadOfKey, options: WithGlobal<ReadOptions>, shape: (answer: KeyResult) => T): Promise<T> {
     const { key, consistent } = operation;
-    const options = consistent ? given : this.timeouts.start(given);
-    return this.#regions.call(this.#requestOf(operation, options, null), (result) => {
-      const answer = this.#inTime(this.#keyResult(operation, result), options);
+    const request = this.#requestOf(operation, options, null);
+    return this.#regions.call(request, (result) => {
+      checkInTime(request, result, this.timeouts.throws(options));
+      const answer = this.#keyResult(operation, result);
       if (!consistent && answer.valid) requireFresh(answer.stalenessMs, options);
       if (!consistent && answer.valid && this.#seen.isBehind(key, answer.version))
-        return this.#catchUp(operation, answer, options).then(shape);
+        return this.#catchUp(operation, answer, this.timeouts.startedAt(options, result.sentMs)).then(shape);
+      if (consistent && answer.behind === true && this.#seen.contradicts(key, answer.version))
+        return this.#unlessBehind(operation, answer, this.timeouts.startedAt(options, result.sentMs)).then(shape);
       if (answer.valid) this.#seen.note(key, answer, consistent && answer.behind !== true);
       return shape(answer);
     });
@@ -154,11 +182,11 @@ export class CallRunner {
     given: WithGlobal<ReadOptions>,
   ): Promise<KeyResult> {
     const { key } = operation;
-    const { timeoutMs = timeoutMsDefault, signal } = given;
+    const { timeoutMs = nonBlockingTimeoutMsDefault, signal } = given;
     const own = {
       blocking: false,
       // The local result is available as a fallback, so this read must not wait indefinitely.
-      timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
+      timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : nonBlockingTimeoutMsDefault,
       // The caller did not request a quorum, so this read must not wait for an unreachable home region either.
       failover: true,
       regions: 1,
@@ -166,10 +194,8 @@ export class CallRunner {
     };
     const options = this.timeouts.inherit(own, given);
     if (local.version === null && this.#seen.hasDeadline(key)) {
-      // The value has either expired or not reached the node. The node's clock decides that without a quorum.
-      const { settlement } = await this.ask({ kind: 'status' }, options);
-      if (settlement.kind === 'expired') return { ...local, behind: true };
-      this.#seen.noteTime(key, expect(settlement.answer, 'status').status.timeMs ?? 0);
+      // The value has either expired or not reached the node.
+      if (!(await this.#noteNodeTime(key, options))) return { ...local, behind: true };
       if (!this.#seen.isBehind(key, null)) return local;
     }
     if (local.version === null) {
@@ -187,6 +213,32 @@ export class CallRunner {
     return this.#seen.isBehind(key, answer.version) ? { ...answer, behind: true } : answer;
   }
 
+  /** Returns a response without a value if the key has since been deleted or has expired. Otherwise its region lacks a write (I39). */
+  async #unlessBehind(operation: ReadOfKey, answer: KeyResult, given: WithGlobal<ReadOptions>): Promise<KeyResult> {
+    const { key } = operation;
+    if (answer.version !== null) throw behindError(key, answer.region);
+    const options = { ...given, regions: 1, catchUpMs: 0 };
+    const again = await this.#readWithDeleted(operation, options);
+    if (again.version === null && this.#seen.hasDeadline(key)) await this.#noteNodeTime(key, options);
+    if (again.valid && this.#seen.contradicts(key, again.version)) throw behindError(key, again.region);
+    return again;
+  }
+
+  /** Throws `BEHIND` if a consistent read of several keys shows one in a state that this client knows to be outdated. */
+  requireCurrent(entries: readonly (Versioned & { readonly key: string })[], region: string | null): void {
+    for (const { key, version } of entries)
+      if (this.#seen.contradicts(key, version) && (version !== null || !this.#seen.hasDeadline(key)))
+        throw behindError(key, region);
+  }
+
+  /** A node's clock decides without a quorum whether a value has expired. Returns false if the node did not respond in time. */
+  async #noteNodeTime(key: string, options: CallOptions): Promise<boolean> {
+    const { settlement } = await this.ask({ kind: 'status' }, options);
+    if (settlement.kind === 'expired') return false;
+    this.#seen.noteTime(key, expect(settlement.answer, 'status').status.timeMs ?? 0);
+    return true;
+  }
+
   /** Reads a key, and records the version of its delete if it has one. */
   async #readWithDeleted(operation: ReadOfKey, options: CallOptions): Promise<KeyResult> {
     const answer = await this.call({ ...operation, withDeleted: true }, options, itself);
@@ -200,14 +252,45 @@ export class CallRunner {
     options: WithGlobal<CallOptions>,
     shape: (answer: KeyResult) => T | PromiseLike<T>,
   ): Promise<T> {
-    return this.#regions.call(this.#requestOf(operation, options, null), (result) =>
-      shape(this.#inTime(this.#keyResult(operation, result), options)),
-    );
+    const request = this.#requestOf(operation, options, null);
+    return this.#regions.call(request, (result) => {
+      // A write that was applied counts as seen, even if it then timed out.
+      const answer = this.#keyResult(operation, result);
+      checkInTime(request, result, this.timeouts.throws(options));
+      return shape(answer);
+    });
   }
 
-  #inTime(answer: KeyResult, options: WithGlobal<CallOptions>): KeyResult {
-    if (answer.timeout && this.timeouts.throws(options)) throw timeoutError(answer);
-    return answer;
+  /**
+   * Runs a write that takes several requests, as one call in the client's order. Its requests return their timeouts, because only `run`
+   * knows what the timeout of one request means for the whole write.
+   */
+  async writeInSteps<O extends UpdateOptions, R extends Pick<Progress, 'timeout'>>(
+    { key, isPrefix = false, isBulk = false, errorOf = timeoutError }: Steps<R>,
+    options: O & Limited,
+    run: (options: O) => Promise<R>,
+  ): Promise<R> {
+    if (options[stepOf] !== undefined) return run(options);
+    const { timeouts } = this;
+    const { writes } = this.#regions;
+    if (writes.isFinishing) throw new SkerryError({ code: 'CLOSED', definite: true });
+    const throws = errorOf !== null && timeouts.throws(options);
+    const started = isBulk ? timeouts.startBulk(options) : timeouts.start(options);
+    const limited = throws ? timeouts.returning(started) : started;
+    const write: WriteInSteps = {
+      outlastsOverload: timeouts.outlastsOverload(options),
+      countsRegions: this.regionsOf(options) !== 1,
+      turn: options.consistent === false ? null : writes.turnOfSteps(isPrefix ? key : [key]),
+    };
+    writes.begin();
+    try {
+      const response = await run({ ...limited, [stepOf]: write });
+      if (throws && response.timeout === true) throw errorOf(response, { key, waitedFor: write.waitedFor });
+      return response;
+    } finally {
+      write.turn?.end();
+      writes.end();
+    }
   }
 
   #keyResult(operation: OperationOnKey, { settlement, ticket, region, behind }: CallResult): KeyResult {
@@ -222,9 +305,15 @@ export class CallRunner {
     const answer: { -readonly [Name in keyof KeyResult]: KeyResult[Name] } = given as KeyResult & typeof given;
     answer.region = region;
     if (behind && !given.timeout) answer.behind = true;
-    if (operation.kind !== 'get' && operation.kind !== 'read' && answer.version !== null)
-      this.#seen.note(operation.key, answer, answer.receipt === undefined && answer.behind !== true);
-    if (operation.kind === 'delete' && answer.valid) this.#seen.noteDelete(operation.key, null);
+    if (operation.kind !== 'get' && operation.kind !== 'read') {
+      const isDelete = operation.kind === 'delete' || (operation.kind === 'swap' && operation.newValue === null);
+      if (answer.outcome === 'applied' && answer.receipt === undefined) this.wrote(operation.key, answer, isDelete);
+      else {
+        if (answer.version !== null)
+          this.#seen.note(operation.key, answer, answer.receipt === undefined && answer.behind !== true);
+        if (isDelete && answer.valid) this.#seen.noteDelete(operation.key, null);
+      }
+    }
     if (!isQuorumless(operation)) {
       if (ticket !== null) answer.ticket ??= ticket;
     } else if (answer.ticket !== undefined) delete answer.ticket;
@@ -249,7 +338,9 @@ export class CallRunner {
       throw error;
     }
     return this.#regions.call(request, (result) => {
-      if (this.timeouts.throws(options)) throwIfTimedOut(request, result);
+      checkInTime(request, result, this.timeouts.throws(options));
+      if (result.behind && operation.kind === 'list' && operation.consistent && operation.toDelete !== true)
+        this.requireCurrent(answerOf(result, 'list').entries, result.region);
       return operation.kind === 'voters' ? this.#regions.loneVoters.corrected(result) : result;
     });
   }
@@ -292,15 +383,21 @@ export class CallRunner {
     this.#seen.note(key, result, true);
   }
 
+  /** Records a committed write of this client. */
+  wrote(key: string, result: Versioned, isDelete: boolean): void {
+    this.#seen.wroteIn(key, result.region);
+    if (result.version !== null) this.#seen.note(key, result, true);
+    if (isDelete) this.#seen.noteDelete(key, result.version);
+  }
+
   #requestOf(
     given: Operation | ControlOperation,
-    options: WithGlobal<CallOptions> & CatchUpOptions & MessageOptions & SchemaOptions & BypassOptions,
+    options: WithGlobal<CallOptions> & CatchUpOptions & MessageOptions & SchemaOptions & BypassOptions & Limited,
     region: RegionId | null,
   ): CallRequest {
     // `regionCountOf` decides whether this operation can be global.
     checkKinds(options.regions === 'global' ? { ...options, regions: undefined } : options);
     const { catchUpMs, signal, failover, message, bypass } = options;
-    if (this.timeouts.clientMs === null && isTimeoutIgnored(given, options)) this.#warnOfIgnoredTimeout();
     const noted = message == null ? given : withMessage(given, message);
     const exempt = bypass == null ? noted : withBypass(noted, bypass);
     const operation = options.skipSchema === true ? skippingSchemas(exempt) : exempt;
@@ -314,6 +411,8 @@ export class CallRunner {
       regions,
       isGlobal,
       timeoutMs: this.timeouts.remainingMs(options),
+      outlastsOverload: this.timeouts.outlastsOverload(options),
+      stepOf: options[stepOf],
       queue: queueOf(operation, partition),
       catchUpMs: catchUpMs ?? null,
       signal: signal ?? undefined,

@@ -3,6 +3,7 @@ import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import { itself, type CallRunner } from './call-runner.ts';
 import { listKeys } from './pages.ts';
+import { stepOf, type Limited } from './timeouts.ts';
 import { runTxn } from './txn.ts';
 import type { CallOptions, DeleteOptions, DeletePrefixOptions, DeletePrefixResponse, Entry, Page } from '../types.ts';
 import { checkPrefix } from '../values.ts';
@@ -27,7 +28,16 @@ export async function deletePrefix(
     throw wrongKind('onProgress', 'a function', onProgress);
   if (prefix === '' && !all)
     throw new TypeError('prefix: an empty prefix deletes every key; pass { all: true } to confirm');
-  const options = calls.timeouts.share(given);
+  const limited = given.blocking === false ? calls.timeouts.share(given) : given;
+  const steps = { key: prefix, isPrefix: true, isBulk: true, errorOf: null };
+  return calls.writeInSteps(steps, limited, (options) => deleteAll(calls, prefix, { ...options, onProgress }));
+}
+
+async function deleteAll(
+  calls: CallRunner,
+  prefix: string,
+  { onProgress, ...options }: DeleteOptions & Limited & { readonly onProgress: DeletePrefixOptions['onProgress'] },
+): Promise<DeletePrefixResponse> {
   const waitsForRegions = calls.regionsOf(options) !== 1;
   const local: DeleteOptions = waitsForRegions ? { ...options, regions: 1 } : options;
   let deleted = 0;
@@ -76,6 +86,8 @@ export async function deletePrefix(
   let isDone = false;
   try {
     const isDoneHere = await pass(local, (entry) => deleteOne(calls, entry, local));
+    // The client's later calls never wait for other regions, and the second pass spares their writes.
+    options[stepOf]?.turn?.end();
     const awaitsArrivals = isDoneHere && calls.awaitsArrivals(options);
     if (awaitsArrivals) await awaitArrivals(calls, prefix, options);
     const hasSecondPass = waitsForRegions || awaitsArrivals;
@@ -98,11 +110,13 @@ async function awaitArrivals(calls: CallRunner, prefix: string, options: DeleteO
     ...(signal && { signal }),
     ...(failover != null && { failover }),
   };
-  await listKeys(calls, prefix, { ...brief, regions: 'reachable', limit: 1, keysOnly: true }).catch(
-    (error: unknown) => {
-      if (!(error instanceof SkerryError)) throw error;
-    },
-  );
+  await listKeys(
+    calls,
+    prefix,
+    calls.timeouts.inherit({ ...brief, regions: 'reachable', limit: 1, keysOnly: true } as const, options),
+  ).catch((error: unknown) => {
+    if (!(error instanceof SkerryError)) throw error;
+  });
 }
 
 type End = 'deleted' | 'gone' | 'kept' | 'timeout';
@@ -156,8 +170,8 @@ function afterSome(error: SkerryError, { deleted, isExact, isDone }: Progress): 
   const counted = `${deleted} keys were deleted before the error`;
   const done = isExact ? counted : `at least ${counted}, and deletes in flight may have taken effect too`;
   const definite = error.definite && deleted === 0 && isExact;
-  // The detail and the outcome of a timeout describe one request, and not the whole call.
-  const detail = code === 'TIMEOUT' ? '' : error.detail;
+  const { detail } = error;
+  // The outcome of a timeout describes one request, and not the whole call.
   const outcome = isDone ? 'applied' : definite ? 'notApplied' : 'undecided';
   return new SkerryError({
     code,

@@ -11,10 +11,11 @@ import {
   type PastState,
 } from '@skerry/protocol';
 import { answerOf, expect } from '../answers.ts';
-import { checkKnownOptions, wrongKind } from '../arguments.ts';
+import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf, WithGlobal } from '../types.ts';
 import { checkKey, checkPrefix, responseIn, responseOf, toChange, toEntry } from '../values.ts';
+import { checkOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
 import type {
   Change,
@@ -26,7 +27,7 @@ import type {
   RollbackOptions,
   RollbackResponse,
 } from './history-types.ts';
-import { timeoutError } from './timeouts.ts';
+import { timeoutError, type Subject } from './timeouts.ts';
 
 const pageLimitDefault = 256;
 const callNames = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions'];
@@ -40,7 +41,7 @@ export async function readHistory<F extends Form>(
   key: string,
   options: HistoryOptions<F>,
 ): Promise<HistoryPage<ValueOf<F>>> {
-  checkKnownOptions(options, historyNames);
+  check('history()', options, historyNames);
   const { prefix = false, consistent = true, since, afterRevisions, limit = pageLimitDefault } = options;
   const form = options.as ?? ('text' as F);
   const query = {
@@ -76,11 +77,11 @@ export async function readDiff<F extends Form>(
   key: string,
   options: DiffOptions<F>,
 ): Promise<DiffResponse<ValueOf<F>>> {
-  checkKnownOptions(options, diffNames);
+  check('diff()', options, diffNames);
   const past = pastOf(key, options);
   const form = options.as ?? ('text' as F);
   const entries = await readDifferences(
-    requester(calls, calls.timeouts.start(options)),
+    requester(calls, calls.timeouts.startBulk(options)),
     past,
     calls.limits?.listLimitMax ?? pageLimitDefault,
   );
@@ -103,18 +104,25 @@ export async function restorePastValues<F extends Form>(
   key: string,
   options: RollbackOptions<F>,
 ): Promise<RollbackResponse<ValueOf<F>>> {
-  checkKnownOptions(options, rollbackNames);
+  check('rollback()', options, rollbackNames);
+  checkName(key, options.prefix ?? false);
   const run = (limited: RollbackOptions<F>): Promise<RollbackResponse<ValueOf<F>>> =>
     rollBack(calls, key, limited).catch((error: unknown) => {
       // The timeout of a write is a response, so this is the timeout of a read before the first write.
       const isEarly = error instanceof SkerryError && error.code === 'TIMEOUT' && error.ticket === null;
-      throw isEarly && calls.timeouts.throws(options) ? timeoutError({ outcome: 'notApplied' }) : error;
+      throw isEarly && calls.timeouts.throws(options) ? timeoutError({ outcome: 'notApplied' }, { key }) : error;
     });
-  return calls.timeouts.write(options, run, rollbackTimeout);
+  return calls.writeInSteps({ key, isPrefix: options.prefix, isBulk: true, errorOf: rollbackTimeout }, options, run);
 }
 
-function rollbackTimeout({ outcome, ticket, region, applied, changes }: RollbackResponse<unknown>): SkerryError {
-  const error = timeoutError({ outcome: outcome === 'planned' ? null : outcome, ticket: ticket ?? null, region });
+function rollbackTimeout(
+  { outcome, ticket, region, applied, changes }: RollbackResponse<unknown>,
+  subject: Subject,
+): SkerryError {
+  const error = timeoutError(
+    { outcome: outcome === 'planned' ? null : outcome, ticket: ticket ?? null, region },
+    subject,
+  );
   if (applied === 0 || applied === changes.length) return error;
   return new SkerryError({
     code: 'TIMEOUT',
@@ -156,7 +164,7 @@ async function rollBack<F extends Form>(
 
 /** Implements `Client.purge`. */
 export async function purgeHistory(calls: CallRunner, key: string, given: CallOptions): Promise<PurgeResponse> {
-  checkKnownOptions(given, callNames);
+  check('purge()', given, callNames);
   const options = calls.timeouts.start(given);
   const { settlement, ticket, region } = await calls.ask({ kind: 'purge', key: checkKey(key) }, options);
   if (settlement.kind !== 'expired') {
@@ -176,13 +184,13 @@ export async function readHistoryStatus(
   calls: CallRunner,
   options: CallOptions & { readonly under?: string },
 ): Promise<HistoryStatus> {
-  checkKnownOptions(options, ['under', ...callNames]);
+  check('historyStatus()', options, ['under', ...callNames]);
   return readStatus(calls, options, checkPrefix(options.under ?? ''));
 }
 
 /** Implements `Client.setHistory`. */
 export async function switchHistory(calls: CallRunner, enabled: boolean, options: CallOptions): Promise<HistoryStatus> {
-  checkKnownOptions(options, callNames);
+  check('setHistory()', options, callNames);
   return historyStatusOf(answerOf(await calls.ask({ kind: 'setHistory', enabled }, options), 'historyStatus'));
 }
 
@@ -253,4 +261,9 @@ function timeOf(time: Date | number, what: string): number {
   if (typeof timeMs !== 'number' || !Number.isFinite(timeMs))
     throw wrongKind(what, 'a valid Date, or milliseconds since the Unix epoch', time);
   return Math.max(0, Math.floor(timeMs));
+}
+
+function check(place: string, options: object, known: readonly string[]): void {
+  checkKinds(options);
+  checkOptions(place, options, new Set(known));
 }

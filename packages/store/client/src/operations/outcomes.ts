@@ -4,28 +4,23 @@ import { answerOf, expect } from '../answers.ts';
 import { checkKinds, checkText } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, ReceiptStatus, ReplicatedResponse, Response } from '../types.ts';
-import type { CheckOptions } from '../unknown-options.ts';
 import { responseIn } from '../values.ts';
 import type { CallRunner } from './call-runner.ts';
 import { Receipt } from './receipt.ts';
 
 /** Implements `Client.receipt`. The handle queries the region that issued the receipt. */
-export function trackReceipt(calls: CallRunner, text: string, check: CheckOptions): Receipt {
+export function trackReceipt(calls: CallRunner, text: string): Receipt {
   checkText(text, 'receipt');
-  return new Receipt(
-    text,
-    async (wait, options): Promise<ReceiptStatus> => {
-      const result = await calls.ask(
-        { kind: 'receipt', receipt: text, wait },
-        options,
-        parseReceipt(text)?.region ?? null,
-      );
-      const { state, reason = null, version, replicatedTo, timeout } = answerOf(result, 'receipt');
-      const status = { state, reason, version, region: result.region };
-      return { ...status, ...(replicatedTo && { replicatedTo }), ...(timeout && { timeout }) };
-    },
-    check,
-  );
+  return new Receipt(text, async (wait, options): Promise<ReceiptStatus> => {
+    const result = await calls.ask(
+      { kind: 'receipt', receipt: text, wait },
+      options,
+      parseReceipt(text)?.region ?? null,
+    );
+    const { state, reason = null, version, replicatedTo, timeout } = answerOf(result, 'receipt');
+    const status = { state, reason, version, region: result.region };
+    return { ...status, ...(replicatedTo && { replicatedTo }), ...(timeout && { timeout }) };
+  });
 }
 
 /** The outcome of an undecided write. A transaction is `applied` whichever branch it took, so check `succeeded`. */

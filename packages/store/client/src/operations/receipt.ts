@@ -1,29 +1,23 @@
 import { interruptible } from '@skerry/base';
 import { signalOf } from '../answers.ts';
 import type { ReceiptStatus, ReceiptWaitOptions } from '../types.ts';
-import { callNames, waitNames } from '../option-names.ts';
-import type { CheckOptions } from '../unknown-options.ts';
+import { callNames, signalNames, waitNames } from '../option-names.ts';
+import { checkOptions } from '../unknown-options.ts';
 
 /** A handle for tracking a quorum-less write, created by `db.receipt()`. */
 export class Receipt {
   /** The receipt as a string. */
   readonly text: string;
   readonly #ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>;
-  readonly #check: CheckOptions | undefined;
 
-  constructor(
-    text: string,
-    ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>,
-    check?: CheckOptions,
-  ) {
-    this.#check = check;
+  constructor(text: string, ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>) {
     this.text = text;
     this.#ask = ask;
   }
 
   /** Returns the current state of the write. */
-  state(options: Omit<ReceiptWaitOptions, 'regions'> = {}): Promise<ReceiptStatus> {
-    this.#check?.('receipt.state()', options, waitNames);
+  async state(options: Omit<ReceiptWaitOptions, 'regions'> = {}): Promise<ReceiptStatus> {
+    checkOptions('receipt.state()', options, waitNames);
     return this.#ask(false, { ...options, regions: 1 });
   }
 
@@ -31,8 +25,8 @@ export class Receipt {
    * Waits until a quorum has decided the write, so that its state is no longer `accepted`. With `regions`, it also waits
    * until that many regions have the write.
    */
-  wait(options: ReceiptWaitOptions = {}): Promise<ReceiptStatus> {
-    this.#check?.('receipt.wait()', options, callNames);
+  async wait(options: ReceiptWaitOptions = {}): Promise<ReceiptStatus> {
+    checkOptions('receipt.wait()', options, callNames);
     return this.#ask(true, options);
   }
 
@@ -42,7 +36,7 @@ export class Receipt {
   }
 
   async *#changes(options: ReceiptWaitOptions): AsyncGenerator<ReceiptStatus, void, undefined> {
-    this.#check?.('receipt.changes()', options, callNames);
+    checkOptions('receipt.changes()', options, signalNames);
     const first = await this.#ask(false, { blocking: true, ...signalOf(options) });
     yield first;
     if (first.state === 'accepted') yield await this.#ask(true, { blocking: true, ...options });

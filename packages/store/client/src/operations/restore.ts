@@ -47,7 +47,7 @@ export class Restores {
   }
 
   restore(key: string, changes: readonly ValueChange[], options: RestoreOptions): Promise<KeyResult> {
-    return this.#calls.timeouts.write(options, (limited) => this.#restore(key, changes, limited));
+    return this.#calls.writeInSteps({ key, isBulk: true }, options, (limited) => this.#restore(key, changes, limited));
   }
 
   async #restore(key: string, changes: readonly ValueChange[], options: RestoreOptions): Promise<KeyResult> {

@@ -1,20 +1,23 @@
 /*
- * Decides how long a call may take, and whether it throws when that time is over.
+ * Decides how long a call may take, and whether it throws when that time is over (I39).
  *
- * On a client that was connected with `timeoutMs`, a call without `blocking` is a non-blocking call whose timeout is thrown
- * instead of returned. Both therefore report the same outcome.
+ * Only a call with `blocking: false` returns a timeout or an undecided outcome. Every other call gets the same response from its
+ * requests, and throws it.
  */
 import type { Outcome } from '@skerry/protocol';
+import type { WriteInSteps } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions } from '../types.ts';
 
-export const timeoutMsDefault = 1_000;
+export const timeoutMsDefault = 30_000;
+export const nonBlockingTimeoutMsDefault = 1_000;
 
-/** The option that holds the deadline of a call with several requests. It survives copies, and the checks of options skip it. */
+/* These options tie the requests of one call together. They survive copies, and the checks of options skip them. */
 const deadline: unique symbol = Symbol('deadline');
+export const stepOf: unique symbol = Symbol('stepOf');
 
 type TimeOptions = Pick<CallOptions, 'blocking' | 'timeoutMs'>;
-type Limited = TimeOptions & { readonly [deadline]?: number };
+export type Limited = TimeOptions & { readonly [deadline]?: number; readonly [stepOf]?: WriteInSteps };
 
 /** The fields with which every kind of response reports a timeout. */
 export interface Progress {
@@ -23,6 +26,13 @@ export interface Progress {
   readonly ticket?: string | null;
   readonly replicatedTo?: readonly string[];
   readonly region?: string | null | undefined;
+}
+
+/** What the message of a timeout says about its call. */
+export interface Subject {
+  /** The call's first key, or its prefix. */
+  readonly key?: string | undefined;
+  readonly waitedFor?: string | undefined;
 }
 
 export class Timeouts {
@@ -37,7 +47,13 @@ export class Timeouts {
 
   /** True if a call with these options throws its timeout. */
   throws({ blocking }: TimeOptions): boolean {
-    return this.clientMs !== null && blocking === undefined;
+    return blocking !== false;
+  }
+
+  /** True if nobody has asked for a prompt response, so that the call uses all of its time to wait out an overload. */
+  outlastsOverload(options: Limited): boolean {
+    const isDefault = options.blocking === undefined && options.timeoutMs == null && this.clientMs === null;
+    return options[stepOf]?.outlastsOverload ?? (isDefault || this.#limitMs(options) === null);
   }
 
   /** The time that the next request of a call may take, or null if there is no limit. */
@@ -53,67 +69,81 @@ export class Timeouts {
     return this.throws(options) ? this.share(options) : options;
   }
 
+  /** Like {@link start}, for a call whose first request was sent at `sentMs`. Most such calls need no second one, and so no copy. */
+  startedAt<O extends Limited>(options: O, sentMs: number | null): O {
+    const limitMs = this.throws(options) && options[deadline] === undefined ? this.#limitMs(options) : null;
+    return limitMs === null ? options : { ...options, [deadline]: (sentMs ?? this.#nowMs()) + limitMs };
+  }
+
+  /** Like {@link start} if the call has a `timeoutMs` of its own. Otherwise each request gets the full time, so that progress never fails. */
+  startBulk<O extends TimeOptions>(options: O): O {
+    return options.timeoutMs == null ? options : this.start(options);
+  }
+
   /** Like {@link start}, for the calls whose requests also share the deadline of `blocking: false`. */
   share<O extends TimeOptions>(options: O): O {
     // A single request takes `timeoutMs: null` for no limit, but these calls take it for an absent option.
-    const leftMs =
-      this.remainingMs(options) ?? (options.blocking === false && options.timeoutMs === null ? timeoutMsDefault : null);
+    const isAbsent = options.blocking === false && options.timeoutMs === null;
+    const leftMs = this.remainingMs(options) ?? (isAbsent ? nonBlockingTimeoutMsDefault : null);
     return leftMs === null ? options : { ...options, [deadline]: this.#nowMs() + leftMs };
   }
 
-  /** Gives `options` the deadline of the call that they serve, if it has one. */
-  inherit<O extends CallOptions>(options: O, { [deadline]: endMs }: Limited): O {
-    return endMs === undefined ? options : { ...options, [deadline]: endMs };
+  /** Makes `options` part of the call that they serve. */
+  inherit<O extends CallOptions>(options: O, { [deadline]: endMs, [stepOf]: write }: Limited): O {
+    return { ...options, ...(endMs !== undefined && { [deadline]: endMs }), ...(write && { [stepOf]: write }) };
   }
 
-  /**
-   * Runs a write that needs several requests. If the call throws its timeout, its requests are non-blocking, because only
-   * `run` knows what the timeout of one request means for the whole write.
-   */
-  async write<O extends CallOptions, R extends Pick<Progress, 'timeout'>>(
-    options: O,
-    run: (options: O) => Promise<R>,
-    errorOf: (response: R) => SkerryError = timeoutError,
-  ): Promise<R> {
-    if (!this.throws(options)) return run(options);
-    const response = await run({ ...this.share(options), blocking: false, timeoutMs: Number.POSITIVE_INFINITY });
-    if (response.timeout === true) throw errorOf(response);
-    return response;
+  /** The options with which a call's requests return the timeouts that they would otherwise throw. */
+  returning<O extends TimeOptions>(options: O): O {
+    return { ...options, blocking: false, timeoutMs: this.#limitMs(options) ?? Number.POSITIVE_INFINITY };
   }
 
   #limitMs({ blocking, timeoutMs }: TimeOptions): number | null {
-    if (blocking === true || (blocking === undefined && this.clientMs === null)) return null;
+    if (blocking === true) {
+      if (timeoutMs == null) return null;
+      throw new TypeError('blocking: true waits without a limit, so it excludes timeoutMs; remove one of the two');
+    }
     const limitMs =
-      blocking === undefined ? (timeoutMs ?? this.clientMs) : timeoutMs === undefined ? timeoutMsDefault : timeoutMs;
+      blocking === undefined
+        ? (timeoutMs ?? this.clientMs ?? timeoutMsDefault)
+        : timeoutMs === undefined
+          ? nonBlockingTimeoutMsDefault
+          : timeoutMs;
     return limitMs === Number.POSITIVE_INFINITY ? null : limitMs;
   }
 }
 
 /** Turns the response of a call that has timed out into its error. A response without an outcome is that of a read. */
-export function timeoutError({ outcome = null, ticket, replicatedTo, region }: Progress): SkerryError {
+export function timeoutError(progress: Progress, { key, waitedFor }: Subject = {}): SkerryError {
+  const { outcome = null, ticket, replicatedTo, region } = progress;
+  const ofKey = key === undefined ? '' : ` of ${JSON.stringify(key)}`;
+  const parts = [resultText(progress, ofKey), ...(waitedFor === undefined ? [] : [`it waited for ${waitedFor}`])];
+  if (outcome === 'undecided' && ticket != null) parts.push('resolve its ticket to learn the outcome');
   return new SkerryError({
     code: 'TIMEOUT',
-    detail: detailOf(outcome, ticket != null, replicatedTo),
+    detail: parts.join('; '),
     definite: outcome !== 'applied' && outcome !== 'undecided',
     outcome,
     replicatedTo,
     region,
+    ...(key !== undefined && { details: { key } }),
     ...(ticket != null && { ticket }),
   });
 }
 
-function detailOf(outcome: Outcome | null, hasTicket: boolean, replicatedTo: readonly string[] | undefined): string {
+function resultText({ outcome = null, replicatedTo }: Progress, ofKey: string): string {
   const confirmed = `too few regions have confirmed it${replicatedTo?.length ? `: only ${replicatedTo.join(', ')}` : ''}`;
   switch (outcome) {
     case null:
-      return replicatedTo === undefined ? '' : `the data is still replicating, and ${confirmed}`;
+      if (replicatedTo !== undefined) return `the data is still replicating, and ${confirmed}`;
+      return ofKey === '' ? 'the call did not finish' : `the read${ofKey} did not finish`;
     case 'applied':
-      return `the write was applied, but ${confirmed}`;
+      return `the write${ofKey} was applied, but ${confirmed}`;
     case 'refused':
-      return `the write was refused, but ${confirmed}`;
+      return `the write${ofKey} was refused, but ${confirmed}`;
     case 'notApplied':
-      return 'the write was not applied';
+      return `the write${ofKey} was not applied`;
     case 'undecided':
-      return `the write may have been applied${hasTicket ? '; resolve its ticket to find out' : ''}`;
+      return `the write${ofKey} may have been applied`;
   }
 }

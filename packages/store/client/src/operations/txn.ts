@@ -4,17 +4,16 @@ import { wrongKind } from '../arguments.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { registerExpiryOf } from '../expiry.ts';
 import type { TxnOptions } from '../types.ts';
-import type { CheckOptions } from '../unknown-options.ts';
+import { checkOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
 import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
 import type { Txn, TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 import { toTypedOperation, typedStepNames, typedValueOf } from './txn-steps.ts';
 import { checkKey, refuseText, toBytes, toBytesOrNull, toChange } from '../values.ts';
-import type { OptionNames } from '../option-names.ts';
 
 /* Converts the conditions of a transaction. A malformed one throws, because a guard that tests something else lets its write through. */
 
-const conditionNames: OptionNames = new Set(['key', 'value', 'version', 'relation']);
+const conditionNames = new Set(['key', 'value', 'version', 'relation']);
 
 interface Fields {
   readonly key: string;
@@ -76,14 +75,14 @@ const stepNames: Readonly<Record<string, ReadonlySet<string>>> = {
 };
 const verbs = Object.keys(stepNames);
 
-/** Warns about the fields of a transaction that {@link runTxn} ignores. Throws a `TypeError` for an unknown kind of step. */
-export function checkTxnNames(txn: TypedTxn, check: CheckOptions): void {
-  check('A transaction', txn, txnNames);
+/** Throws a `TypeError` for an unknown field of a transaction, and for an unknown kind of step. */
+export function checkTxnNames(txn: TypedTxn): void {
+  checkOptions('A transaction', txn, txnNames);
   if (txn.if !== undefined && !Array.isArray(txn.if)) throw wrongKind('if', 'an array of conditions', txn.if);
-  for (const condition of txn.if ?? []) check('A condition of a transaction', condition, conditionNames);
+  for (const condition of txn.if ?? []) checkOptions('A condition of a transaction', condition, conditionNames);
   for (const branch of [txn.then, txn.else])
     for (const step of branch ?? [])
-      check('A step of a transaction', step, stepNames[verbOf(step)] as ReadonlySet<string>);
+      checkOptions('A step of a transaction', step, stepNames[verbOf(step)] as ReadonlySet<string>);
 }
 
 function verbOf(step: TxnStep): string {
@@ -106,11 +105,28 @@ export async function runTxn(calls: CallRunner, txn: TypedTxn, options: TxnOptio
   const operation = txnOperation(txn);
   const result = await calls.ask(operation, options);
   const response = toTxnResponse(result);
-  if (response.outcome === 'applied') for (const one of response.results) calls.saw(one.key, one);
+  if (response.outcome === 'applied') noteResults(calls, operation, response);
   const { settlement } = result;
   const short = settlement.kind === 'expired' ? undefined : expect(settlement.answer, 'txn').short;
   // Without typed steps, `short` is always empty, and the response compares equal to a literal without it.
   return Object.defineProperty(response, 'short', { value: short ?? [], enumerable: hasTypedSteps(operation) });
+}
+
+function noteResults(
+  calls: CallRunner,
+  operation: Extract<Operation, { readonly kind: 'txn' }>,
+  response: TxnResponse<unknown>,
+): void {
+  const { results, succeeded, behind, region = null } = response;
+  const steps = succeeded ? operation.then : operation.otherwise;
+  const isRead = ({ kind }: TxnOperation): boolean => kind === 'get' || kind === 'read';
+  // A transaction that has written must report its outcome.
+  if (behind === true && steps.every(isRead)) calls.requireCurrent(results, region);
+  for (const [at, result] of results.entries()) {
+    const step = steps[at] as TxnOperation;
+    if (!isRead(step)) calls.wrote(result.key, { ...result, region }, step.kind === 'delete');
+    else if (behind !== true) calls.saw(result.key, { ...result, region });
+  }
 }
 
 /** Converts a transaction to its wire operation. */

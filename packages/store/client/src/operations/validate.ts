@@ -23,7 +23,7 @@ export async function validateValues(
 ): Promise<Validation[]> {
   if (!Array.isArray(values)) throw wrongKind('values', 'an array of { key, value }', values);
   const all = values.map(({ key, value }) => ({ key: checkKey(key), value: toBytesOrNull(value, 'value') }));
-  const options = calls.timeouts.start(given);
+  const options = calls.timeouts.startBulk(given);
   const results: Validation[] = [];
   for (const entries of batchesOf(all))
     results.push(...answerOf(await calls.ask({ kind: 'validate', entries }, options), 'validation').results);

@@ -26,9 +26,7 @@ describe('a call to a node that lacks writes that the session has seen', () => {
         cluster.onRequest = () => ({ ...answer, ...flag });
         const made = track(call(db));
         await cluster.host.settle();
-        expect(cluster.requests).toMatchObject([
-          { request: { timeoutMs: null, after: { partitions, waitMs: 1_000 } } },
-        ]);
+        expect(cluster.requests).toMatchObject([{ request: { after: { partitions, waitMs: 1_000 } } }]);
         expect(made.value?.behind).toBe(flag.behind);
       }
     },

@@ -14,7 +14,6 @@ describe('a read after a move requests no catch-up', () => {
     const read = track(db.get('k'));
     await cluster.host.settle();
     expect(cluster.last.request).not.toHaveProperty('after');
-    expect(cluster.last.request.timeoutMs).toBeNull();
     expect(read.value).not.toHaveProperty('behind');
   });
 

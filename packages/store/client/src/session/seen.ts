@@ -8,16 +8,21 @@ interface Seen {
   expiresAtMs: number | undefined;
   /** True once that version has been deleted, or a node's clock has passed its deadline. "No such key" is then the newer state. */
   isGone: boolean;
+  /** True if that version, or a later one, is a delete. Unlike an expired value, it cannot return. */
+  isDeleted: boolean;
+  /** The region that first reported that version. */
+  region: string | null | undefined;
 }
 
 /** The fields of a response that identify the state of a key. */
 export interface Versioned {
   readonly version: string | null;
   readonly expiresAtMs?: number;
+  readonly region?: string | null | undefined;
 }
 
 /**
- * The newest version of each key that this client has read or written, which keeps local reads monotonic (I13). It is a
+ * The newest version of each key that this client has read or written, which keeps reads monotonic (I13). It is a
  * cache with two generations. When the younger one is full, the keys that are only in the older one are forgotten.
  */
 export class SeenVersions {
@@ -34,17 +39,15 @@ export class SeenVersions {
    * Records the version of `key` in a response. A `committed` response comes from the region's quorum, so it replaces
    * older information, even if it reports a deletion.
    */
-  note(key: string, { version, expiresAtMs }: Versioned, committed: boolean): void {
+  note(key: string, { version, expiresAtMs, region }: Versioned, committed: boolean): void {
     const young = this.#younger.get(key);
     const known = young ?? this.#older.get(key);
     if (version === null) {
-      if (!committed || known?.committed !== true) return;
-      this.#younger.delete(key);
-      this.#older.delete(key);
+      if (committed && known?.committed === true && !known.isDeleted) this.#forget(key);
       return;
     }
     if (known === undefined) {
-      this.#remember(key, { version, committed, expiresAtMs, isGone: false });
+      this.#remember(key, { version, committed, expiresAtMs, isGone: false, isDeleted: false, region });
       return;
     }
     // Most reads return the known version, and need no allocation.
@@ -53,7 +56,8 @@ export class SeenVersions {
     } else if (compareText(known.version, version) < 0) {
       known.version = version;
       known.committed = committed;
-      known.isGone = false;
+      known.isGone = known.isDeleted = false;
+      known.region = region;
     }
     if (known.expiresAtMs !== expiresAtMs && known.version === version) {
       known.expiresAtMs = expiresAtMs;
@@ -69,10 +73,24 @@ export class SeenVersions {
     return version === null ? !known.isGone : compareText(version, known.version) < 0;
   }
 
+  /** True if a consistent read with `version` would contradict a committed write that this client has made or seen. */
+  contradicts(key: string, version: string | null): boolean {
+    const known = this.#find(key);
+    if (known?.committed !== true) return false;
+    return known.version === version ? known.isDeleted : this.isBehind(key, version);
+  }
+
+  /** Call this before {@link note} for a write. It replaces what another region has shown, whichever version is later. */
+  wroteIn(key: string, region: string | null | undefined): void {
+    const known = this.#find(key);
+    if (known !== undefined && known.region !== region) this.#forget(key);
+  }
+
   /** Records a delete with this version, or one of this client if that is null. An older delete says nothing. */
   noteDelete(key: string, version: string | null): void {
     const known = this.#find(key);
-    if (known !== undefined && (version === null || compareText(version, known.version) >= 0)) known.isGone = true;
+    if (known !== undefined && (version === null || compareText(version, known.version) >= 0))
+      known.isGone = known.isDeleted = true;
   }
 
   hasDeadline(key: string): boolean {
@@ -87,6 +105,11 @@ export class SeenVersions {
 
   #find(key: string): Seen | undefined {
     return this.#younger.get(key) ?? this.#older.get(key);
+  }
+
+  #forget(key: string): void {
+    this.#younger.delete(key);
+    this.#older.delete(key);
   }
 
   #remember(key: string, seen: Seen): void {

@@ -248,6 +248,7 @@ function writeMessage(message: ClientMessage | ServerMessage): Wire {
     case 'features':
     case 'credit':
     case 'rejected':
+    case 'parked':
       return serverControlLayout.write(message);
   }
 }

@@ -12,7 +12,7 @@ export const knowsAddedFields: CancelMessage = { kind: 'cancel', requestId: 0xff
 /** A client lists these before its first request. Without them, a node of 0.8 would omit fields from its responses. */
 export const clientFeatures: readonly string[] = ['schemas', 'indirect', 'details', 'rules', 'expiry', 'maps'];
 
-/** A client of 0.9 or later lists this too. It sends `regions: 1` with a removal that must not look for writes in other regions. */
+/** A client of 0.9 or later lists this too. It sends `regions: 1` with a removal that must not look for writes in other regions, and reads `parked`. */
 export const removalsFeature = 'removals';
 
 /** True for the features of a client of 0.4 to 0.6, which cannot decode today's responses. */

@@ -583,5 +583,6 @@ export const serverControlLayout: UnionField<ServerControlMessage> = union<Serve
   piece: [10, { bytes: binary, last: bool }],
   mark: [11, { backlog: bool }],
   ack: [12, { count: uint, timeMs: uint }],
+  parked: [13, { requestId }],
 });
 export const answerTag = 1;

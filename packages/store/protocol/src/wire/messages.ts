@@ -77,6 +77,7 @@ export type ServerMessage =
   | SeenMessage
   | CreditMessage
   | RejectedMessage
+  | ParkedMessage
   | GoodbyeMessage
   | PongMessage
   | FeaturesMessage
@@ -203,6 +204,12 @@ export interface CreditMessage {
 /** Replaces the response to a non-blocking request that admission control dropped. A client that has not asked for the node's features receives OVERLOADED. */
 export interface RejectedMessage {
   readonly kind: 'rejected';
+  readonly requestId: RequestId;
+}
+
+/** The write now waits only for other regions. A node sends this to a client that has announced `removalsFeature`. */
+export interface ParkedMessage {
+  readonly kind: 'parked';
   readonly requestId: RequestId;
 }
 

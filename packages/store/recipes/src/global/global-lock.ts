@@ -33,14 +33,3 @@ export async function readVoters(db: RegionClient, signal: AbortSignal): Promise
     throw new SkerryError({ code: 'REGION_UNKNOWN', detail });
   }
 }
-
-/**
- * Throws unless the call succeeded. Even a blocking call can end without effect, for example under overload, and its
- * null value must not be mistaken for a missing key.
- */
-export async function completed<R extends { readonly valid: boolean }>(call: Promise<R>): Promise<R> {
-  const response = await call;
-  if (!response.valid)
-    throw new SkerryError({ code: 'TIMEOUT', detail: 'a call on a key of the lock did not succeed' });
-  return response;
-}

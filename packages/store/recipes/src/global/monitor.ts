@@ -1,5 +1,5 @@
 import { SkerryError, type RegionClient, type Voters } from '@skerry/client';
-import { completed, readVoters, until, type GlobalLock } from './global-lock.ts';
+import { readVoters, until, type GlobalLock } from './global-lock.ts';
 import { parseVote, type VoteValue } from './keys.ts';
 import { compareSets, fatalError, isClosed, voterSet, voterSetOf, type VoterSet } from './voter-set.ts';
 
@@ -149,7 +149,7 @@ export class VoteMonitor {
     const { keys } = this.#lock;
     const [first, last] = await Promise.all([
       readVoters(db, signal),
-      lastKey === null ? null : completed(db.get(lastKey, until(signal))),
+      lastKey === null ? null : db.get(lastKey, until(signal)),
     ]);
     let voters = first;
     // A majority read makes a single-region cluster record its first voter set. Skip it for a lone region if the client
@@ -162,7 +162,7 @@ export class VoteMonitor {
       voters = await readVoters(db, signal);
     }
     const key = keys.vote(voters);
-    const { value } = last !== null && key === lastKey ? last : await completed(db.get(key, until(signal)));
+    const { value } = last !== null && key === lastKey ? last : await db.get(key, until(signal));
     return { voters, text: value };
   }
 }

@@ -1,6 +1,7 @@
+import { unlimitedWait } from '@skerry/base';
 import { SkerryError, type Lease, type MultiResponse, type RegionClient, type Voters } from '@skerry/client';
 import { endLease } from '../hold.ts';
-import { completed, readVoters, until, type GlobalLock } from './global-lock.ts';
+import { readVoters, until, type GlobalLock } from './global-lock.ts';
 import { highestToken, parseVote, type VoteValue } from './keys.ts';
 import { isClosed, voterSetOf, type VoterSet } from './voter-set.ts';
 
@@ -125,7 +126,7 @@ export class Vote {
     const signal = AbortSignal.any([this.#stopped.signal, lease.lost, gone.signal]);
     const text = JSON.stringify({ ...this.#owner.value, token: null });
     for (;;) {
-      const { outcome, version } = await this.#db.swap(key, text, null, { lease: lease.id, ...until(signal) });
+      const { outcome, version } = await this.#db.swap(key, text, null, { lease: lease.id, ...unlimitedWait, signal });
       this.error = undefined;
       if (outcome === 'applied') {
         // The vote's version is a timestamp. Using it as a lower bound keeps tokens increasing in cases that the
@@ -149,7 +150,7 @@ export class Vote {
       const before = this.voters as Voters;
       const { token } = this.#owner.value;
       if (token === null || tokens === null) {
-        tokens = await completed(this.#db.multi(lock.keys.tokens).get(until(signal)));
+        tokens = await this.#db.multi(lock.keys.tokens).get(until(signal));
         this.#owner.sawToken(highestToken(tokens.values));
       }
       if (token !== null && !hasToken) await this.#storeToken(taken, token, tokens);
@@ -192,8 +193,8 @@ export class Vote {
   async #storeToken({ lease, key, signal, text }: Taken, token: string, { values, context }: Tokens): Promise<void> {
     const tokens = this.#db.multi(this.#owner.lock.keys.tokens);
     await Promise.all([
-      token > highestToken(values) && completed(tokens.set(token, { context, ...until(signal) })),
-      completed(this.#db.swap(key, JSON.stringify(this.#owner.value), text, { lease: lease.id, ...until(signal) })),
+      token > highestToken(values) && tokens.set(token, { context, ...until(signal) }),
+      this.#db.swap(key, JSON.stringify(this.#owner.value), text, { lease: lease.id, ...until(signal) }),
     ]);
   }
 

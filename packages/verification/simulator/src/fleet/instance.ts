@@ -147,7 +147,7 @@ export class Instance {
     this.trace('stops');
     this.state = 'stopping';
     await (this.#follower ?? this.#binding)?.close();
-    await this.db?.close();
+    await this.db?.close({ force: true });
     this.#end();
   }
 

@@ -61,7 +61,7 @@ export class Episodes {
     if (name.startsWith('freeze') && (copiesIn(this.#world) ?? this.#world.members.size) < 3) return;
     this.#system.trace.line(`idle: episode ${name}`);
     await this[name]();
-    for (const db of this.#clients.splice(0)) await db.close();
+    for (const db of this.#clients.splice(0)) await db.close({ force: true });
   }
 
   /** Without a fault, no node campaigns while the region is quiet or wakes, and a local read is as fresh as in a busy region. */

@@ -64,7 +64,7 @@ export class Stage {
   async closeClients(): Promise<void> {
     const clients = [...this.#clients.values()];
     this.#clients = new Map();
-    for (const client of clients) await (await client).close();
+    for (const client of clients) await (await client).close({ force: true });
   }
 
   /** Enters a write in the ledger and the trace. Call it just before the write is sent. */

@@ -63,7 +63,7 @@ export class Member {
     endpoints.push(...endpoints.splice(0, randomInt(random, 0, endpoints.length - 1)));
     await process.sleep(randomInt(random, 1, 500));
     const db = (this.#db = await process.connect({ endpoints, failover: false }));
-    if (this.#isStopped) return db.close();
+    if (this.#isStopped) return db.close({ force: true });
     const tasks = [this.#watch(db), ...ttlsMs.map((ttlMs, at) => this.#stayRegistered(`load/${name}/${at}`, ttlMs))];
     if (onHold !== null) tasks.push(this.#compete(db, onHold));
     await Promise.all(tasks).catch((error: unknown) => {
@@ -74,7 +74,7 @@ export class Member {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#db?.close();
+    await this.#db?.close({ force: true });
   }
 
   /** Takes a lease and attaches `key` to it. Returns null if the lease was lost first. */

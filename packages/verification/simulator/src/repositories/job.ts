@@ -81,7 +81,7 @@ export class Job {
         },
       });
     } finally {
-      await db.close();
+      await db.close({ force: true });
     }
   }
 

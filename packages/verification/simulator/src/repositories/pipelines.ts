@@ -67,7 +67,7 @@ export class Pipelines {
       const { db } = await this.#fleet.connect(world, this.#random.fork());
       const command = how === 'abort' ? abortRollout : promoteRollout;
       await this.#fleet.attempt(command(this.#tap(db), prefix, commandOptions(world)));
-      await db.close();
+      await db.close({ force: true });
     }
   }
 
@@ -84,7 +84,7 @@ export class Pipelines {
       if (paths.length === 0 || !lost.includes(record)) continue;
       const { db } = await this.#fleet.connect(world, this.#random.fork());
       for (const path of paths) await db.delete(prefix + path);
-      await db.close();
+      await db.close({ force: true });
     }
   }
 

@@ -125,7 +125,7 @@ export class Operator {
     } finally {
       cancelTimer();
       this.#crashes.delete(crash);
-      await db.close();
+      await db.close({ force: true });
     }
   }
 

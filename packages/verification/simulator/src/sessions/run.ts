@@ -109,7 +109,7 @@ export class SessionsRun implements Workload {
       }
       await process.sleep(randomInt(this.#random, 1, 80));
     }
-    await db.close();
+    await db.close({ force: true });
   }
 
   #processIn(home: World): RoamingProcess {

@@ -109,7 +109,7 @@ export class HaltChecks {
     const call = { blocking: false, timeoutMs: ms };
     const response = await db?.set(this.#bad.keys.beside, 'of a client', call).catch(ignoreRejected);
     const region = response?.region ?? db?.connection?.region ?? world.region;
-    await db?.close();
+    await db?.close({ force: true });
     if (!incident.isSteady(world) || !isMajorityHalted(world, this.#bad.keys.bad)) return;
     if (db === undefined) incident.fail(`a client cannot connect to ${world.region}, which has a halted partition`);
     else if (region !== world.region) incident.fail(`a client has failed over from ${world.region} to ${region}`);

@@ -102,6 +102,10 @@ export class Evidence {
     this.#say('order', user, `found ${met ?? 'nothing'} at ${what}`);
   }
 
+  brokeDefaults(user: User, what: string): void {
+    this.#say('I39', user, what);
+  }
+
   /**
    * Reports an error that is not a `SkerryError`. Applications must see only those, because they state the call's
    * outcome.

@@ -13,6 +13,7 @@ export const userTaskKinds = [
   'large',
   'stock',
   'order',
+  'burst',
 ] as const;
 export type UserTaskKind = (typeof userTaskKinds)[number];
 

@@ -67,7 +67,7 @@ export class Stock {
 async function told(call: () => ReturnType<ReturnType<Client['boundedCounter']>['take']>): Promise<string> {
   try {
     const { outcome } = await call();
-    return outcome === 'notApplied' ? 'never' : outcome === 'undecided' ? 'perhaps' : (outcome ?? 'perhaps');
+    return outcome ?? 'perhaps';
   } catch (error) {
     if (!(error instanceof SkerryError)) throw error;
     return error.definite ? 'never' : 'perhaps';

@@ -1,6 +1,7 @@
 import { randomChance, randomInt, randomPick } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { election, getLastLog, lock, type Hold } from '@skerry/recipes';
+import { callInBurst } from './bursts.ts';
 import type { UserTaskKind } from './plan.ts';
 import type { User } from './user.ts';
 import type { Evidence } from './evidence.ts';
@@ -17,7 +18,7 @@ export async function carryOut(kind: UserTaskKind, user: User, evidence: Evidenc
     case 'increment': {
       const key = `sum-${home}`;
       const read = await user.get(key);
-      if (read === null || read.timeout) return;
+      if (read === null) return;
       const sum = Number(read.value?.split(' ')[0] ?? 0) + 1;
       const swapped = await user.swap(key, `${sum} ${user.newValue()}`, read.value);
       if (swapped?.outcome === 'applied') evidence.added(user);
@@ -52,6 +53,8 @@ export async function carryOut(kind: UserTaskKind, user: User, evidence: Evidenc
       return user.during(() => evidence.stock.trade(user));
     case 'order':
       return user.during(() => writeInOrder(user, evidence));
+    case 'burst':
+      return user.during(() => callInBurst(user, evidence));
     case 'large':
       // Write large values rarely, because each replicates to all nodes of all regions.
       if (!randomChance(random, 0.03)) return;
@@ -83,7 +86,7 @@ async function writeInOrder(user: User, evidence: Evidence): Promise<void> {
     const response = await tried(user, evidence, write);
     regions.add(response?.region);
     // The guarantee does not apply if the client has switched its main node or its region meanwhile.
-    if (response === null || response.timeout || regions.size > 1 || db.connection?.node !== node) return;
+    if (response === null || regions.size > 1 || db.connection?.node !== node) return;
     if (!response.valid) evidence.forgot(user, `${key}, where it had written 'second'`, response.value);
   }
 }

@@ -12,6 +12,8 @@ export interface UserLoad {
   readonly regions: readonly string[];
   /** Called when a region other than the user's home region served a call. */
   readonly onAway: (user: User, what: string, region: string) => void;
+  /** Called when a call with default options resolved without having done its job (I39). */
+  readonly onUndone: (user: User, what: string) => void;
 }
 
 /** A response, with the region that sent it. */
@@ -80,6 +82,7 @@ export class User {
         const response: Answered = await make();
         const region = response.region ?? regionOf(this.db, before);
         entry.region = region === null ? -1 : regions.indexOf(region);
+        if (response.timeout) this.load.onUndone(this, `got a timeout from ${input.op}`);
         end(journal, entry, response);
         if (consistent && region !== null && region !== regions[this.home]) onAway(this, input.op, region);
         return response;
@@ -102,14 +105,13 @@ function regionOf(db: Client, before: string | null): string | null {
 }
 
 function end(journal: Journal, entry: Entry, response: Response): void {
-  const { timeout, value, outcome, behind } = response;
+  const { value, outcome, behind } = response;
   const version = response.version ?? undefined;
-  if (entry.input.op === 'get') {
-    if (!timeout) journal.ok(entry, { outcome: 'read', value, version, behind });
-  } else if (outcome === 'applied') journal.ok(entry, { outcome, version });
+  if (entry.input.op === 'get') journal.ok(entry, { outcome: 'read', value, version, behind });
+  else if (outcome === 'applied') journal.ok(entry, { outcome, version });
   else if (outcome === 'refused') {
     // A refusal that is marked `behind` has no session guarantee, so give it a label of its own.
     if (behind === true) entry.label = `behind in call ${entry.call}`;
     journal.ok(entry, { outcome, current: value, version });
-  } else if (outcome === 'notApplied') journal.fail(entry);
+  }
 }

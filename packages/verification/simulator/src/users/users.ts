@@ -77,7 +77,7 @@ export class Users {
     }
     this.#evidence.finish(this.#users, sums);
     await this.#countStock();
-    for (const { db } of this.#users) await db.close();
+    for (const { db } of this.#users) await db.close({ force: true });
     this.#findRegions();
   }
 
@@ -183,6 +183,7 @@ export class Users {
         counts: this.#counts,
         regions: this.#system.worlds.map(({ region }) => region),
         onAway: (...away) => this.#evidence.away(...away),
+        onUndone: (...undone) => this.#evidence.brokeDefaults(...undone),
       },
     });
     this.#users.push(user);

@@ -44,7 +44,7 @@ export class Callers {
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
     const host = proxyOf(process, { stampMs: () => process.stampMs() + aheadMs });
-    const db = await connectWith(host, { endpoints, connectTimeoutMs: 120_000 });
+    const db = await connectWith(host, { endpoints, connectTimeoutMs: 120_000, timeoutMs: Infinity });
     const caller = { world, db: waitingForSpace(this.#system, db), process };
     this.all.push(caller);
     return caller;
@@ -70,7 +70,7 @@ export class Callers {
   }
 
   async close(): Promise<void> {
-    for (const { db } of this.all) await db.close();
+    for (const { db } of this.all) await db.close({ force: true });
   }
 }
 

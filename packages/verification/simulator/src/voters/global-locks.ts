@@ -118,7 +118,7 @@ export class GlobalLocks {
   }
 
   async close(): Promise<void> {
-    for (const { db } of this.#contenders) await db?.close();
+    for (const { db } of this.#contenders) await db?.close({ force: true });
   }
 
   async #compete(contender: Contender, random: SeededRandom): Promise<void> {

@@ -46,9 +46,7 @@ describe('in one region', () => {
     cluster.moveClock(hourMs);
     expect((await cluster.finish(db.get('all/set'), 100)).value).toBeNull();
     expect((await cluster.finish(db.list('all/'), 100)).entries).toEqual([]);
-    expect((await db.list('all/', { withExpired: true })).entries).toMatchObject(
-      writes.map(() => ({ expired: true })),
-    );
+    expect((await db.list('all/', { withExpired: true })).entries).toMatchObject(writes.map(() => ({ expired: true })));
   });
 
   test('an update keeps the deadline, while null and a plain set remove it', async () => {

@@ -219,7 +219,7 @@ export class VirtualCluster implements Cluster {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([...this.#clients.keys()].map((client) => client.close()));
+    await Promise.all([...this.#clients.keys()].map((client) => client.close({ force: true })));
     await this.advance(0);
     for (const machine of this.#machines) machine.crash();
     this.driver.stop(new Error('the cluster is closed'));

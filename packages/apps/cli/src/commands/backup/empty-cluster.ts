@@ -63,7 +63,7 @@ async function inspect(
     } catch (error) {
       problem = `${region}/${node.node}: ${missingNode(node, error, signal).problem}`;
     } finally {
-      await db?.close();
+      await db?.close({ force: true });
     }
   }
   return { problem };

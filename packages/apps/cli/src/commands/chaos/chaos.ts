@@ -1,4 +1,4 @@
-import { nodeId } from '@skerry/base';
+import { nodeId, unlimitedWait } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { request } from '@skerry/sockets';
 import { Command } from 'commander';
@@ -190,7 +190,7 @@ function removeNodeCommand(context: CliContext): Command {
 }
 
 function untilDone({ terminal }: CliContext): CallOptions {
-  return { blocking: true, signal: terminal.interrupted };
+  return { ...unlimitedWait, signal: terminal.interrupted };
 }
 
 async function withRegion(
@@ -203,7 +203,7 @@ async function withRegion(
   try {
     await use(db);
   } finally {
-    await db.close();
+    await db.close({ force: true });
   }
 }
 

@@ -93,11 +93,11 @@ export class NodeConnections {
   async drop(node: NodeAddresses): Promise<void> {
     const db = this.#open.get(nameOf(node));
     this.#open.delete(nameOf(node));
-    await db?.close();
+    await db?.close({ force: true });
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#open.values()].map((db) => db.close()));
+    await Promise.all([...this.#open.values()].map((db) => db.close({ force: true })));
     this.#open.clear();
   }
 }

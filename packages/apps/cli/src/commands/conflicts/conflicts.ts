@@ -1,4 +1,4 @@
-import { shellWord } from '@skerry/base';
+import { shellWord, unlimitedWait } from '@skerry/base';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
@@ -239,7 +239,7 @@ function watchCommand(context: CliContext): Command {
   type WatchFlags = ConnectionFlags & { fromStart?: boolean; interval: number; count?: number };
   return onLongInvocation<WatchFlags>(context, command, async (invocation, flags, [prefix = '']) => {
     const { db, terminal } = invocation;
-    const options = { blocking: true, signal: terminal.interrupted };
+    const options = { ...unlimitedWait, signal: terminal.interrupted };
     const follower = new LedgerFollower(invocation, prefix);
     let left = flags.count ?? Infinity;
     try {

@@ -40,7 +40,7 @@ export const connectClient: CliContext['connect'] = async (given, signal, option
   const open = async (until: AbortSignal): Promise<Client> => {
     const client = await connect({ ...common, signal: until });
     if (!common.discover || !isTunneled(client, endpoints)) return client;
-    await client.close();
+    await client.close({ force: true });
     return connect({ ...common, discover: false, signal: until });
   };
   if (timeoutMs > connectTimeoutMsMax) return open(signal);

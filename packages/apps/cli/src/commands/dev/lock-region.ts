@@ -34,6 +34,6 @@ export async function assignDefaultLockRegion(
     }
     return problem;
   } finally {
-    await db.close();
+    await db.close({ force: true });
   }
 }

@@ -30,10 +30,11 @@ export async function readReceipt(
   let isUnknown = false;
   const ask = async (signal: AbortSignal): Promise<ReceiptResult> => {
     // A node also waits for a write that it has no record of. A timeout must not report that write as accepted.
-    if (options.waitUntilKnown && !options.blocking) isUnknown = (await receipt.state({ signal })).state === 'unknown';
+    if (options.waitUntilKnown && options.timeoutMs !== Infinity)
+      isUnknown = (await receipt.state({ signal, blocking: true })).state === 'unknown';
     const { state, reason, version, region } = await (options.waitUntilKnown
-      ? receipt.wait({ signal })
-      : receipt.state({ signal }));
+      ? receipt.wait({ signal, blocking: true })
+      : receipt.state({ signal, blocking: true }));
     return { state, version, timeout: false, region, ...(reason === null ? {} : { reason }) };
   };
   const result = await withinDeadline(db, options, ask);
@@ -46,7 +47,7 @@ async function withinDeadline<Result>(
   options: CallOptions,
   call: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result | null> {
-  if (options.blocking) return call(options.signal);
+  if (options.timeoutMs === Infinity) return call(options.signal);
   const deadline = new AbortController();
   const cancel = runtime.setTimer(options.timeoutMs ?? timeoutMsDefault, () => deadline.abort());
   try {

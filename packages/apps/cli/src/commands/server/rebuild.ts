@@ -37,7 +37,7 @@ export async function rebuildNode(
   try {
     await replaceMember(db, { config, replica }, signal);
   } finally {
-    await db.close();
+    await db.close({ force: true });
   }
   return { config: { ...config, join: true, bootstrap: [] }, replica };
 }

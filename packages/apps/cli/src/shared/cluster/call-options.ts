@@ -3,9 +3,9 @@ import type { RegionCount } from '@skerry/client';
 /** Only `kv get`, `set`, `del` and `swap` accept `'global'`. */
 export type Regions = RegionCount | 'global';
 
-/** The client's options as a command's flags set them. Every call states whether it blocks, and can be interrupted. */
+/** The client's options as a command's flags set them. Every call returns its timeout, which the command prints, and can be interrupted. */
 export interface CallOptions<R extends Regions = RegionCount> {
-  readonly blocking: boolean;
+  readonly blocking: false;
   readonly timeoutMs?: number;
   readonly regions?: R;
   readonly signal: AbortSignal;

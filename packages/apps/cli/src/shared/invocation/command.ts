@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { assertPresent, parseQuantity, splitList, timerMsMax } from '@skerry/base';
+import { assertPresent, parseQuantity, splitList, timerMsMax, unlimitedWait } from '@skerry/base';
 import type { RegionCount, Client } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
@@ -175,7 +175,7 @@ export function callOptions<R extends Regions = RegionCount>(
   const signal = terminal.interrupted;
   const regions = flags.waitRegions === undefined ? {} : { regions: flags.waitRegions };
   if (flags.timeout !== undefined) return { blocking: false, timeoutMs: flags.timeout, signal, ...regions };
-  return { blocking: flags.wait, signal, ...regions };
+  return { ...(flags.wait ? unlimitedWait : { blocking: false }), signal, ...regions };
 }
 
 /** The connection and output settings of a command that calls a cluster. */
@@ -297,7 +297,7 @@ export async function runInvocation(
   try {
     return await body({ db, checkOrigin, terminal, output, home, isDevCluster }, performance.now() - startedMs);
   } finally {
-    await db.close();
+    await db.close({ force: true });
   }
 }
 

@@ -51,8 +51,7 @@ export class Heartbeat {
     try {
       const key = keys.heartbeat(this.#id, randomHex(db.runtime.random, 4));
       this.#lease = await client.lease(reportLeaseMs, { key, signal: attempt.signal });
-      const { valid } = await client.set(key, '{}', { ...call, lease: this.#lease.id });
-      if (!valid) throw new SkerryError({ code: 'TIMEOUT' });
+      await client.set(key, '{}', { ...call, lease: this.#lease.id });
       const value = JSON.stringify({ region: client.home } satisfies RolloutAttendance);
       await db.txn({ if: this.#store.notEnded(this.#id), then: [{ set: keys.attendance(this.#id), value }] }, call);
     } catch (error) {

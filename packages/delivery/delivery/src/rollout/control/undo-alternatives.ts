@@ -58,8 +58,8 @@ async function tryRollback(
 ): Promise<{ readonly isAtomic: boolean; readonly keys: readonly string[] } | string> {
   const unknown = 'The history cannot restore the earlier values';
   try {
-    const { blocking = false, timeoutMs = store.waits.regionMs } = store.options;
-    const call = { ...callOptionsOf(store.options), blocking, timeoutMs };
+    const { blocking, timeoutMs = blocking === true ? Infinity : store.waits.regionMs } = store.options;
+    const call = { ...callOptionsOf(store.options), blocking: false, timeoutMs };
     const dryRun = await store.db.rollback?.(store.prefix, {
       ...call,
       prefix: true,

@@ -1,7 +1,7 @@
 import { shellWord } from '@skerry/base';
 import type { Client, Response, TxnCompare } from '@skerry/client';
 import { readCurrentRollout, rolloutKeys } from '@skerry/delivery-records';
-import { explainForbidden, inTime } from '../../store.ts';
+import { explainForbidden, inTime, waitOf } from '../../store.ts';
 import { readStart } from './formats.ts';
 import { RolloutRefusal } from './reasons.ts';
 import type { RolloutCallOptions } from './store.ts';
@@ -10,10 +10,10 @@ import type { RolloutCallOptions } from './store.ts';
 export async function requireNoRollout(
   db: Pick<Client, 'get'>,
   prefix: string,
-  { blocking = true, timeoutMs, signal }: RolloutCallOptions,
+  { signal, ...options }: RolloutCallOptions,
 ): Promise<TxnCompare> {
   const keys = rolloutKeys(prefix);
-  const call = { blocking, ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
+  const call = { ...waitOf(options), ...(signal && { signal }) };
   const get = async (key: string): Promise<Response<Uint8Array>> =>
     inTime(
       await db.get(key, { ...call, as: 'bytes' }).catch((error: unknown) => explainForbidden(error, 'read', prefix)),

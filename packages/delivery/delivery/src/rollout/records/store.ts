@@ -13,7 +13,7 @@ import { prefixProblem, recordKey, timeOfVersion } from '@skerry/delivery-record
 import type { RegionStatus } from '@skerry/protocol';
 import { withBypassFallback } from '../../bypass-fallback.ts';
 import { DeliveryError } from '../../errors.ts';
-import { limitsOf } from '../../store.ts';
+import { limitsOf, waitOf } from '../../store.ts';
 import { controllerKeys, type ControllerKeys } from './formats.ts';
 import { RolloutRecords, type Stored, type StoredKeys } from './records.ts';
 import { waitsOf, type Waits } from './waits.ts';
@@ -68,14 +68,14 @@ export class RolloutStore {
   constructor(db: RolloutClient, prefix: string, options: RolloutOptions) {
     const problem = prefixProblem(prefix);
     if (problem !== null) throw new DeliveryError('BAD_PREFIX', `the prefix ${problem}`);
-    const { blocking = true, timeoutMs, signal, confirmMs } = options;
+    const { signal, confirmMs } = options;
     this.db = withBypassFallback(db, options.bypass);
     this.prefix = prefix;
     this.keys = controllerKeys(prefix);
     this.options = options;
     this.waits = waitsOf(confirmMs);
     // A client's default of waiting for other regions would keep an abort from working in a region that is cut off.
-    this.#call = { blocking, regions: 1, ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
+    this.#call = { ...waitOf(options), regions: 1, ...(signal && { signal }) };
   }
 
   attribution(): { readonly author: string | null; readonly timeMs: number } {

@@ -1,3 +1,4 @@
+import { waitOf } from '../../store.ts';
 import { compareText, interruptible } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { hasTrouble, timeOfVersion, type InstanceFailure, type Trouble } from '@skerry/delivery-records';
@@ -176,8 +177,8 @@ class Follower {
   readonly #due = { regions: 0, scan: 0, open: 0, listing: Infinity };
 
   constructor(db: RolloutClient, options: OverviewOptions) {
-    const { blocking = true, timeoutMs, signal, wallClock = Date.now, namesUnhealthy = false } = options;
-    const source = { db, call: { blocking, ...(timeoutMs !== undefined && { timeoutMs }), signal: this.#stop.signal } };
+    const { signal, wallClock = Date.now, namesUnhealthy = false } = options;
+    const source = { db, call: { ...waitOf(options), signal: this.#stop.signal } };
     this.#source = source;
     this.#wallClock = wallClock;
     this.#namesUnhealthy = namesUnhealthy;

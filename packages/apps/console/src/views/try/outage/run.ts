@@ -151,7 +151,7 @@ export class OutageRun {
   #closeApplication(region: string, state: Term['state']): void {
     const db = this.#applications.get(region);
     this.#applications.delete(region);
-    void db?.close();
+    void db?.close({ force: true });
     this.#endTerm(region, state);
   }
 
