@@ -710,6 +710,9 @@ importers:
 
   packages/store/express:
     dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
       '@skerry/client':
         specifier: workspace:*
         version: link:../client

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { apply } from './apply.ts';
 import { plan } from './plan.ts';
 import type { Plan } from './plan-types.ts';
-import { promoteRollout, startRollout } from './rollout/index.ts';
+import { promoteRollout, startRollout } from './checked-calls.ts';
 import { filesOf } from './testing/files.ts';
 
 const prefix = 'shop/';

@@ -1,10 +1,11 @@
-export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './apply.ts';
+export type { ApplyOptions, ApplyResult } from './apply.ts';
 export { withBypassFallback } from './bypass-fallback.ts';
 export { changeSetOf, transactionOf, type ChangeSet, type Decisions, type Origin } from './change-set.ts';
-export { followChanges, readChanges, type FollowChangesOptions, type ReadChangesOptions } from './changes/changes.ts';
+export type { FollowChangesOptions, ReadChangesOptions } from './changes/changes.ts';
 export { changeText, type ChangeGap, type ChangeLine, type ChangeLineKind } from './changes/lines.ts';
-export { resolveKeyVersion, resolveRollout, type ResolvedKeyVersion } from './changes/resolve.ts';
+export type { ResolvedKeyVersion } from './changes/resolve.ts';
 export type { ChangesClient } from './changes/source.ts';
+export * from './checked-calls.ts';
 export { findClashes } from './clashes.ts';
 export { compare, isFromApply, type Snapshot } from './compare.ts';
 export {
@@ -22,32 +23,23 @@ export { encryptedLines, encryptedValueText, type EncryptedLine } from './encryp
 export { EnvironmentError, readEnvironment } from './environment.ts';
 export { DeliveryError, errorReason, type DeliveryErrorCode } from './errors.ts';
 export { excluding } from './exclude.ts';
-export { findApplied, type Applied } from './find-applied.ts';
-export { planDirectory, readDirectory, type InspectOptions } from './inspect-directory.ts';
-export { readRepository } from './manifest/read-repository.ts';
-export { plan, type PlanOptions } from './plan.ts';
+export type { Applied } from './find-applied.ts';
+export type { InspectOptions } from './inspect-directory.ts';
+export type { PlanOptions } from './plan.ts';
 export type * from './plan-types.ts';
 export type { DirectoryOptions } from './read-directory.ts';
-export type { ApplyRecord, Attribution, Commit } from './record.ts';
-export { applyRepository } from './repository/apply-repository.ts';
+export type { ApplyRecord, Attribution, Commit, LastApply } from './record.ts';
 export { checkRepository } from './repository/check.ts';
 export { commitText, modificationText, type Checkout } from './repository/checkout.ts';
 export { readHead } from './repository/git.ts';
 export { choicesFor, rolloutSettingsOf, stagesOf } from './repository/decisions.ts';
-export { planRepository, type RepositoryClient, type RepositoryPlanOptions } from './repository/plan-repository.ts';
-export { prepareRepository, type PreparedTargets } from './repository/preflight.ts';
-export {
-  planRemoval,
-  removePrefix,
-  requireUnused,
-  type Removal,
-  type RemovalOptions,
-  type RemoveOptions,
-} from './repository/remove.ts';
+export type { RepositoryClient, RepositoryPlanOptions } from './repository/plan-repository.ts';
+export type { PreparedTargets } from './repository/preflight.ts';
+export { requireUnused, type Removal, type RemovalOptions, type RemoveOptions } from './repository/remove.ts';
 export type * from './repository/repository-types.ts';
 export type * from './repository/run-types.ts';
 export * from './rollout/index.ts';
-export { bypassFor, coverText, findFreeze, findProtection, readRules, utcText, type RuleDecisions } from './rules.ts';
+export { bypassFor, coverText, findFreeze, findProtection, utcText, type RuleDecisions } from './rules.ts';
 export type { Store } from './store.ts';
-export { jsonMistake, planWarnings, valueWarnings, type WarnedValue } from './value-warnings.ts';
-export { isManifestPath, manifestName, walkFolder, type FoundFile, type Skipped, type WalkOptions } from './walk.ts';
+export { jsonMistake, valueWarnings, type WarnedValue } from './value-warnings.ts';
+export { isManifestPath, manifestName, type FoundFile, type Skipped, type WalkOptions } from './walk.ts';

@@ -50,9 +50,9 @@ export interface WalkOptions {
   /** True to include version control directories, such as `.git`. */
   readonly withHistory: boolean;
   /** The real path of a repository around the directory. Links may then lead anywhere inside it. */
-  readonly repository?: string;
+  readonly repository?: string | undefined;
   /** Called for each symbolic link that the walk follows into a directory. */
-  readonly onLink?: (link: LinkedDirectory) => void;
+  readonly onLink?: ((link: LinkedDirectory) => void) | undefined;
 }
 
 const keyBytesMax = 1_024;

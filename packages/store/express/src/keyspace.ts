@@ -75,13 +75,6 @@ export function checkDuration(name: string, ms: number): number {
   throw new TypeError(`${name}: expected a number of milliseconds above 0, got ${String(ms)}`);
 }
 
-/** Throws for an option that the store does not have, because a misspelled one would be ignored. */
-export function checkNames(options: object, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null) throw new TypeError('options: expected an object');
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new TypeError(`${unknown}: unknown option; expected one of ${known.join(', ')}`);
-}
-
 function localWithin(timeoutMs: number): LocalOptions {
   return { consistent: false, blocking: false, timeoutMs };
 }

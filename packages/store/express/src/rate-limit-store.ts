@@ -1,13 +1,6 @@
+import { checkOptions } from '@skerry/base';
 import type { Counter } from '@skerry/client';
-import {
-  checkDuration,
-  checkNames,
-  hashOf,
-  Keyspace,
-  lifetimeOf,
-  type StoreClient,
-  type StoreOptions,
-} from './keyspace.ts';
+import { checkDuration, hashOf, Keyspace, lifetimeOf, type StoreClient, type StoreOptions } from './keyspace.ts';
 
 /** The hits of one caller in the current window. */
 export interface RateLimitHits {
@@ -34,7 +27,7 @@ export interface RateLimitStore {
  * Give each limiter a store of its own, with its own `prefix`.
  */
 export function rateLimitStore(db: StoreClient, options: StoreOptions = {}): RateLimitStore {
-  checkNames(options, ['prefix', 'timeoutMs']);
+  checkOptions('rateLimitStore()', options, ['prefix', 'timeoutMs']);
   return new SkerryRateLimitStore(new Keyspace(db, { ...options, prefix: options.prefix ?? 'rate/' }));
 }
 

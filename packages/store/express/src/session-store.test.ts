@@ -239,7 +239,7 @@ test('wrong arguments name their remedy', async () => {
   const { eu } = await start({ eu: 1 });
   expect(() => sessionStore(eu.db as never, eu.db)).toThrow('sessionStore(session, db)');
   expect(() => sessionStore(session, Promise.resolve(eu.db) as never)).toThrow('await connect()');
-  expect(() => sessionStore(session, eu.db, { ttl: 60 } as never)).toThrow('ttl: unknown option');
+  expect(() => sessionStore(session, eu.db, { ttl: 60 } as never)).toThrow('has no option "ttl"');
   expect(() => sessionStore(session, eu.db, { ttlMs: 0 })).toThrow('ttlMs: expected a number');
   expect(() => sessionStore(session, eu.db, { requireMajority: 'no' as never })).toThrow('expected a boolean');
 });

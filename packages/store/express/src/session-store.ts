@@ -1,4 +1,5 @@
-import { checkDuration, checkNames, Keyspace, type StoreClient, type StoreOptions } from './keyspace.ts';
+import { checkOptions } from '@skerry/base';
+import { checkDuration, Keyspace, type StoreClient, type StoreOptions } from './keyspace.ts';
 import { Sessions, type SessionData } from './sessions.ts';
 
 /** Options for {@link sessionStore}. */
@@ -38,7 +39,7 @@ export function sessionStore<Store extends object>(
 ): Store {
   if (typeof session?.Store !== 'function')
     throw new TypeError('sessionStore takes the module express-session first, as in sessionStore(session, db)');
-  checkNames(options, optionNames);
+  checkOptions('sessionStore()', options, optionNames);
   const {
     prefix = 'session/',
     ttlMs = ttlMsDefault,

@@ -1,8 +1,16 @@
-import { interruptible } from '@skerry/base';
+import { checkOptions, interruptible } from '@skerry/base';
 import { acquire } from './global/acquire.ts';
 import { globalLock } from './global/global-lock.ts';
 import { observeLeader, readLeader } from './global/observe.ts';
-import { checkScope, type Hold, type HoldDb, type HoldOptions, type Leader, type Scope } from './hold.ts';
+import {
+  checkScope,
+  holdOptionNames,
+  type Hold,
+  type HoldDb,
+  type HoldOptions,
+  type Leader,
+  type Scope,
+} from './hold.ts';
 import { atHome, take, waitingAtHome } from './regional.ts';
 
 /** A leader election, created by {@link election}. */
@@ -31,11 +39,23 @@ export interface ElectionOptions {
  */
 // oxlint-disable-next-line max-params -- The first three parameters are public API, so the options come fourth.
 export function election(db: HoldDb, name: string, candidate: string, options: ElectionOptions = {}): Election {
-  return (checkScope(options) === 'global' ? globalElection : regionalElection)(
-    db,
-    `skerry/election/${name}`,
-    candidate,
-  );
+  const electionOf = checkScope(options) === 'global' ? globalElection : regionalElection;
+  checkOptions('election()', options, ['scope']);
+  const { campaign, leader, observe } = electionOf(db, `skerry/election/${name}`, candidate);
+  return {
+    campaign: async (given) => {
+      checkOptions('campaign()', given, holdOptionNames);
+      return campaign(given);
+    },
+    leader: async (given) => {
+      checkOptions('leader()', given, ['signal']);
+      return leader(given);
+    },
+    observe: (given) => {
+      checkOptions('observe()', given, ['signal']);
+      return observe(given);
+    },
+  };
 }
 
 function globalElection(db: HoldDb, key: string, candidate: string): Election {

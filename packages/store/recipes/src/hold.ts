@@ -56,6 +56,8 @@ export interface HoldOptions {
   readonly onWait?: (waiting: Waiting) => void;
 }
 
+export const holdOptionNames: readonly string[] = ['ttlMs', 'signal', 'onWait'];
+
 export const ttlMsDefault = 10_000;
 
 /**

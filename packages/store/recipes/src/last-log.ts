@@ -1,4 +1,5 @@
-import { type CallOptions, type Client } from '@skerry/client';
+import { checkOptions } from '@skerry/base';
+import type { CallOptions, Client } from '@skerry/client';
 import { decodePosition, encodePosition, findPosition, HashedLog, positionAfter, positionStart } from './position.ts';
 
 /** Options for {@link getLastLog}. */
@@ -43,8 +44,10 @@ export async function getLastLog(
   db: Pick<Client, 'get' | 'swap'>,
   server: string,
   rawLogs: string | readonly string[],
-  { prefix = 'skerry/last-log/', signal }: LastLogOptions = {},
+  given: LastLogOptions = {},
 ): Promise<string | string[]> {
+  checkOptions('getLastLog()', given, ['prefix', 'signal']);
+  const { prefix = 'skerry/last-log/', signal } = given;
   const records = typeof rawLogs === 'string' ? linesOf(rawLogs) : rawLogs;
   // A swap that times out could still advance the position, and so lose its records.
   const options = { failover: false, blocking: true, ...(signal === undefined ? {} : { signal }) };

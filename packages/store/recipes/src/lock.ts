@@ -1,6 +1,7 @@
+import { checkOptions } from '@skerry/base';
 import { acquire } from './global/acquire.ts';
 import { globalLock } from './global/global-lock.ts';
-import { checkScope, type Hold, type HoldDb, type HoldOptions, type Scope } from './hold.ts';
+import { checkScope, holdOptionNames, type Hold, type HoldDb, type HoldOptions, type Scope } from './hold.ts';
 import { take } from './regional.ts';
 
 /** Options for {@link lock}. */
@@ -36,9 +37,11 @@ export async function lock(db: HoldDb, name: string, options?: Omit<LockOptions,
 /** Acquires the lock `name`, and returns null only if `wait` is false. */
 export async function lock(db: HoldDb, name: string, options: LockOptions): Promise<Hold | null>;
 export async function lock(db: HoldDb, name: string, given: LockOptions = {}): Promise<Hold | null> {
+  const scope = checkScope(given);
+  checkOptions('lock()', given, [...holdOptionNames, 'wait', 'scope', 'holder']);
   const { wait = true, scope: _, holder, ...options } = given;
   const key = `skerry/lock/${name}`;
-  if (checkScope(given) === 'global') return acquire(globalLock(db, key), { holder: holder ?? null, wait }, options);
+  if (scope === 'global') return acquire(globalLock(db, key), { holder: holder ?? null, wait }, options);
   const valueOf = (id: string): string => (holder === undefined ? id : `${id} ${holder}`);
   return take(db, { key, valueOf, holderIn, wait }, options);
 }

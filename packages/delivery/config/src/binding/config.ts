@@ -1,6 +1,7 @@
-import { interruptible, messageOf } from '@skerry/base';
+import { checkOptions, interruptible, messageOf } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import { passed } from '@skerry/recipes/copy';
+import { checkConfigOptions } from './option-names.ts';
 import { CacheFile } from './cache-file.ts';
 import {
   ConfigError,
@@ -29,6 +30,7 @@ const decryptTimeoutMsDefault = 30_000;
  * {@link ConfigError} if neither has a valid configuration.
  */
 export async function bindConfig<T>(source: ConfigSource, options: ConfigOptions<T>): Promise<Config<T>> {
+  checkConfigOptions(options);
   const config = new Config<T>(options, runtimeOf(source, options.rollout));
   await config.start(source, options);
   return config;
@@ -139,6 +141,7 @@ export class Config<T> {
    * `signal` aborts or `close()` is called.
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<T, void, undefined> {
+    checkOptions('watch()', options, ['signal']);
     return interruptible(options, ({ signal }) => this.#values(signal));
   }
 

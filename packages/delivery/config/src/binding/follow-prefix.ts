@@ -12,6 +12,7 @@ import { Instance } from '../instance/instance.ts';
 import { readFailureOf } from '../state/initial-version.ts';
 import { Layers } from '../values/layers.ts';
 import { decodeMemory, savedKeyVersion, withTypes } from '../values/memory.ts';
+import { checkFollowOptions } from './option-names.ts';
 import { PrefixVersions } from './prefix-versions.ts';
 import { restartLimitsOf } from '../state/restart-limits.ts';
 import { noSecrets, type Secrets } from '../values/secrets.ts';
@@ -31,6 +32,7 @@ export function followPrefix(
   source: InstanceClient | (() => Promise<InstanceClient>),
   options: FollowPrefixOptions,
 ): PrefixFollower {
+  checkFollowOptions(options);
   return new Follower(source, options);
 }
 

@@ -1,3 +1,4 @@
+import { checkOptions } from '@skerry/base';
 import { SkerryError, type CallOptions, type Client, type Page } from '@skerry/client';
 import type { InstanceReport } from '@skerry/delivery-records';
 import { rawOfView, type Raw } from '@skerry/recipes/copy';
@@ -16,6 +17,7 @@ const layersMax = 200;
  * each layer once. The result is null if the token may not read a layer, if a read fails, and beyond 200 different layers.
  */
 export function storedDigests(client: Reader, call: Call = {}): (reads: Reads) => Promise<string | null> {
+  checkOptions('storedDigests()', call, ['blocking', 'timeoutMs', 'signal']);
   const layers = new Map<string, Promise<Held | null>>();
   const heldOf = async ({ key, prefix }: Reads[number]): Promise<Held | null> => {
     const id = JSON.stringify([key, prefix]);

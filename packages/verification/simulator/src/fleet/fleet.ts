@@ -123,7 +123,7 @@ export function txnOverride(send: (txn: Txn, options: TxnOptions) => Promise<Txn
 }
 
 /** The options of an operator's command in a region. */
-export function commandOptions(world: World): RolloutOptions {
+export function commandOptions(world: World): Required<Pick<RolloutOptions, 'author' | 'wallClock' | 'confirmMs'>> {
   // A confirmation can cross two slow lines, and one of them may be congested.
   const confirmMs = 600 + 3 * (world.plan.slowLinks?.roundTripMs ?? 0);
   return { author: world.region, wallClock: () => startWallMs + Math.round(world.queue.nowMs), confirmMs };

@@ -33,7 +33,8 @@ export class Service {
   /** Applies the first values, and starts the instance. */
   async create(fleet: Fleet, values: Values, random: SeededRandom): Promise<void> {
     const [{ world, db }, prefix] = [this.site, this.#prefix];
-    await apply(db, await plan(db, filesOf(values), { prefix }), commandOptions(world));
+    const { author, wallClock } = commandOptions(world);
+    await apply(db, await plan(db, filesOf(values), { prefix }), { author, wallClock });
     const shape = { name: prefix.replaceAll('/', '-') + '1', home: world, prefix, layers: [], checks: {} };
     await new Instance(fleet, { ...shape, isBinding: false, failover: false }, { random }).start();
   }

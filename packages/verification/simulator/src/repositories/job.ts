@@ -64,8 +64,9 @@ export class Job {
     const shapes = flag === 'no-stages' ? targets.map(({ prefix }) => ({ prefix, rollout: {} })) : targets;
     const tap = this.#tap(db, observe);
     try {
+      const { author: _, ...timing } = commandOptions(world);
       const plan = await planRepository(tap, repositoryOf(revision, shapes), {
-        ...commandOptions(world),
+        ...timing,
         checkout: checkoutOf(revision),
         predict: false,
       });

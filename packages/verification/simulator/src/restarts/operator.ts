@@ -74,7 +74,8 @@ export class Operator {
     }
     const db = randomPick(this.#random, this.clients);
     const values = new Map(Object.entries({ app: this.#app('good'), pool: '0', secret: '0' }));
-    await apply(db, await planOf(db, values), { ...this.#options, regions: 'all' });
+    const { confirmMs: _, ...options } = this.#options;
+    await apply(db, await planOf(db, values), { ...options, regions: 'all' });
   }
 
   /**

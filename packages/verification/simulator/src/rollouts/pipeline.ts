@@ -60,7 +60,8 @@ export class Pipeline {
 
   /** Applies the first values, so that later plans may prune them, and waits until every region has them. */
   async fill(db: Client, values: Values): Promise<void> {
-    await apply(db, await this.#planOf(db, values), { ...this.options, regions: 'all' });
+    const { confirmMs: _, ...options } = this.options;
+    await apply(db, await this.#planOf(db, values), { ...options, regions: 'all' });
   }
 
   /** Starts a rollout of random changes, and returns its ID. */
@@ -94,7 +95,8 @@ export class Pipeline {
     const files = withChanges(await storedValues(db, prefix), changes);
     checker.hasMeddled = true;
     checker.mayWrite(files);
-    const { tap, options } = this.#applying(db, abortOpen);
+    const { tap, options: given } = this.#applying(db, abortOpen);
+    const { confirmMs: _, ...options } = given;
     return (await apply(tap, await this.#planOf(db, files), options)).outcome === 'applied';
   }
 

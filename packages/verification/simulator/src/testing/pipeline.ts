@@ -36,8 +36,15 @@ export class Pipeline {
     given: RepositoryApplyOptions = {},
   ): Promise<TargetResult | undefined> {
     const options = { wallClock: this.#wallClock, confirmMs: 1_000, ...given };
+    const { wallClock, confirmMs, signal } = options;
     const repository = this.#repositoryOf(text, rollout);
-    this.lastPlan = await planRepository(this.db, repository, { ...options, checkout: null, predict: false });
+    this.lastPlan = await planRepository(this.db, repository, {
+      wallClock,
+      confirmMs,
+      ...(signal && { signal }),
+      checkout: null,
+      predict: false,
+    });
     this.lastResults = await applyRepository(this.db, this.lastPlan, options);
     return this.lastResults[0];
   }

@@ -83,7 +83,8 @@ export async function importFolder(
 }
 
 function* filesOf(folder: string, options: FolderImport, copy: TransferReport): Generator<SizedFile> {
-  for (const found of walkFolder(folder, options)) {
+  const { prefix, isExcluded, withHistory, repository, onLink } = options;
+  for (const found of walkFolder(folder, { prefix, isExcluded, withHistory, repository, onLink })) {
     if ('file' in found) {
       const { file } = found;
       const reason = lockKeySkipReason(file.key);

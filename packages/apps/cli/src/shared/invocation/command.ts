@@ -178,6 +178,12 @@ export function callOptions<R extends Regions = RegionCount>(
   return { ...(flags.wait ? unlimitedWait : { blocking: false }), signal, ...regions };
 }
 
+/** Like {@link callOptions}, for the calls that never wait for other regions. */
+export function waitOptions(flags: DeadlineFlags, terminal: Terminal): Omit<CallOptions, 'regions'> {
+  const { regions: _, ...options } = callOptions(flags, terminal);
+  return options;
+}
+
 /** The connection and output settings of a command that calls a cluster. */
 export interface Invocation extends ClientInvocation {
   readonly terminal: Terminal;

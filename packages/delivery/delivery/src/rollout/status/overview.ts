@@ -30,8 +30,6 @@ import { sleep, type RolloutCallOptions, type RolloutClient } from '../records/s
  * A transaction could read many prefixes in one request. However, it would lock their keys, and could thereby delay an abort.
  */
 
-export type { InstanceCounts, LastApply, UnhealthyInstance };
-
 export interface Overview {
   /** While it is false, prefixes may be missing, and the state of their rollouts may be `unknown`. */
   readonly isComplete: boolean;

@@ -34,7 +34,6 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
       drift,
       atomic,
       abortOpen,
-      force,
       bypass,
       message,
       allowMassDelete: true,
@@ -44,7 +43,7 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
       throw asCliError(error);
     };
     const [removal, author] = await Promise.all([
-      planRemoval(db, repository, { ...options, prefix, allowOlder }).catch(refuse),
+      planRemoval(db, repository, { ...callOptions(flags, terminal), prefix, allowOlder }).catch(refuse),
       tokenName(invocation, context),
     ]);
     const { plan, instances, unreachable } = removal;
@@ -61,6 +60,7 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
         await confirm(terminal, `Delete ${countOf(keys, 'key')}${schemas} and the apply record of ${visible(prefix)}?`);
       result = await removePrefix(db, removal, {
         ...options,
+        force,
         author,
         onAborted: (summary) => printProgress(invocation, takeoverText(summary)),
       });

@@ -16,7 +16,7 @@ import { requireDirectory, singlePrefix, withManifest } from '../../shared/repos
 import { planManifest, type RepositoryPlanFlags } from '../../shared/repository/plan.ts';
 import { settingsFor } from '../../shared/rollout/flags.ts';
 import {
-  callOptions,
+  waitOptions,
   onRun,
   runInvocation,
   type CliContext,
@@ -76,7 +76,7 @@ async function warnIfRefused(
   { plan, head, isExcluded }: DirectoryPlan,
   flags: PlanFlags,
 ): Promise<void> {
-  const call = callOptions(flags, invocation.terminal);
+  const call = waitOptions(flags, invocation.terminal);
   try {
     await checkWay(invocation.db, plan.prefix, { ...call, head, restores: restoredKeys(plan, { isExcluded }) });
     const settings = settingsFor(plan, { atomic: true, drift: 'keep' });

@@ -7,6 +7,7 @@ import {
   rolloutStatus,
   type RolloutOptions,
   type RolloutOutcome,
+  type StatusOptions,
 } from '@skerry/delivery';
 import { Command, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
@@ -26,6 +27,7 @@ import { withBypass } from '../../../shared/invocation/call-flags.ts';
 import {
   callOptions,
   onLongInvocation,
+  waitOptions,
   withConnection,
   withDeadline,
   type CliContext,
@@ -124,15 +126,26 @@ Examples:
   return rollout;
 }
 
+function readOptionsOf({
+  author: _a,
+  bypass: _b,
+  confirmMs: _c,
+  skipSchema: _s,
+  ...options
+}: RolloutOptions): StatusOptions {
+  return options;
+}
+
 async function list(invocation: Invocation, call: Call): Promise<ExitCode> {
   const { db } = invocation;
-  const { author: _, ...options } = call.options;
+  const wait = waitOptions(call.flags, invocation.terminal);
+  const options = readOptionsOf(call.options);
   const { prefixes } = await readOverview(db, { ...options, namesUnhealthy: true });
   const overviews = new Map(prefixes.map((row) => [row.prefix, row]));
   // A prefix that expects instances may never have had one.
   const expecting = prefixes.filter(({ expected }) => expected > 0).map(({ prefix }) => prefix);
   const rows = [];
-  for (const prefix of [...new Set([...(await rolloutPrefixes(db, options)), ...expecting])].sort()) {
+  for (const prefix of [...new Set([...(await rolloutPrefixes(db, wait)), ...expecting])].sort()) {
     const { summaries, open, headcount, backlog, ...rest } = await rolloutStatus(db, prefix, options);
     const { regions: _regions, ...trouble } = rest;
     const { unhealthyInstances: unhealthy = [], unknown = 0, latestChange } = overviews.get(prefix) ?? {};
@@ -159,7 +172,12 @@ async function status(invocation: Invocation, { prefix, flags, options }: Call):
   const { db } = invocation;
   const { storedDigests } = await import('@skerry/config');
   const storedDigestOf = storedDigests(db, callOptions(flags, invocation.terminal));
-  const query = { ...options, showSecrets: flags.showSecrets === true, withLatestChange: true, storedDigestOf };
+  const query = {
+    ...readOptionsOf(options),
+    showSecrets: flags.showSecrets === true,
+    withLatestChange: true,
+    storedDigestOf,
+  };
   const found = await rolloutStatus(db, prefix, query);
   invocation.terminal.out(
     invocation.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags),
@@ -169,7 +187,7 @@ async function status(invocation: Invocation, { prefix, flags, options }: Call):
 }
 
 async function diff(invocation: Invocation, { prefix, id = '', flags, options }: Call): Promise<ExitCode> {
-  const query = { ...options, id, showSecrets: flags.showSecrets === true };
+  const query = { ...readOptionsOf(options), id, showSecrets: flags.showSecrets === true };
   const changes = await rolloutChanges(invocation.db, prefix, query);
   if (changes === null) {
     await suggestPrefix(invocation, { prefix, options });

@@ -31,7 +31,8 @@ export async function suggestPrefix(
   { prefix, options }: { readonly prefix: string; readonly options: RolloutOptions },
 ): Promise<void> {
   try {
-    const known = await rolloutPrefixes(db, { ...options, withApplied: true });
+    const { author: _a, bypass: _b, confirmMs: _c, skipSchema: _s, wallClock: _w, ...wait } = options;
+    const known = await rolloutPrefixes(db, { ...wait, withApplied: true });
     if (known.includes(prefix)) return;
     const directory = prefix.endsWith('/') ? prefix : `${prefix}/`;
     // A name that only lacks segments, or has too many, is no misspelling.

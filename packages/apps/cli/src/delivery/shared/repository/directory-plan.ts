@@ -14,7 +14,7 @@ import { planJson } from '../plan/plan-output.ts';
 import { planDirectory, type PlanFlags } from '../plan/planning.ts';
 import { hasChanges } from '../plan/plan-wording.ts';
 import { visible } from '../../../shared/output/format.ts';
-import { callOptions, type Invocation } from '../../../shared/invocation/command.ts';
+import { waitOptions, type Invocation } from '../../../shared/invocation/command.ts';
 
 /** The plan of one directory, and what `plan` and `apply` need to know beyond its keys. */
 export interface DirectoryPlan {
@@ -36,7 +36,7 @@ export async function planWithContext(
   flags: PlanFlags,
 ): Promise<DirectoryPlan> {
   const { terminal } = invocation;
-  const [db, call] = [invocation.db, callOptions(flags, terminal)];
+  const [db, call] = [invocation.db, waitOptions(flags, terminal)];
   const [head, unreachable, isExcluded] = await Promise.all([
     readHead(directory),
     unreachableRegions(db, flags.prefix, call),
