@@ -33,6 +33,8 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     historyBytesMax:
       'Size limit of the history, divided equally among the partitions. The largest prefixes lose their oldest changes first.',
     idempotencyBytesMax: 'Size of the stored results at which a node refuses writes with a new `Idempotency-Key`.',
+    blindTombstonesMax:
+      'Maximum tombstones per partition that deletes of absent keys leave while a region does not respond.',
     receiptCountMax: 'Number of recent receipts retained per partition.',
     watchersMax: 'Maximum watches per node.',
     regionLogBytesMax:

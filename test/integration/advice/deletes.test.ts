@@ -22,7 +22,7 @@ describe('a key that only a disconnected region has (docs/concepts.md)', () => {
   }
 
   test.for([
-    ['survives a consistent delete', {}, ['map', 'plain']],
+    ['is removed by a consistent delete', {}, []],
     ['survives a majority delete', majority, ['map', 'plain']],
     ['is removed by a quorum-less delete, if it is a plain value', local, ['map']],
     ['is removed by a delete that waits for all regions', { regions: 'all' }, []],

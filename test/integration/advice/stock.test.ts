@@ -46,9 +46,9 @@ describe('a sale that is repeated', () => {
   });
 
   test.for([
-    ['is lost with its region, although the repetition has asked for a majority', false, null],
-    ['survives its region after replicated()', true, 'paid'],
-  ] as const)('%s', async ([, awaitsReplication, order]) => {
+    ['survives its region if the repetition has asked for a majority', false],
+    ['survives its region after replicated()', true],
+  ] as const)('%s', async ([, awaitsReplication]) => {
     const { cluster, eu, us } = await start();
     await cluster.finish(stockUp([eu]));
     cluster.cut('eu');
@@ -61,7 +61,7 @@ describe('a sale that is repeated', () => {
     expect(await cluster.finish(sell(awaitsReplication ? db : byMajority))).toBe(false);
     if (awaitsReplication) await cluster.finish(db.replicated());
     cluster.destroy('eu');
-    expect((await cluster.finish(us.get('order/9', majority))).value).toBe(order);
+    expect((await cluster.finish(us.get('order/9', majority))).value).toBe('paid');
   });
 });
 

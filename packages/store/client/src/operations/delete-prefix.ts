@@ -14,8 +14,8 @@ const stepKeys = 500;
 /**
  * Implements `Client.deletePrefix`. With `regions`, it works like the removal of one key (I19). The first pass deletes
  * the keys that this region has. The second pass reads with `regions`, and removes only the writes that arrive from
- * other regions. Without `regions`, it follows a brief wait for the regions that are up. Expired values are deleted too, because an extension from another region could bring them back, but they
- * are not counted.
+ * other regions. Without `regions`, it follows a brief wait for the regions that are up. Expired values are deleted too,
+ * because an extension from another region could bring them back, but they are not counted.
  */
 export async function deletePrefix(
   calls: CallRunner,

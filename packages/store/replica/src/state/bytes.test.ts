@@ -438,6 +438,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       key: 'k',
       ops: [{ dot: dot(3), stamp: stamp(1), body: { type: 'flag', action: 'disable', observed: [dot(2)] } }],
     },
+    { kind: 'removeRemote', id, key: 'k', ops: [], added: { tombstone: { stamp: stamp(1), countMax: 300 } } },
   ],
   removedLives: [
     { kind: 'removedLives', region: r2, lives: { generation: 2, lives: [replicaId(21)], successor: replicaId(22) } },
@@ -480,6 +481,9 @@ const results: readonly CommandResult[] = [
   { kind: 'rejected', code: 'PREFIX_LEASED', detail: 'why' },
   { kind: 'promoted', stamp: stamp(1), dot: dot(3) },
   { kind: 'updated', stamp: stamp(1), value: null },
+  { kind: 'applied', stamp: null, missedAt: stamp(2) },
+  { kind: 'updated', stamp: stamp(1), value: null, missedAt: stamp(2) },
+  { kind: 'txn', succeeded: true, results: [{ key: 'k', value: null, stamp: null, missedAt: stamp(2) }] },
 ];
 
 /** The nodes of a region are upgraded one at a time, so old and new versions must read each other's bytes. */

@@ -132,6 +132,14 @@ describe('while the other region responds', () => {
   });
 });
 
+test('a removal stays in its region until the upgrade from 0.8 is finalized', async () => {
+  const { cluster, eu, us, timeOf } = await start({ release: 8 });
+  await eu.set('k', 'v');
+  expect(await timeOf(us.delete('k'))).toBe(0);
+  await cluster.converged();
+  expect(await keysOf(us)).toEqual(['k']);
+});
+
 test('a cluster of one region deletes an absent key at once', async () => {
   const cluster = await startVirtualCluster({ history: false });
   const db = await cluster.connect();

@@ -188,7 +188,7 @@ describe('conflicts restore', () => {
     ['register', set('k', 'old'), 'kv', 'old\n'],
     ['multi-value register', (db) => db.multi('k').set('v'), 'multi', 'v\n'],
     ['counter', count('k', -2), 'counter', '-2\n'],
-    ['flag', (db) => db.flag('k').disable(), 'flag', 'disabled\n'],
+    ['flag', (db) => db.flag('k').disable({ regions: 1 }), 'flag', 'disabled\n'],
     ['document', edit(1), 'doc', '{\n  "n": 1\n}\n'],
   ])('repeats the discarded write of a %s', async (...[, write, command, out]) => {
     const cli = await startWith(

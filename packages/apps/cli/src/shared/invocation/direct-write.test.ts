@@ -83,7 +83,7 @@ describe('under a freeze', () => {
     '%s %s reports a refusal with its reason, writes with a bypass, and then warns of a region that is down',
     async (path, args) => {
       const line = `${path} ${args}`;
-      await cli.db.delete('k', { bypass: 'test' });
+      await cli.db.delete('k', { bypass: 'test', regions: 1 });
       if (line in preparations) await cli.line(`${preparations[line]} --bypass test`);
       const input = '{"key":"k","value":"v"}\n';
       const refused = await cli.line(`${line} -o json`, { input });
