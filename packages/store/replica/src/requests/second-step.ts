@@ -86,6 +86,7 @@ export function submitSecondStep(replica: Replica, step: RemoteRemovalStep): voi
   let isSubmitted = false;
   const serve = (): void => {
     const command = commandOf(replica, step);
+    // The miss tells the region stage that there is nothing to replicate. Its time is not used.
     if (command === null) return tell(waiter, { kind: 'applied', stamp: null, missedAt: stampZero });
     isSubmitted = true;
     const leftMs = timeoutMs === null ? null : Math.max(0, untilMs - nodeContext.now.monoMs);
