@@ -439,6 +439,17 @@ describe('server', () => {
   });
 });
 
+test('doc set --base writes only the differences from that file', async () => {
+  using folder = temporaryFolder();
+  const file = join(folder.path, 'base.json');
+  writeFileSync(file, '{"a":1,"b":1}');
+  const cli = await startCli();
+  await cli.line('doc set d {"a":1,"b":1}');
+  await cli.line('doc edit d b:=2');
+  await cli.run(['doc', 'set', 'd', '{"a":2,"b":1}', '--base', file]);
+  expect((await cli.db.document('d').get()).value).toEqual({ a: 2, b: 2 });
+});
+
 test('doc set stops reading a file at its size limit', async () => {
   using folder = temporaryFolder();
   const file = join(folder.path, 'note.json');

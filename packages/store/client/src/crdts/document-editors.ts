@@ -1,5 +1,6 @@
 import { randomHex, randomInt, type Random } from '@skerry/base';
 import type { LoadedDocument } from '@skerry/crdt';
+import { DocumentBases } from './document-bases.ts';
 import { LoadedDocuments } from './loaded-documents.ts';
 
 /**
@@ -14,6 +15,7 @@ const editorsMax = 1_000;
 
 /** The state that a client keeps between its changes to one document. */
 export class DocumentEditor {
+  readonly bases: DocumentBases;
   readonly #random: Random;
   #actor: string;
   /** The hash of the last change that was made as `#actor`. */
@@ -23,7 +25,8 @@ export class DocumentEditor {
   #compactDueMs = 0;
   #compacting = false;
 
-  constructor(random: Random) {
+  constructor(key: string, random: Random) {
+    this.bases = new DocumentBases(key);
     this.#random = random;
     this.#actor = randomHex(random, 8);
     this.#compactAt = randomInt(random, compactChunksMin, compactChunksMax);
@@ -82,8 +85,12 @@ export class DocumentEditors {
     this.#random = random;
   }
 
+  onDelete(key: string): void {
+    this.#editors.get(key)?.bases.clear();
+  }
+
   of(key: string): DocumentEditor {
-    const editor = this.#editors.get(key) ?? new DocumentEditor(this.#random);
+    const editor = this.#editors.get(key) ?? new DocumentEditor(key, this.#random);
     this.#editors.delete(key);
     this.#editors.set(key, editor);
     const [oldest] = this.#editors.keys();

@@ -2,6 +2,7 @@ import {
   defaultLimits,
   documentHistory,
   isCompactable,
+  isEdited,
   type DocumentHistory,
   type DocumentBytes,
   type DocumentConflict,
@@ -9,6 +10,7 @@ import {
   type TextEdits,
 } from '@skerry/crdt';
 import { isBytes, wrongKind, wrongValue } from '../arguments.ts';
+import type { Written } from './document-bases.ts';
 import type { DocumentEditor, DocumentEditors } from './document-editors.ts';
 import { addsNothing, documentEngine } from './document-engine.ts';
 import type { LoadedDocuments } from './loaded-documents.ts';
@@ -39,6 +41,10 @@ export interface SaveOptions extends UpdateOptions {
    * that concurrent saves keep one of their values instead of mixing the characters.
    */
   readonly mergeStrings?: boolean;
+  /** The value from which the content was made. It is needed only if the client cannot tell: see {@link DocumentOf.save}. */
+  readonly base?: object;
+  /** Makes the document equal to the content, and so reverts every edit that the content lacks. */
+  readonly overwrite?: boolean;
 }
 
 /** The response to a read of a document. */
@@ -55,7 +61,7 @@ interface DocumentContext {
 }
 
 type Json = Record<string, unknown>;
-type Write = (document: LoadedDocument, actor: string) => DocumentBytes | null;
+type Write = (document: LoadedDocument, actor: string, view: ViewOf<'document'> | null) => DocumentBytes | null;
 
 /**
  * An Automerge (JSON) document, in which concurrent changes from all regions are merged. It keeps its whole history, and
@@ -89,6 +95,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   async get(options: ReadOptions = {}): Promise<DocumentResponse<T>> {
     const answer = await this.read(options);
     const view = viewOf(answer, 'document');
+    if (view === null && answer.valid) this.#editor.bases.onRead([], null);
     if (view === null) return responseOf<T>(answer, null);
     const history = documentHistory(view, this.#valueBytesMax() ?? defaultLimits.valueBytesMax);
     return { ...responseOf(answer, await this.#contentOf(view)), history };
@@ -105,13 +112,29 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   /**
-   * Makes the document equal to `content`, and creates it if necessary. It writes only the differences from the current
-   * content, so it reverts edits that arrived after the caller's own `get`. To keep those, use {@link change}.
+   * Writes the differences between `content` and the version that the caller read, so that later edits by others stay. It
+   * creates a missing document. The response holds the resulting document.
+   *
+   * `content` can be an object that this client has returned, or a copy of it. If the client cannot tell from which version a copy
+   * was made, and an edit could be reverted, the call rejects with `PRECONDITION_FAILED`. Pass `base` or `overwrite` then. It
+   * rejects with `NOT_FOUND` if the document has been deleted or has expired since the read.
    */
-  save(content: Readonly<T>, { mergeStrings = false, ...options }: SaveOptions = {}): Promise<Response<T>> {
-    if (!isObject(content)) return Promise.reject(wrongKind('content', 'an object', content));
-    const saved = { content: content as Readonly<Json>, mergeStrings };
-    return this.#change((document, actor) => document.save(actor, saved, this.#initial), options);
+  async save(content: Readonly<T>, given: SaveOptions = {}): Promise<Response<T>> {
+    const { mergeStrings = false, base, overwrite = false, ...options } = given;
+    if (!isObject(content)) throw wrongKind('content', 'an object', content);
+    if (base !== undefined && !isObject(base)) throw wrongKind('base', 'an object', base);
+    if (typeof overwrite !== 'boolean') throw wrongKind('overwrite', 'a boolean', overwrite);
+    if (base !== undefined && overwrite) throw new TypeError('base and overwrite: give only one of them');
+    const initial = this.#initial;
+    const request = { content: content as Json, mergeStrings, base: base as Json | undefined, overwrite, initial };
+    const save = this.#editor.bases.begin(request);
+    const write: Write = (document, actor, view) =>
+      document.save(actor, { content: save.rebase(document, isEdited(view)), mergeStrings }, initial);
+    try {
+      return await this.#inTurn(options, (limited) => this.#change(write, save.onWritten, limited));
+    } finally {
+      save.end();
+    }
   }
 
   /**
@@ -131,7 +154,9 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       result.catch(() => {});
       throw new TypeError('the edit function of a document must not be async');
     };
-    return this.#change((document, actor) => document.change(actor, checked, this.#initial), options);
+    const write: Write = (document, actor) => document.change(actor, checked, this.#initial);
+    const onWritten = (written: Written): void => this.#editor.bases.onWritten(written);
+    return this.#inTurn(options, (limited) => this.#change(write, onWritten, limited));
   }
 
   /**
@@ -183,11 +208,11 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   #contentOf({ chunks }: ViewOf<'document'>): Promise<T> {
-    return this.#use(chunks, (document) => document.read() as T);
-  }
-
-  #change(write: Write, options: UpdateOptions): Promise<Response<T>> {
-    return this.#inTurn(options, (limited) => this.#changeNow(write, limited));
+    return this.#use(chunks, (document) => {
+      const value = document.read();
+      this.#editor.bases.onRead(document.heads, value as Json);
+      return value as T;
+    });
   }
 
   /** Runs a write after the client's earlier writes of this document. A timeout that is thrown also covers that wait. */
@@ -213,21 +238,26 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     });
   }
 
-  async #changeNow(write: Write, options: UpdateOptions): Promise<Response<T>> {
+  async #change(write: Write, onWritten: (written: Written) => void, options: UpdateOptions): Promise<Response<T>> {
     const { view, answer } = await this.#read(options);
     if (!answer.valid) return responseOf<T>({ ...answer, outcome: 'notApplied' }, null);
     const chunks = view?.chunks ?? [];
-    const { change, value } = this.#loaded.use(await documentEngine(), { key: this.key, chunks }, (document) => ({
-      change: this.#editor.asActor(document, (actor) => write(document, actor)),
-      value: document.read(),
+    const { change, ...result } = this.#loaded.use(await documentEngine(), { key: this.key, chunks }, (document) => ({
+      before: document.heads,
+      change: this.#editor.asActor(document, (actor) => write(document, actor, view)),
+      heads: document.heads,
+      value: document.read() as Json,
     }));
+    const { value } = result;
     if (change === null) {
       const unchanged = await this.#unchanged(answer, options);
+      if (unchanged.outcome === 'applied') onWritten(result);
       return responseOf(unchanged, unchanged.outcome === 'applied' ? (value as T) : null);
     }
     const written = await this.#send(change, chunks, options);
     if (written.valid) this.#compactSoon(chunks.length + 1);
     if (!written.valid) return responseOf<T>(written, null);
+    onWritten(result);
     // If the document that was read may be stale, so may the edited document.
     return responseOf(answer.behind === undefined ? written : { ...written, behind: true }, value as T);
   }

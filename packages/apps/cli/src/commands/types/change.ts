@@ -27,7 +27,12 @@ export type Change =
       }[keyof ChangesOf<Type>];
     }[Exclude<TypedValueType, 'document'>]
   | { readonly type: 'document'; readonly edit: DocumentEdit }
-  | { readonly type: 'document'; readonly content: Readonly<Record<string, unknown>> }
+  | {
+      readonly type: 'document';
+      readonly content: Readonly<Record<string, unknown>>;
+      readonly base?: object;
+      readonly overwrite?: boolean;
+    }
   /** Automerge changes that were made elsewhere. `operations` counts them, if they are a whole document. */
   | { readonly type: 'document'; readonly changes: Uint8Array; readonly operations?: number };
 

@@ -73,6 +73,20 @@ export class LoadedDocument {
     return this.#handle.getChangeMetaByHash(hash) != null;
   }
 
+  /** Names the current version. */
+  get heads(): readonly string[] {
+    return this.#handle.getHeads();
+  }
+
+  hasAll(heads: readonly string[]): boolean {
+    return heads.every((hash) => this.has(hash));
+  }
+
+  /** The content of an earlier version, which the document must have. */
+  readAt(heads: readonly string[]): unknown {
+    return this.copyOf(this.#handle.materialize('/', [...heads], {}));
+  }
+
   /**
    * Applies the changes that are new in `chunks`. Returns false and changes nothing if the chunks must be loaded instead:
    * if they lack one of this document's changes, or have new ones in compacted form.
@@ -104,14 +118,14 @@ export class LoadedDocument {
 
   /** The content as plain data, which the caller may keep and modify. */
   read(): unknown {
-    return this.#copyOf(this.#doc);
+    return this.copyOf(this.#doc);
   }
 
   conflicts(): DocumentConflict[] {
     return conflictsOf(this.#handle).map(({ path, value, lost }) => ({
       path,
-      value: this.#copyOf(value),
-      lost: lost.map((one) => this.#copyOf(one)),
+      value: this.copyOf(value),
+      lost: lost.map((one) => this.copyOf(one)),
     }));
   }
 
@@ -221,15 +235,15 @@ export class LoadedDocument {
   }
 
   /** Copies a value without Automerge's hidden fields. Names are sorted, so that their order does not depend on the edits. */
-  #copyOf(value: unknown): unknown {
+  copyOf(value: unknown): unknown {
     if (typeof value !== 'object' || value === null) return value;
-    if (Array.isArray(value)) return value.map((item) => this.#copyOf(item));
+    if (Array.isArray(value)) return value.map((item) => this.copyOf(item));
     if (kindOf(value) === 'Date') return dateOf(Number(value));
     if (value instanceof Uint8Array) return value.slice();
     if (this.#automerge.isCounter(value)) return new this.#automerge.Counter(value.value);
     if (this.#automerge.isImmutableString(value)) return new this.#automerge.ImmutableString(value.val);
     const names = Object.keys(value).sort();
-    return Object.fromEntries(names.map((name) => [name, this.#copyOf((value as Draft)[name])]));
+    return Object.fromEntries(names.map((name) => [name, this.copyOf((value as Draft)[name])]));
   }
 }
 

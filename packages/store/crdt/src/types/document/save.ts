@@ -23,6 +23,10 @@ function isAtom(text: string): boolean {
   return text.length < 32 || (text.length <= 256 && /^[!-~]*$/.test(text));
 }
 
+export function editsInPlace(before: string, after: string, mergeStrings: boolean): boolean {
+  return mergeStrings || !(isAtom(before) && isAtom(after));
+}
+
 /** Makes `draft`, whose content is `current`, equal to the saved content with few operations. */
 export function saveContent(
   { draft, text, current }: { readonly draft: Json; readonly text: TextEdits; readonly current: Readonly<Json> },
@@ -36,9 +40,7 @@ class Differences {
   readonly #draft: Json;
   readonly #text: TextEdits;
   readonly #mergeStrings: boolean;
-  /** Equal values have the same number, so that each subtree is compared only once. */
-  readonly #numbers = new Map<string, number>();
-  readonly #containerNumbers = new Map<object, number>();
+  readonly #numbers = new ValueNumbers();
 
   constructor(draft: Json, text: TextEdits, mergeStrings: boolean) {
     this.#draft = draft;
@@ -56,8 +58,8 @@ class Differences {
   }
 
   #write(path: DocumentPath, before: unknown, after: unknown): void {
-    if (this.#numberOf(before) === this.#numberOf(after)) return;
-    if (typeof before === 'string' && typeof after === 'string' && this.#editsInPlace(before, after))
+    if (this.#numbers.of(before) === this.#numbers.of(after)) return;
+    if (typeof before === 'string' && typeof after === 'string' && editsInPlace(before, after, this.#mergeStrings))
       this.#writeText(path, before, after);
     else if (Array.isArray(before) && Array.isArray(after)) this.#writeList(path, before, after);
     else if (isMap(before) && isMap(after)) this.writeMap(path, before, after);
@@ -67,10 +69,6 @@ class Differences {
       if (before === 0 && after === 0) parent[step] = null;
       parent[step] = after;
     }
-  }
-
-  #editsInPlace(before: string, after: string): boolean {
-    return this.#mergeStrings || !(isAtom(before) && isAtom(after));
   }
 
   /** Finds the words that differ, and keeps the characters at both ends of each range that are equal. */
@@ -89,7 +87,7 @@ class Differences {
 
   #writeList(path: DocumentPath, before: readonly unknown[], after: readonly unknown[]): void {
     const list = this.#at(path) as unknown as unknown[];
-    const numbersOf = (items: readonly unknown[]): number[] => items.map((item) => this.#numberOf(item));
+    const numbersOf = (items: readonly unknown[]): number[] => items.map((item) => this.#numbers.of(item));
     for (const { from, to, newFrom, newTo } of diffSequences(numbersOf(before), numbersOf(after))) {
       // An item that takes the place of another is most likely its edited form.
       const paired = Math.min(to - from, newTo - newFrom);
@@ -103,18 +101,24 @@ class Differences {
   #at(path: DocumentPath): Container {
     return path.reduce<Container>((parent, step) => parent[step] as Container, this.#draft);
   }
+}
 
-  #numberOf(value: unknown): number {
+/** Gives equal values the same number, so that each subtree is compared only once. */
+export class ValueNumbers {
+  readonly #numbers = new Map<string, number>();
+  readonly #containerNumbers = new Map<object, number>();
+
+  of(value: unknown): number {
     const isContainer = Array.isArray(value) || isMap(value);
     const known = isContainer ? this.#containerNumbers.get(value) : undefined;
     if (known !== undefined) return known;
     const text = Array.isArray(value)
-      ? `[${value.map((item) => this.#numberOf(item)).join()}`
+      ? `[${value.map((item) => this.of(item)).join()}`
       : isMap(value)
         ? `{${JSON.stringify(
             Object.keys(value)
               .sort()
-              .map((name) => [name, this.#numberOf(value[name])]),
+              .map((name) => [name, this.of(value[name])]),
           )}`
         : scalarText(value);
     const number = this.#numbers.get(text) ?? this.#numbers.size;
@@ -145,7 +149,7 @@ function scalarText(value: unknown): string {
 }
 
 /** Scripts without spaces have no words, so every character outside a Latin word counts as one. */
-function wordsOf(text: string): string[] {
+export function wordsOf(text: string): string[] {
   return text.match(/\w+ ?|[^]/gu) ?? [];
 }
 
