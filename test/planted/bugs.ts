@@ -3,6 +3,7 @@ import { backupBugs } from './bugs-backups.ts';
 import { clientBugs } from './bugs-client.ts';
 import { deadlineBugs } from './bugs-deadlines.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
+import { conditionBugs } from './bugs-conditions.ts';
 import { globalCallBugs } from './bugs-global-calls.ts';
 import { globalChangeBugs } from './bugs-global-changes.ts';
 import { historyBugs } from './bugs-history.ts';
@@ -60,5 +61,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...globalChangeBugs,
   ...sharedFateBugs,
   ...globalCallBugs,
+  ...conditionBugs,
   ...versionBugs,
 ];

@@ -10,6 +10,7 @@ export type Files = ReadonlyMap<string, Uint8Array>;
 export interface StoredValue {
   /** Null if the key holds another type than a register. */
   readonly value: Uint8Array | null;
+  /** For another type than a register, it includes a digest of the content, so that it can guard a delete. */
   readonly version: string;
   /** Consul's flags, which an update preserves. */
   readonly flags?: string;

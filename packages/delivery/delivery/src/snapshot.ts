@@ -1,5 +1,6 @@
 import type { CallOptions, Page, Response } from '@skerry/client';
 import { parseRecordKey, prefixesAbove, recordKey, recordsUnder } from '@skerry/delivery-records';
+import { contentVersionOf } from '@skerry/protocol';
 import type { Snapshot } from './compare.ts';
 import { DeliveryError } from './errors.ts';
 import type { Files, StoredValue } from './plan-types.ts';
@@ -93,13 +94,13 @@ async function readKeys(
       withExpired: true,
     });
     for (const entry of inTime(page, prefix, call).entries) {
-      const { key, value = null, version, flags, expiresAtMs } = entry;
+      const { key, value = null, flags, expiresAtMs } = entry;
       const path = key.slice(prefix.length);
       if (entry.expired === true) expired.add(path);
       else if (isManaged(path))
         stored.set(path, {
           value,
-          version,
+          version: contentVersionOf(entry),
           ...(flags !== undefined && { flags }),
           ...(expiresAtMs !== undefined && { expiresAtMs }),
         });

@@ -65,7 +65,7 @@ const replicaErrors = {
     retry: 'no',
   },
   IDEMPOTENCY_KEY_REUSED: {
-    text: 'The idempotency key was already used for a different write.',
+    text: 'The idempotency key was already used for a different request, which may have been applied.',
     httpStatus: 422,
     definite: true,
     retry: 'no',
@@ -241,7 +241,7 @@ const otherErrors = {
     retry: 'no',
   },
   PRECONDITION_FAILED: {
-    text: 'The version of the key does not match the precondition.',
+    text: 'The version of the key does not match the precondition, or saving a document could revert an edit.',
     httpStatus: 412,
     definite: true,
     retry: 'no',

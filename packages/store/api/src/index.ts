@@ -33,6 +33,7 @@ export * from './validation.ts';
 export { skippingSchemas } from './skip-schemas.ts';
 export * from './bypass.ts';
 export * from './map-json.ts';
+export * from './content-version.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export { isSameEntry } from './same-entry.ts';
 export {

@@ -74,7 +74,7 @@ export type WriteOperation =
        * only.
        */
       readonly lease?: string;
-      /** Without it, the value has no deadline, here and in a swap or a transaction. It excludes `lease`. */
+      /** Without it, the value has no deadline, unless the request has `keepsDeadline`. It excludes `lease`. */
       readonly expiry?: Expiry;
       /** A note that is shown in the key's history. A delete, swap or transaction can also have one. */
       readonly message?: string;
@@ -236,6 +236,16 @@ export interface ClientRequest {
    * those regions have. Only the server sets it.
    */
   readonly isCurrentCaller?: true;
+  /**
+   * Unless it names a deadline or a lease, a swap or the one conditional `set` of this request keeps the deadline of the value that
+   * it replaces. Only the server sets it, and not for clients of 0.8.
+   */
+  readonly keepsDeadline?: true;
+  /**
+   * The transaction fails with `WRONG_TYPE` if a version without a digest guards the delete or reset of a merged value (see
+   * `content-version.ts`). Only the server sets it, and not for clients of 0.8.
+   */
+  readonly guardsRemovals?: true;
   /** The writer's name, for the history. Only the server sets it. */
   readonly author?: string;
   /** The owner of a lease that the request grants without a key. The default is `author`. Only the server sets it. */

@@ -25,7 +25,7 @@ import { DocumentOf, type DocumentOptions } from './crdts/document.ts';
 import { TypedValues } from './crdts/typed-values.ts';
 import type { TypedCalls } from './crdts/typed.ts';
 import { SkerryError } from './errors.ts';
-import { expiryAt, expiryIn, expiryOf, registerExpiryOf } from './expiry.ts';
+import { expiryAt, expiryIn, expiryOf, registerExpiryOf, swapExpiryOf } from './expiry.ts';
 import type { Regions } from './failover/regions.ts';
 import { listenForWrongCluster } from './failover/wrong-cluster.ts';
 import type { Host, Runtime } from './host.ts';
@@ -230,7 +230,7 @@ export class Client extends TypedValues {
    * Writes `newValue` if the current value equals `oldValue`, as a linearizable compare-and-swap. Pass null as
    * `oldValue` to create the key only if it does not exist, or as `newValue` to delete it. On a mismatch, `valid` is
    * false, `outcome` is `refused`, and `value` is the current value. It is atomic only in its region, unless it has
-   * `regions: 'global'`.
+   * `regions: 'global'`. The value keeps its deadline, unless the options name a deadline, `null` or a lease.
    */
   swap<V extends string | Uint8Array | null, W extends string | Uint8Array | null>(
     key: string,
@@ -241,7 +241,8 @@ export class Client extends TypedValues {
     return promised(() => {
       checkOptions('swap()', options, names.swapNames);
       const { lease } = options;
-      const expiry = registerExpiryOf(options);
+      const expiry =
+        newValue === null || oldValue === null ? registerExpiryOf(options) : swapExpiryOf(checkKey(key), options);
       const bytes = {
         newValue: toBytesOrNull(newValue, 'newValue'),
         oldValue: toBytesOrNull(oldValue, 'oldValue'),
@@ -302,6 +303,7 @@ export class Client extends TypedValues {
     return promised(() => {
       checkOptions('delete()', options, names.deleteNames);
       const { consistent = true, w } = options;
+      this.#editors.onDelete(key);
       return this.#calls.call(
         { kind: 'delete', key: checkKey(key), consistent, ...(w === undefined ? {} : { w }) },
         options,

@@ -1,5 +1,5 @@
 /* Checks the deadlines that callers give, and converts them for a request. */
-import { expiryProblem, type Expiry } from '@skerry/protocol';
+import { expiryProblem, isSystemKey, type Expiry } from '@skerry/protocol';
 import { wrongKind } from './arguments.ts';
 import { SkerryError } from './errors.ts';
 import type { ExpiryOptions } from './types.ts';
@@ -19,6 +19,11 @@ export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: str
   if (expiry === undefined || expiry === never) return undefined;
   if (options.lease != null) throw badRequest('a key cannot have both a lease and a deadline; give only one of them');
   return expiry;
+}
+
+/** Like {@link registerExpiryOf}, for a swap of one value for another, which keeps the deadline unless it says "never". */
+export function swapExpiryOf(key: string, options: ExpiryOptions & { readonly lease?: string }): Expiry | undefined {
+  return options.lease != null || isSystemKey(key) ? registerExpiryOf(options) : expiryOf(options);
 }
 
 /** Converts a duration. A fraction is rounded up, so that the value never expires early. */

@@ -1,6 +1,6 @@
 import type { BypassOptions, Client, Conflict, RestoreOptions, UpdateOptions, ValueChange } from '@skerry/client';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
-import { restoredDeadline } from '@skerry/protocol';
+import { contentVersionOf, restoredDeadline } from '@skerry/protocol';
 import { readEntry, readKey } from './keys.ts';
 
 type Record = Conflict<Uint8Array>;
@@ -34,10 +34,10 @@ export async function restore(db: Client, record: Record, bypass: BypassOptions)
   const current = stored?.expired === true ? null : stored;
   const remove = async (version: string | null): Promise<string> =>
     (await db.txn().if({ key, version }).then({ delete: key }).commit(bounded)).outcome;
-  if (loser === null) return remove(current?.version ?? null);
+  if (loser === null) return remove(current && contentVersionOf(current));
   if (loser.type === 'register') {
     if (hasPassed) return 'expired';
-    const options = { ...bounded, expiresAtMs: loserExpiresAtMs };
+    const options = { ...bounded, expiresAtMs: loserExpiresAtMs ?? null };
     // Compare-and-swap protects a concurrent write from being overwritten.
     return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
   }

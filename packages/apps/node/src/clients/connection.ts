@@ -435,7 +435,11 @@ export class ClientConnection implements RequestOwner {
       this.#host.countRequest(message.operation.kind);
       if (isWatch) this.#watches.add(requestId);
       else if (isRenewal(message.operation)) this.#renewals.add(requestId);
-      requests.submit(this.#source, this.#isCurrentClient ? ofCurrentClient(message) : message, nowMs);
+      requests.submit(
+        this.#source,
+        this.#isCurrentClient ? ofCurrentClient(withSafeConditions(message)) : message,
+        nowMs,
+      );
     }
   }
 
@@ -516,4 +520,10 @@ function ofCurrentClient(message: RequestMessage): RequestMessage {
   if (message.regions !== 1 || !hasRemoval(message.operation)) return fromCurrentCaller(message);
   const { regions: _, ...ordinary } = message;
   return ordinary;
+}
+
+function withSafeConditions(message: RequestMessage): RequestMessage {
+  const { kind } = message.operation;
+  if (kind === 'swap') return Object.assign(message, { keepsDeadline: true });
+  return kind === 'txn' ? Object.assign(message, { guardsRemovals: true }) : message;
 }

@@ -42,7 +42,7 @@ import {
 import { callerOf } from './callers.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
-import { carrierTransaction, idempotencyOf } from './idempotency.ts';
+import { carrierTransaction, idempotencyOf, textFingerprintOf } from './idempotency.ts';
 import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
 import { HttpError } from './problem.ts';
@@ -57,6 +57,8 @@ export interface HttpDispatcherOptions extends Pick<ClientIdPoolOptions, 'cluste
   /** Returns this node's applied positions. */
   readonly seen: () => Seen;
   readonly hasOtherRegions: () => boolean;
+  /** Returns the minor number of the cluster version. */
+  readonly clusterVersion: () => number;
 }
 
 export interface WriteOptions {
@@ -68,6 +70,8 @@ export interface WriteOptions {
   readonly author?: string | null | undefined;
   /** Only a global write can have one. Any other conditional write is a transaction. */
   readonly precondition?: VersionCondition | undefined;
+  /** See {@link ClientRequest.keepsDeadline}. */
+  readonly keepsDeadline?: boolean;
 }
 
 type KeyTarget = { readonly key: string } & (
@@ -168,9 +172,14 @@ export class HttpDispatcher {
     }
   }
 
-  /** The request's idempotency key, scoped to `target`. */
-  idempotency(reply: FastifyReply, target: string): Idempotency | undefined {
-    return idempotencyOf(reply, { target, keepMs: this.#options.limits.idempotencyKeepMs });
+  /** The request's idempotency key, scoped to `target`. A route that reads a body passes its parsed `content`. */
+  idempotency(reply: FastifyReply, target: string, content?: unknown): Idempotency | undefined {
+    return idempotencyOf(reply, { target, content, keepMs: this.#options.limits.idempotencyKeepMs });
+  }
+
+  /** False while the cluster can have nodes of release 0.8. */
+  get isFinalized(): boolean {
+    return this.#options.clusterVersion() >= 9;
   }
 
   /** The initial partition of a key. */
@@ -214,10 +223,27 @@ export class HttpDispatcher {
     return this.#ask(reply, { operation, timeoutMs, ...this.sessionPositions(reply, null) });
   }
 
-  async write(
+  /**
+   * An earlier attempt may be recorded under either fingerprint. The first try records a new request, so it has the one
+   * that every node of the cluster knows.
+   */
+  async write(reply: FastifyReply, operation: WriteOperation, options: WriteOptions): Promise<Answer> {
+    const { key, idempotency, timeoutMs } = options;
+    if (idempotency === undefined) return this.#write(reply, operation, options);
+    const remainingMs = countdown(timeoutMs);
+    const spelled = { ...idempotency, fingerprint: textFingerprintOf(reply.request) };
+    const [first, second] = this.isFinalized ? [idempotency, spelled] : [spelled, idempotency];
+    let answer = await this.#write(reply, operation, { ...options, idempotency: first });
+    if (answer.kind === 'error' && answer.code === 'IDEMPOTENCY_KEY_REUSED')
+      answer = await this.#write(reply, operation, { ...options, timeoutMs: remainingMs(), idempotency: second });
+    if (answer.kind !== 'error' || !isAdmitRefusal(answer.code)) return answer;
+    return this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
+  }
+
+  async #write(
     reply: FastifyReply,
     given: WriteOperation,
-    { key, timeoutMs, idempotency, author, precondition }: WriteOptions,
+    { key, timeoutMs, idempotency, author, precondition, keepsDeadline }: WriteOptions,
   ): Promise<Answer> {
     const reason = this.#bypasses.get(reply);
     const exempt = reason === undefined ? given : bypassing(given, reason);
@@ -231,14 +257,14 @@ export class HttpDispatcher {
       timeoutMs,
       ...(author != null && { author }),
       ...(precondition && { precondition }),
+      ...(keepsDeadline === true && { keepsDeadline }),
+      ...(operation.kind === 'txn' && { guardsRemovals: true as const }),
       ...(operation.kind === 'leaseKeepAlive' && { needsTicket: true }),
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
-    let answer = await (this.#regions.get(reply) === 'global'
+    const answer = await (this.#regions.get(reply) === 'global'
       ? this.#writeGlobally(reply, request, { key, idempotency })
       : this.#writeWithPooledId(reply, request, { partition: this.partitionOf(key), idempotency }));
-    if (answer.kind === 'error' && isAdmitRefusal(answer.code) && idempotency !== undefined)
-      answer = await this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#updateSessionToken(reply, { keys, answer });
     return answer;
   }

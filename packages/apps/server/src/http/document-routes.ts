@@ -1,5 +1,5 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto';
-import { documentHistory, isCompactable } from '@skerry/crdt';
+import { documentHistory, isCompactable, isEdited } from '@skerry/crdt';
 import type { Expiry, Idempotency, ValueChange } from '@skerry/protocol';
 import type { Answer, KeyAnswer, ValueView } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
@@ -9,10 +9,11 @@ import { DocumentError, type Chunk, type DocumentJob, type JobResults, type Patc
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, expiryFields, keyBody, problemOf, requireInTime } from './bodies.ts';
 import { expiryNames, expiryOf } from './expiry.ts';
-import { withFailure } from './idempotency.ts';
+import { readTags, tagOf } from './entity-tags.ts';
+import { textFingerprintOf, withFailure } from './idempotency.ts';
 import { bodyText, readContentType } from './json.ts';
 import { pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
-import { rejectPreconditions } from './preconditions.ts';
+import { preconditionFailed, preconditionOf, rejectPreconditions } from './preconditions.ts';
 import { HttpError } from './problem.ts';
 import { sendIfNotModified, sendWritten } from './replies.ts';
 
@@ -129,9 +130,11 @@ export class DocumentRoutes {
       ...expiryNames,
     ]);
     const { expiry } = expiryOf(parameters);
-    rejectPreconditions(reply.request);
+    const { request } = reply;
+    if (request.method !== 'PUT' || preconditionOf(request, key) === null || 'if-none-match' in request.headers)
+      rejectPreconditions(request);
     const patchBody = readBody(reply);
-    const idempotency = dispatcher.idempotency(reply, key);
+    const idempotency = dispatcher.idempotency(reply, key, 'idempotency-key' in request.headers && parsed(patchBody));
     const remainingMs = countdown(timeoutMsOf(parameters));
     const read = await dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
     const view = documentIn(read);
@@ -145,8 +148,9 @@ export class DocumentRoutes {
         kind: 'patch',
         chunks,
         ...patchBody,
-        actor: actorFor(chunks, idempotency),
+        actor: actorFor(chunks, idempotency && idempotency.name + textFingerprintOf(request)),
       });
+      if (patchBody.format === 'whole') this.#requireBase(context, read, change);
     } catch (error) {
       // A patch that an earlier attempt applied may no longer fit the document.
       const earlier = error instanceof HttpError ? await this.#handleFailure(context, error) : null;
@@ -156,6 +160,19 @@ export class DocumentRoutes {
     const written =
       change === null ? await this.#handleNoOp(context, read) : await this.#write(context, change, compacts);
     return sendWritten(reply, read.behind === undefined ? written : { ...written, behind: true }, dispatcher.region);
+  }
+
+  /** A `PUT` writes its differences from the version that the node has read, so the caller must have read the same one. */
+  #requireBase({ reply, key, view }: PatchContext, read: KeyAnswer, change: Chunk | null): void {
+    const header = reply.request.headers['if-match'];
+    if (header === undefined) {
+      if (change === null || !isEdited(view)) return;
+      const detail = `saving ${JSON.stringify(key)} could revert an edit; send the ETag of your GET in If-Match, use PATCH, or send If-Match: * to replace all of its content`;
+      throw new HttpError('PRECONDITION_FAILED', detail);
+    }
+    const [current, [given]] = [tagOf(read, 'json'), readTags(header)];
+    if (current === null || given?.startsWith(current) === false)
+      throw preconditionFailed(key, { region: this.#dispatcher.region, isBehind: read.behind === true });
   }
 
   async #write(context: PatchContext, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
@@ -277,6 +294,15 @@ interface PatchBody {
   readonly patch: string;
 }
 
+/** What identifies the body of a retry. Parsing rounds long numbers, so their digits count too. */
+function parsed({ format, patch }: PatchBody): unknown {
+  try {
+    return [format, JSON.parse(patch), patch.match(/\d{16,}/g)?.sort()];
+  } catch {
+    return [format, patch];
+  }
+}
+
 function readWhole({ request: { headers, body } }: FastifyReply): PatchBody {
   const { mediaType, charset } = readContentType(headers['content-type']);
   if (mediaType === 'application/json') return { format: 'whole', patch: bodyText(body, charset) };
@@ -295,12 +321,12 @@ function readPatch(reply: FastifyReply): PatchBody {
 
 /**
  * Two different changes with the same actor and sequence number would make the document unreadable, so each patch has
- * its own actor. Retries of one request on the same chunks share it: they make the same change, which Automerge applies
- * once.
+ * its own actor. Retries of one `request`, in the same spelling and on the same chunks, share it: they make the same change, which
+ * Automerge applies once.
  */
-function actorFor(chunks: readonly Uint8Array[], idempotency: Idempotency | undefined): string {
-  if (idempotency === undefined) return randomBytes(8).toString('hex');
-  const hash = createHash('sha256').update(idempotency.name + idempotency.fingerprint);
+function actorFor(chunks: readonly Uint8Array[], request: string | undefined): string {
+  if (request === undefined) return randomBytes(8).toString('hex');
+  const hash = createHash('sha256').update(request);
   for (const chunk of chunks) hash.update(chunk);
   return hash.digest('hex').slice(0, 16);
 }

@@ -35,13 +35,6 @@ function digestOf(content: unknown): string {
   );
 }
 
-/**
- * Extracts the version from the ETag of any representation, ignoring suffixes that compressing proxies add (`-gzip`).
- */
-export function versionOf(tag: string): string {
-  return tag.split('-', 1)[0] ?? '';
-}
-
 /** The type of the merged value whose content the ETag identifies, or undefined if the ETag has only a version. */
 export function mergedTypeOf(tag: string): ValueType | undefined {
   const [, suffix = ''] = tag.split('-', 2);

@@ -62,6 +62,7 @@ beforeEach(() => {
     clusterNowMs: () => clusterMs,
     seen: () => ({ version: 0, partitions: [] }),
     hasOtherRegions: () => false,
+    clusterVersion: () => 9,
     log: silentLog(),
     countRequest: () => {},
     countError: (code) => codes.push(code),

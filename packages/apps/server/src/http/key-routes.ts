@@ -1,12 +1,12 @@
 import { utf8Decode } from '@skerry/base';
-import { httpSwapBodySchema } from '@skerry/protocol';
-import type { KeyAnswer, TxnOperation, WriteOperation } from '@skerry/replica';
+import { contentVersionOf, httpSwapBodySchema } from '@skerry/protocol';
+import type { Answer, KeyAnswer, TxnOperation, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from './bodies.ts';
 import { negotiateRepresentation } from './content-negotiation.ts';
-import { mergedTypeOf, readTags, tagOf, versionOf } from './entity-tags.ts';
+import { mergedTypeOf, readTags, tagOf } from './entity-tags.ts';
 import { expiryNames, expiryOf } from './expiry.ts';
 import { readAtRevision } from './history-routes.ts';
 import { bytesOf, isUtf8, readContentType, readWriteJson, requireNoBody } from './json.ts';
@@ -110,52 +110,75 @@ async function writeKey(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
-  if (compare !== null && write.kind === 'delete') await requireSameContent(dispatcher, reply, { key, parameters });
+  const request = {
+    key,
+    parameters,
+    content: write.kind === 'set' ? write.value : null,
+    keepsDeadline: compare !== null,
+  };
   if (compare === null || parameters.regions === 'global') {
     const answer = await writeWithLease(dispatcher, reply, {
-      key,
-      parameters,
+      ...request,
       precondition: conditionOf(compare),
       operation: (attached) => ({ ...write, ...attached, ...expiry, consistent, ...(w === undefined ? {} : { w }) }),
     });
-    return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
+    return sendWritten(reply, keyAnswerOf(answer, { compare, region: dispatcher.region }), dispatcher.region);
   }
+  const guard = write.kind === 'delete' ? await withContent(dispatcher, reply, { compare, parameters }) : compare;
   // `If-Match: *` fails for an expired value. A delete still removes it, or a late extension would bring it back.
   const otherwise = write.kind === 'delete' && compare.relation === '>' ? [write] : [];
-  const given = await writeWithLease(dispatcher, reply, {
-    key,
-    parameters,
+  const answer = await writeWithLease(dispatcher, reply, {
+    ...request,
     operation: (attached) => ({
       kind: 'txn',
-      compares: [compare],
+      compares: [guard],
       then: [{ ...write, ...attached, ...expiry }],
       otherwise,
     }),
   });
-  const answer = expectAnswer(given, 'txn');
-  requireInTime(answer);
-  if (!answer.succeeded) throw preconditionFailed(key, { region: dispatcher.region, isBehind: answer.behind === true });
-  return sendWritten(reply, keyAnswerOfTxn(answer), dispatcher.region);
+  return sendWritten(reply, keyAnswerOf(answer, { compare, region: dispatcher.region }), dispatcher.region);
 }
 
 /**
- * Fails a conditional delete if a merge has changed the value that `If-Match` names, which its version does not show. Every other
- * difference is left to the transaction, so that a retry with an idempotency key gets its first result.
+ * A regional write with a precondition is a transaction, and a global one is not. A retry with an idempotency key gets the result
+ * of its first attempt, so it can be of either kind. A failed precondition takes precedence over a swap's mismatch of the old value.
  */
-async function requireSameContent(
+function keyAnswerOf(
+  answer: Answer,
+  { compare, region, isSwap = false }: { compare: VersionCompare | null; region: string; isSwap?: boolean },
+): KeyAnswer {
+  if (answer.kind !== 'txn' || compare === null) return expectAnswer(answer, 'key');
+  if (answer.succeeded || answer.timeout) return keyAnswerOfTxn(answer);
+  const [current] = answer.results;
+  if (!isSwap || !satisfiesPrecondition(compare, current?.version ?? null))
+    throw preconditionFailed(compare.key, { region, isBehind: answer.behind === true });
+  const behind = answer.behind && { behind: answer.behind };
+  return { ...keyAnswerOfTxn(answer), value: current?.value ?? null, outcome: 'refused', ...behind };
+}
+
+/**
+ * If `If-Match` names a merged value, makes the commit compare its content, which a merge changes without a new version. A
+ * difference of the version is left to the transaction, so that a retry with an idempotency key gets its first result.
+ */
+async function withContent(
   dispatcher: HttpDispatcher,
   reply: FastifyReply,
-  { key, parameters }: { readonly key: string; readonly parameters: Parameters },
-): Promise<void> {
+  { compare, parameters }: { readonly compare: VersionCompare; readonly parameters: Parameters },
+): Promise<VersionCompare> {
+  const { key, version } = compare;
   const [tag = ''] = readTags(reply.request.headers['if-match']);
   const type = mergedTypeOf(tag);
-  if (type === undefined) return;
+  if (type === undefined || version === null) return compare;
   const current = await dispatcher.readKey(reply, { kind: 'read', key, type }, parameters).catch((error: unknown) => {
     if (error instanceof HttpError && error.problem.code === 'WRONG_TYPE') return null;
     throw error;
   });
-  if (current?.version === versionOf(tag) && !tag.startsWith(tagOf(current, 'json') ?? ''))
+  if (current?.version === version && !tag.startsWith(tagOf(current, 'json') ?? ''))
     throw preconditionFailed(key, { region: dispatcher.region, isBehind: current.behind === true });
+  if (!dispatcher.isFinalized) return compare;
+  // No merged value has the digest of an empty view.
+  const view = (current?.version === version ? current.view : undefined) ?? {};
+  return { ...compare, version: contentVersionOf({ version, view }) };
 }
 
 async function expireKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: string): Promise<unknown> {
@@ -204,55 +227,27 @@ async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: str
   if (newValue === null && 'expiry' in expiry)
     throw new HttpError('BAD_REQUEST', 'a swap that deletes the key cannot have expiresIn or expiresAt');
   const compare = preconditionOf(request, key);
-  if (compare !== null && parameters.regions !== 'global')
-    return sendWritten(
-      reply,
-      await swapIf(dispatcher, reply, { key, newValue, oldValue, compare, parameters }),
-      dispatcher.region,
-    );
+  const isTxn = compare !== null && parameters.regions !== 'global';
   const answer = await writeWithLease(dispatcher, reply, {
     key,
     parameters,
-    precondition: conditionOf(compare),
-    operation: (attached) => ({ kind: 'swap', key, newValue, oldValue, ...attached, ...expiry }),
+    content: { newValue, oldValue },
+    keepsDeadline: true,
+    precondition: isTxn ? undefined : conditionOf(compare),
+    operation: (attached) => {
+      if (!isTxn) return { kind: 'swap', key, newValue, oldValue, ...attached, ...expiry };
+      return {
+        kind: 'txn',
+        compares: [compare, { kind: 'value', key, equals: oldValue }],
+        then: [
+          newValue === null ? { kind: 'delete', key } : { kind: 'set', key, value: newValue, ...attached, ...expiry },
+        ],
+        otherwise: [{ kind: 'get', key }],
+      };
+    },
   });
-  return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
-}
-
-interface ConditionalSwap {
-  readonly key: string;
-  readonly newValue: Uint8Array | null;
-  readonly oldValue: Uint8Array | null;
-  readonly compare: VersionCompare;
-  readonly parameters: Parameters;
-}
-
-/**
- * Runs a swap that also has a version precondition. A version mismatch is `PRECONDITION_FAILED`, as for any write, and
- * takes precedence over a mismatch of the old value.
- */
-async function swapIf(
-  dispatcher: HttpDispatcher,
-  reply: FastifyReply,
-  { key, newValue, oldValue, compare, parameters }: ConditionalSwap,
-): Promise<KeyAnswer> {
-  const operation = (attached: { readonly lease?: string }): WriteOperation => ({
-    kind: 'txn',
-    compares: [compare, { kind: 'value', key, equals: oldValue }],
-    then: [
-      newValue === null
-        ? { kind: 'delete', key }
-        : { kind: 'set', key, value: newValue, ...attached, ...expiryOf(parameters) },
-    ],
-    otherwise: [{ kind: 'get', key }],
-  });
-  const answer = expectAnswer(await writeWithLease(dispatcher, reply, { key, parameters, operation }), 'txn');
-  if (answer.succeeded || answer.timeout) return keyAnswerOfTxn(answer);
-  const [current] = answer.results;
-  if (!satisfiesPrecondition(compare, current?.version ?? null))
-    throw preconditionFailed(key, { region: dispatcher.region, isBehind: answer.behind === true });
-  const behind = answer.behind && { behind: answer.behind };
-  return { ...keyAnswerOfTxn(answer), value: current?.value ?? null, outcome: 'refused', ...behind };
+  const { region } = dispatcher;
+  return sendWritten(reply, keyAnswerOf(answer, { compare, region, isSwap: true }), region);
 }
 
 async function listKeys(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {

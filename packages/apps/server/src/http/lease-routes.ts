@@ -25,7 +25,7 @@ export function addLeaseRoutes(app: FastifyInstance, dispatcher: HttpDispatcher,
   app.post('/v1/leases', { bodyLimit: limits.httpJsonBytesMax }, ({ headers, body }, reply) => {
     const { key, ttlMs } = readJson(headers['content-type'], body, httpLeaseBodySchema);
     // An application that retries must receive the same lease. The name depends on its token, so no other caller can predict it.
-    const idempotency = dispatcher.idempotency(reply, key);
+    const idempotency = dispatcher.idempotency(reply, key, ttlMs);
     const lease = idempotency?.name ?? newLeaseId();
     return send(dispatcher, reply, { operation: { kind: 'leaseGrant', lease, key, ttlMs }, idempotency });
   });
@@ -99,10 +99,13 @@ export async function writeWithLease(
     readonly key: string;
     readonly parameters: Parameters;
     readonly operation: (attached: { readonly lease?: string }) => WriteOperation;
+    /** The parsed body. */
+    readonly content: unknown;
     readonly precondition?: WriteOptions['precondition'];
+    readonly keepsDeadline?: boolean;
   },
 ): Promise<Answer> {
-  const { key, parameters, precondition } = write;
+  const { key, parameters, precondition, keepsDeadline = false } = write;
   const { lease: handle, ttl: ttlMs, consistent = true, message } = parameters;
   const operation: typeof write.operation = (attached) => ({
     ...write.operation(attached),
@@ -113,10 +116,10 @@ export async function writeWithLease(
   if (isLeased && !consistent) throw new HttpError('BAD_REQUEST', 'ttl and lease require consistent=true');
   if (handle !== undefined && ttlMs !== undefined)
     throw new HttpError('BAD_REQUEST', 'ttl: cannot be combined with lease');
-  const idempotency = dispatcher.idempotency(reply, key);
+  const idempotency = dispatcher.idempotency(reply, key, write.content);
   if (ttlMs === undefined) {
     const attached = handle === undefined ? {} : { lease: leaseFor(dispatcher, key, handle) };
-    return dispatcher.write(reply, operation(attached), { key, timeoutMs, idempotency, precondition });
+    return dispatcher.write(reply, operation(attached), { key, timeoutMs, idempotency, precondition, keepsDeadline });
   }
   const leftMs = countdown(timeoutMs);
   for (let attempt = 0; attempt < ttlAttemptsMax; attempt++) {

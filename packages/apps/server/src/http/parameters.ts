@@ -175,6 +175,12 @@ export function readParameters(url: string, names: readonly (keyof Parameters)[]
   throw new HttpError('BAD_REQUEST', `${issue?.path.join('.')}: ${issue?.message}`);
 }
 
+/** The meaning of a query parameter, which is the same for all of its spellings. A time that is relative to now stays a duration. */
+export function meaningOf(name: string, given: string): unknown {
+  const kind = Object.hasOwn(kinds, name) ? kinds[name as keyof Parameters] : text;
+  return (kind === time ? durationMsOf(given) : null) ?? kind.safeParse(given).data;
+}
+
 /**
  * Decodes the query string strictly. The router leaves invalid UTF-8 undecoded, so `?prefix=%E9` would match the wrong
  * keys.

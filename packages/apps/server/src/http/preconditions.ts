@@ -1,7 +1,7 @@
-import type { VersionCondition } from '@skerry/protocol';
+import { bareVersionOf, type VersionCondition } from '@skerry/protocol';
 import type { Compare } from '@skerry/replica';
 import type { FastifyRequest } from 'fastify';
-import { readTags, versionOf } from './entity-tags.ts';
+import { readTags } from './entity-tags.ts';
 import { HttpError } from './problem.ts';
 
 export type VersionCompare = Extract<Compare, { kind: 'version' }>;
@@ -23,7 +23,7 @@ export function preconditionOf({ headers }: FastifyRequest, key: string): Versio
   const [tag, second] = readTags(ifMatch);
   if (tag === undefined || second !== undefined)
     throw new HttpError('BAD_REQUEST', 'If-Match must be one quoted version, or *');
-  return { kind: 'version', key, relation: '=', version: versionOf(tag) };
+  return { kind: 'version', key, relation: '=', version: bareVersionOf(tag) };
 }
 
 /** The comparison as the precondition of a global write, which cannot be a transaction. */
@@ -39,7 +39,7 @@ export function rejectPreconditions({ headers }: FastifyRequest): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
     throw new HttpError(
       'BAD_REQUEST',
-      'on writes, If-Match and If-None-Match are supported only under /v1/kv, for a set, a delete or a swap',
+      'on writes, If-Match and If-None-Match are supported only under /v1/kv, for a set, a delete or a swap, and If-Match for the PUT of a document',
     );
 }
 

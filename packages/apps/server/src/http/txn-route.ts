@@ -46,7 +46,7 @@ export async function runTransaction(
     ...(body.message !== undefined && { message: body.message }),
   } as const;
   const [key = ''] = keysNamedBy(operation);
-  const idempotency = dispatcher.idempotency(reply, key);
+  const idempotency = dispatcher.idempotency(reply, key, operation);
   const answer = expectAnswer(await dispatcher.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
   requireInTime(answer);
   return sendLongList(reply, txnBody(answer, dispatcher.region), 'results');

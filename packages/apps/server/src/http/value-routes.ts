@@ -73,7 +73,7 @@ async function changeValue(
     ...expiryOf(parameters),
     ...(w === undefined ? {} : { w }),
   } as const;
-  const idempotency = dispatcher.idempotency(reply, key);
+  const idempotency = dispatcher.idempotency(reply, key, change);
   const answer = await dispatcher.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters), idempotency });
   return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
 }

@@ -149,6 +149,41 @@ describe('Idempotency-Key', () => {
     }
   });
 
+  test.each([
+    ['counter/p1', '{"add":1}', 'counter/p1', '{ "add": 1.0 }\n'],
+    ['counter/p2?expiresIn=1h&timeout=9000', '{"add":1}', 'counter/p%32?expiresIn=60m', '{"add":1}'],
+    ['map/p3', '{"update":{"a":1,"b":{"c":2,"d":3}}}', 'map/p3', '{"update":{"b":{"d":3,"c":2},"\\u0061":1}}'],
+    [
+      'kv/p4/swap',
+      '{"oldValue":null,"newValue":"a"}',
+      'kv/p4/swap',
+      '{"newValue":"YQ==","oldValue":null,"encoding":"base64"}',
+    ],
+    ['txn', '{"then":[{"counter":"p5","add":1}]}', 'txn', '{"else":[],"then":[{"add":1,"counter":"p5"}]}'],
+    ['leases', '{"key":"p6","ttlMs":600000}', 'leases', '{"ttlMs":6e5,"key":"p6"}'],
+  ])('recognizes a retry of %s in another spelling', async (path, body, otherPath, otherBody) => {
+    const headers = { ...once('spelling').headers, 'content-type': 'application/json' };
+    const first = await region.call(`POST /v1/${path}`, { body, headers });
+    const second = await region.call(`POST /v1/${otherPath}`, { body: otherBody, headers, at: 'b' });
+    expect([second.status, second.body]).toEqual([200, first.body]);
+  });
+
+  test.each([
+    ['PUT', '', 'regions=global'],
+    ['PUT', 'regions=global', ''],
+    ['DELETE', '', 'regions=global'],
+    ['DELETE', 'regions=global', ''],
+  ])('applies a conditional %s once if ?%s is retried with ?%s', async (method, query, otherQuery) => {
+    const headers = { ...once(method + query).headers, 'if-match': '*' };
+    const options = { headers, ...(method === 'PUT' && { body: 'first' }) };
+    await put('switched', 'before');
+    const first = await region.call(`${method} /v1/kv/switched?${query}`, options);
+    await put('switched', 'later');
+    const second = await region.call(`${method} /v1/kv/switched?${otherQuery}`, options);
+    expect([second.status, second.body['version']]).toEqual([200, first.body['version']]);
+    expect(await valueOf('switched')).toBe('later');
+  });
+
   test('is scoped to the token and the target key', async () => {
     const token = await region.secure.token('other', [{ prefix: '', allow: ['read', 'write'] }]);
     const add = { body: { add: 1 }, ...once('shared') };
@@ -212,6 +247,32 @@ describe('Idempotency-Key', () => {
     await put('h/k', 'later');
     expect((await region.call(clear, { at: 'b', ...once('undo') })).status).toBe(200);
     expect(await valueOf('h/k')).toBe('later');
+  });
+});
+
+describe('If-Match', () => {
+  test.each(['', 'regions=global'])('keeps the deadline with ?%s, like a swap, unless it names one', async (query) => {
+    const { expiresAtMs } = (await region.call('PUT /v1/kv/kept?expiresIn=1h', { body: 'a' })).body;
+    const headers = { 'if-match': '*' };
+    const body = { oldValue: 'a', newValue: 'a' };
+    for (const [request, options] of [
+      ['PUT /v1/kv/kept', { body: 'a', headers }],
+      ['POST /v1/kv/kept/swap', { body }],
+      ['POST /v1/kv/kept/swap', { body, headers }],
+    ] as const)
+      expect((await region.call(`${request}?${query}`, options)).body).toMatchObject({ valid: true, expiresAtMs });
+    await region.call(`PUT /v1/kv/kept?expiresIn=never&${query}`, { body: 'a', headers });
+    expect((await region.call('GET /v1/kv/kept')).body).not.toHaveProperty('expiresAtMs');
+  });
+
+  test('deletes a map with the ETag of a read, and not with its version alone', async () => {
+    const { headers, body } = await region.call('POST /v1/map/tagged', { body: { update: { a: 1 } } });
+    const remove = async (tag: string | null): Promise<unknown> =>
+      (await region.call('DELETE /v1/kv/tagged', { headers: { 'if-match': tag ?? '' } })).body;
+    expect(await remove(headers.get('etag'))).toMatchObject({ code: 'WRONG_TYPE' });
+    const txn = { if: [{ key: 'tagged', version: body['version'] }], then: [{ delete: 'tagged' }] };
+    expect((await region.call('POST /v1/txn', { body: txn })).body).toMatchObject({ code: 'WRONG_TYPE' });
+    expect(await remove((await region.call('GET /v1/map/tagged')).headers.get('etag'))).toMatchObject({ valid: true });
   });
 });
 

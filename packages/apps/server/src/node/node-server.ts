@@ -123,6 +123,7 @@ export class NodeServer {
       rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
       hasOtherRegions: () => (node.core?.status.regions().length ?? 1) > 1,
       seen: () => node.core?.status.seen() ?? { version: -1, partitions: [] },
+      clusterVersion: () => node.core?.status.clusterVersion ?? 0,
       log,
     });
     this.#frontEnds = new FrontEnds(parts, {

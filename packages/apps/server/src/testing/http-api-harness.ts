@@ -1,4 +1,4 @@
-import { defaultTiming, type Answer, type ClientRequest, type Seen } from '@skerry/replica';
+import { currentRelease, defaultTiming, type Answer, type ClientRequest, type Seen } from '@skerry/replica';
 import { HttpApi } from '../http/http-api.ts';
 import { defaultClientLimits, type ClientLimits } from '../../../node/src/clients/limits.ts';
 import { Origins } from '../network/origins.ts';
@@ -22,6 +22,7 @@ export class HttpApiHarness {
   /** Produces the core's response. Null leaves the request open. */
   reply: (request: ClientRequest) => Answer | null;
   seen: Seen = { version: 0, partitions: [] };
+  clusterVersion: number = currentRelease;
   readonly api: HttpApi;
   readonly #handles: number[] = [];
   readonly #deliver: OpenRequests['deliver'];
@@ -58,6 +59,7 @@ export class HttpApiHarness {
       clusterNowMs: () => 1_700_000_000_000,
       seen: () => this.seen,
       hasOtherRegions: () => false,
+      clusterVersion: () => this.clusterVersion,
       log: silentLog(),
       countRequest: () => {},
       countError: (code) => this.codes.push(code),

@@ -8,6 +8,7 @@ import {
   deadline,
   flag,
   idempotencyKey,
+  ifMatch,
   keyAnswer,
   maxStaleness,
   notModified,
@@ -71,8 +72,8 @@ export const documentOperations: JsonObject = {
   put: {
     ...operation(
       'saveDocument',
-      'Make a document equal to the body, or create it. Only the differences are written, and they merge with concurrent edits.',
-      writeParameters,
+      'Make a document equal to the body, or create it. Only the differences are written, and they merge with concurrent edits. A document that has been edited needs If-Match, with the ETag of a read or with *.',
+      [...writeParameters, ifMatch],
       writeAnswers,
     ),
     requestBody: { required: true, content: { 'application/json': { schema: reference('DocumentContent') } } },

@@ -2,6 +2,7 @@ import { compareText } from '@skerry/base';
 import type { VersionCondition } from '@skerry/api';
 import {
   applyOperation,
+  deadlineOf,
   defaultLimits,
   isTombstone,
   prepareExpiryDelete,
@@ -91,14 +92,15 @@ export class Batch {
     }
     if (turns.mustWait(request)) return;
     turns.recordWin(request);
-    const { value, expiresAtMs } = request;
+    const { value } = request;
+    const expiresAtMs = request.keepsDeadline === true ? deadlineOf(current) : (request.expiresAtMs ?? undefined);
     if (value === null && (stored === null || isTombstone(stored)))
       return this.#decide(request, { kind: 'applied', stamp: null }, null);
     const stamp = stampAfter(this.#clock, this.#replica.nodeContext.clocks.wallMs(), this.#options.ballot.id);
     this.#clock = stamp;
     const op = prepareOperation(
       stored,
-      value === null ? { type: 'delete' } : { type: 'register', value, expiresAtMs: expiresAtMs ?? undefined },
+      value === null ? { type: 'delete' } : { type: 'register', value, expiresAtMs },
       { dot: this.#nextDot(), stamp, limits, timeMs },
     );
     const written = op && applyOperation(stored, op).state;

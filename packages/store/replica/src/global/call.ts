@@ -1,5 +1,12 @@
 import { assertPresent, type RegionId } from '@skerry/base';
-import { globalTicketText, type Answer, type ClientRequest, type GlobalTicket, type GlobalWrite } from '@skerry/api';
+import {
+  globalTicketText,
+  type Answer,
+  type ClientRequest,
+  type GlobalTicket,
+  type GlobalWrite,
+  type Idempotency,
+} from '@skerry/api';
 import { valueAsOf, type Value } from '@skerry/crdt';
 import { fullRegionDetail, isPartitionFull, sentBytesMax } from '../group/space.ts';
 import type { Replica } from '../replica.ts';
@@ -22,6 +29,8 @@ import {
   writeAnswer,
 } from '../writes/answers.ts';
 import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from './tickets.ts';
+import { commitDecides, keepsDeadline, withKnownDeadline } from '../writes/conditions.ts';
+import type { CommandResult } from '../state/result.ts';
 import { withNote } from '../writes/to-command.ts';
 import { expiryTimeMs, hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
 import { bytesOf } from './request-queue.ts';
@@ -68,6 +77,14 @@ const fullRegion: Answer = errorAnswer('STORAGE_FULL', fullRegionDetail);
  */
 export interface UndecidedWrites {
   bytes: number;
+}
+
+/** The response to a regional retry of a global write whose outcome this region has, or null if it has none. */
+export function answerOfGlobalAttempt({ state }: Replica, key: string, idempotency: Idempotency): Answer | null {
+  const outcome = state.values.global.outcomes.find(key, idempotency.name);
+  if (outcome === null) return null;
+  if (outcome.result.kind === 'notApplied') return resolvedKey;
+  return outcome.fingerprint === idempotency.fingerprint ? writeAnswer('set', '', outcome.result) : keyReusedError;
 }
 
 /** One global read, write or `resolve`, on a node that hosts the key's partition (docs/internals/global-calls.md). */
@@ -170,7 +187,10 @@ export class GlobalCall {
     const id = this.#idOf(ticket);
     if (id.timeMs > majorityTimeMaxMs(this.#replica, this.#voters.view) + aheadMsMax && find() === null)
       return this.#refuse(ticket, tooFarAhead);
-    const isOver = (): boolean => find() !== null || this.#replica.state.values.global.outcomes.mayBeForgotten(id);
+    const isOver = (): boolean =>
+      find() !== null ||
+      this.#regionalResult(ticket) !== null ||
+      this.#replica.state.values.global.outcomes.mayBeForgotten(id);
     if (operation.kind !== 'resolve' && this.#undecidedBytes === 0 && !isOver()) {
       const isRefused = (): boolean => this.#request.id?.retry === false && isPartitionFull(this.#replica);
       yield () => isRefused() || this.#undecided.bytes < sentBytesMax(this.#replica);
@@ -179,11 +199,28 @@ export class GlobalCall {
     }
     yield* this.#requestUntil(task, () => this.#requestOf(id), isOver);
     const outcome = find();
+    const regional = outcome === null ? this.#regionalResult(ticket) : null;
+    if (regional !== null)
+      return this.#responder.answer(
+        withSubject(
+          writeAnswer(operation.kind as 'resolve' | GlobalWrite['kind'], '', regional),
+          operation.kind === 'resolve' ? this.key : null,
+        ),
+      );
     if (outcome === null) return this.#responder.answer(operation.kind === 'resolve' ? tooOldTicket : tooOldWrite);
     // The prefix of an earlier era may never be complete.
     const { replica: writer, sequence } = outcome.dot;
     const regions = yield* writer === era ? this.#share(task, era, sequence) : task.exchange('everything');
     this.#responder.answer(this.#answerOf(outcome, regions));
+  }
+
+  /** The result of an earlier attempt with the same idempotency key that was not global, or null. */
+  #regionalResult({ idempotencyName: name }: GlobalTicket): CommandResult | null {
+    const { idempotency } = this.#replica.state;
+    const first = name === undefined ? null : idempotency.findRegional(name);
+    if (name === undefined || first === null) return null;
+    // A `resolve` has no fingerprint, and reports on the first write.
+    return idempotency.replay({ name, fingerprint: (this.#request.id?.idempotency ?? first).fingerprint });
   }
 
   /** An earlier attempt may still be decided, so the ticket makes the error indefinite. */
@@ -279,8 +316,8 @@ export class GlobalCall {
     const request = this.#request;
     const { key } = this;
     if (request.operation.kind === 'resolve') return { kind: 'fence', key, id };
-    const operation = request.operation as GlobalWrite;
-    const { regionState, nodeContext } = this.#replica;
+    const operation = withKnownDeadline(this.#replica, request) as GlobalWrite;
+    const { regionState, nodeContext, state } = this.#replica;
     const writeId = assertPresent(request.id, 'a write has an ID');
     return {
       kind: 'write',
@@ -290,6 +327,7 @@ export class GlobalCall {
       timeMs: expiryTimeMs(this.#replica),
       value: operation.kind === 'set' ? operation.value : operation.kind === 'swap' ? operation.newValue : null,
       expiresAtMs: (operation.kind === 'delete' ? null : deadlineMsOf(operation.expiry)) ?? null,
+      ...(keepsDeadline(request) && commitDecides(state) && { keepsDeadline: true }),
       expected: operation.kind === 'swap' ? { value: operation.oldValue } : null,
       precondition: request.precondition ?? null,
       note: (regionState.wantsHistory ? withNote(writeId, request).note : null) ?? null,

@@ -15,6 +15,15 @@ import { switchHistory } from '../history/history-switch.ts';
 import type { RegionDirectory } from '../regions/region-directory.ts';
 import type { GlobalCalls } from '../global/global-calls.ts';
 import type { Places } from '../placement/places.ts';
+import { answerOfGlobalAttempt } from '../global/call.ts';
+import { refusalOfGuard } from '../state/transactions/program/conditions.ts';
+import {
+  commitDecides,
+  keepsDeadline,
+  withBareVersions,
+  withGuardedRemovals,
+  withKnownDeadline,
+} from '../writes/conditions.ts';
 import type { QuorumlessWrites } from '../offline/quorumless.ts';
 import type { Replica } from '../replica.ts';
 import { withOrder } from './forwarding/descendant-requests.ts';
@@ -144,13 +153,14 @@ export class ServeStage {
       case 'set':
       case 'delete':
       case 'expire':
-      case 'swap':
       case 'restore':
       case 'update':
-      case 'txn':
       case 'purge':
       case 'compact':
         return this.#write(open, operation, request);
+      case 'swap':
+      case 'txn':
+        return this.#writeConditionally(open, operation, request);
       case 'leaseKeepAlive':
       case 'renewLeases':
         return refusalOfKeyless(operation, this.#nodeContext) ?? this.#renew(open, operation, request);
@@ -286,6 +296,23 @@ export class ServeStage {
     return null;
   }
 
+  #writeConditionally(open: OpenRequest, given: WriteOperation, request: ClientRequest): Refusal | null {
+    const replica = this.#partitionOfKey(open, assertPresent(keysOf(given)[0], 'a write names a key'));
+    const operation = withKnownDeadline(replica, request);
+    if (operation.kind !== 'txn') return this.#write(open, operation, request);
+    const guarded = request.guardsRemovals === true ? withGuardedRemovals(operation) : operation;
+    if (commitDecides(replica.state)) return this.#write(open, guarded, request);
+    const checked = request.id?.retry === true ? [] : this.#parts.replicas;
+    for (const { state } of guarded === operation ? [] : checked) {
+      const refusal = refusalOfGuard(
+        state,
+        guarded.compares.filter(({ key }) => state.owns(key)),
+      );
+      if (refusal !== null) return refusal;
+    }
+    return this.#write(open, withBareVersions(operation), request);
+  }
+
   #write(open: OpenRequest, operation: WriteOperation, request: ClientRequest): Refusal | null {
     const { timeoutMs } = request;
     if (request.id === undefined) return writeWithoutId;
@@ -296,6 +323,11 @@ export class ServeStage {
     const id = first.regionState.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
     const replica = this.#partitionOfKey(open, assertPresent(keys[0], 'a write names a key'));
+    const earlier = id.idempotency && answerOfGlobalAttempt(replica, keys[0] as string, id.idempotency);
+    if (earlier != null) {
+      open.answer(earlier);
+      return null;
+    }
     const refusal = id.retry
       ? null
       : (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewKey(replica, id.idempotency));
@@ -327,6 +359,8 @@ export class ServeStage {
       (command.kind === 'set' || command.kind === 'update' || command.kind === 'restore')
     )
       command = { ...command, added: { sparesHidden: true } };
+    if ((command.kind === 'swap' || command.kind === 'txn') && keepsDeadline(request) && commitDecides(replica.state))
+      command = { ...command, added: { keepsDeadline: true } };
     const write = { command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace };
     if (open.request.fenceOnly === true) replica.writes.resolve(command.id, waiter, timeoutMs);
     else replica.writes.submit(write);

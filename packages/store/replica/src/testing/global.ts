@@ -24,6 +24,7 @@ interface WriteOptions extends CallOptions {
   readonly clockOffsetMs?: number;
   /** Any text. The attempts of all writes with this key are one write. */
   readonly idempotencyKey?: string;
+  readonly idempotency?: Idempotency;
   readonly author?: string;
 }
 
@@ -47,7 +48,7 @@ export class GlobalWrite {
     this.#operation = operation;
     this.#client = clientId(hex(wallMsOf(world, region, node) + clockOffsetMs, 12) + hex(count, 20));
     this.#author = options.author;
-    this.#idempotency = idempotencyKey === undefined ? undefined : idempotencyOf(idempotencyKey);
+    this.#idempotency = idempotencyKey === undefined ? options.idempotency : idempotencyOf(idempotencyKey);
     this.call = this.#attempt(region, { ...options, retry: false });
   }
 

@@ -110,7 +110,7 @@ export const reusedIdError: Answer = errorAnswer(
 
 export const keyReusedError: Answer = errorAnswer(
   'IDEMPOTENCY_KEY_REUSED',
-  'this Idempotency-Key was already used with a different request for the same key; use a new one for each write',
+  'an earlier request with this Idempotency-Key differs from this one, or is a global call that is still undecided; it may have been applied, so to retry it, repeat it exactly as it was first sent',
 );
 
 /** True if `result` contains values that `operation` did not request. */

@@ -83,7 +83,7 @@ export class Calls {
     let ticket: string | null;
     try {
       const response = await (input.op === 'cas'
-        ? db.swap(key, input.newValue, input.oldValue, options)
+        ? db.swap(key, input.newValue, input.oldValue, expiry === null ? { ...options, expiresInMs: null } : options)
         : value === null
           ? db.delete(key, options)
           : db.set(key, value, options));

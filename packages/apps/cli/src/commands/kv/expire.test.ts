@@ -4,7 +4,7 @@ import { runOnce, startCli } from '../../testing/test-cli.ts';
 const later = '2100-01-01T00:00:00.000Z';
 const laterMs = Date.parse(later);
 
-test('every write takes a deadline, which only a set or a swap replaces by default', async () => {
+test('every write takes a deadline, which only a set replaces by default', async () => {
   const cli = await startCli();
   const writes = [
     'kv set a v',
@@ -20,8 +20,8 @@ test('every write takes a deadline, which only a set or a swap replaces by defau
   for (const write of writes)
     expect((await cli.line(`${write} --expires-at ${later}`)).out, write).toContain(`\texpires ${later}\n`);
   for (const write of writes.with(1, 'kv swap b w v')) await cli.line(write);
-  expect(await deadlines()).toEqual([undefined, undefined, ...Array<number>(6).fill(laterMs)]);
-  for (const write of writes.slice(2)) await cli.line(`${write} --expires-in never`);
+  expect(await deadlines()).toEqual([undefined, ...Array<number>(7).fill(laterMs)]);
+  for (const write of writes.with(1, 'kv swap b v w').slice(1)) await cli.line(`${write} --expires-in never`);
   expect(await deadlines()).toEqual(writes.map(() => undefined));
 });
 

@@ -185,7 +185,7 @@ Examples:
       BypassFlags & { if?: string; absent?: boolean; delete?: boolean }
   >(
     context,
-    withExpiry(withGlobal(command), 'never'),
+    withExpiry(withGlobal(command), 'unchanged'),
     directWrite(async (invocation, flags, [key = '', ...given]) => {
       if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
         throw new CliError('use only one of --if, --absent and --delete');

@@ -1,4 +1,4 @@
-import { isSameEntry } from '@skerry/protocol';
+import { contentVersionOf, isSameEntry } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { withBypass } from '../../io/bypass.ts';
@@ -24,12 +24,12 @@ export function Delete({
   const remove = async (): Promise<void> => {
     try {
       const db = await databases.ofRegion(region);
-      // The condition below does not notice a merge, which can leave the version alone.
+      // Until an upgrade from 0.8 is finalized, the condition below compares only the version, which a merge can leave alone.
       if (asked?.view !== undefined && !isSameEntry(asked, await readKey(db, name, true))) throw new Error(changedText);
       const result = await withBypass((bypass) =>
         db
           .txn()
-          .if({ key: name, version: asked?.version ?? null })
+          .if({ key: name, version: asked && contentVersionOf(asked) })
           .then({ delete: name })
           .commit({ ...bypass, blocking: false, timeoutMs: 5_000 }),
       );

@@ -7,7 +7,8 @@ import {
   type EvaluatedCall,
   type GlobalMessage,
 } from './messages.ts';
-import type { ChangeDefinitions } from '../machine.ts';
+import type { ChangeDefinitions, Machine } from '../machine.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { count, list } from '../encoding/record.ts';
 import { decodeRegionEntry, encodeRegionEntry, type RegionEntry } from '../regions/region-entry.ts';
 
@@ -32,13 +33,29 @@ export function commitCommand({ key, op, note, region, outcome }: EvaluatedCall,
   return { kind: 'globalEntry', entry: { ...write, fields } };
 }
 
+/**
+ * The region's log orders a regional and a global attempt with one idempotency key, and only the first takes effect. Returns false
+ * if that was the regional one. A node logs each request of a caller in an entry of its own.
+ */
+function reserveIdempotencyKeys({ header, idempotency }: Machine, message: GlobalMessage | undefined): boolean {
+  if (message?.kind !== 'requests' || !isAtLeast(header.clusterVersion, 9)) return true;
+  return message.requests.every(
+    (request) =>
+      request.kind === 'expire' ||
+      request.id.idempotency === null ||
+      idempotency.reserveForGlobal(request.id.name, request.id.idempotency.keepMs),
+  );
+}
+
 export const globalCommands: ChangeDefinitions<GlobalCommand> = {
   globalEntry: {
     code: 72,
     fields: {
       entry: { write: (w, entry) => w.bytes(encodeRegionEntry(entry)), read: (r) => decodeRegionEntry(r.bytes()) },
     },
-    apply({ regions, values }, { entry }) {
+    apply(machine, { entry }) {
+      const { regions, values } = machine;
+      if (!reserveIdempotencyKeys(machine, entry.fields?.global)) return;
       regions.arrivals.applyOwn(entry);
       for (const { key, op } of entry.effects) values.own.add(key, op);
       for (const dot of entry.settled) values.own.settle(dot);

@@ -7,6 +7,7 @@ import {
   count,
   dot,
   list,
+  marked,
   oneOf,
   optional,
   record,
@@ -17,6 +18,7 @@ import {
   union,
   type Field,
 } from '../encoding/record.ts';
+import { flag } from '../encoding/tagged.ts';
 import { resultLayout, type CommandResult } from '../result.ts';
 
 /* What regions write to their logs to decide global calls (docs/internals/global-calls.md). */
@@ -89,6 +91,8 @@ export interface WriteRequest {
   /** Null deletes the key. */
   readonly value: Uint8Array | null;
   readonly expiresAtMs: number | null;
+  /** The new value gets the deadline of the one that it replaces. It needs cluster version 0.9. */
+  readonly keepsDeadline?: true;
   /** The value that a swap expects. */
   readonly expected: { readonly value: Uint8Array | null } | null;
   readonly precondition: VersionCondition | null;
@@ -171,6 +175,7 @@ const requestLayout = union<GlobalRequest>('kind of global request', {
       timeMs: uint48,
       value: optional(bytes),
       expiresAtMs: optional(uint48),
+      keepsDeadline: marked(0x40, flag),
       expected: optional(record({ value: optional(bytes) })),
       precondition: optional(
         record<VersionCondition>({ relation: oneOf('relation', ['<', '=', '>']), version: optional(text) }),

@@ -51,6 +51,9 @@ const timeDigits = 12;
 /** The result of a `lookup` that finds no earlier attempt. */
 export const noEarlierAttempt: CommandResult = { kind: 'refused', value: null, stamp: null };
 
+/** The fingerprint of a record that reserves its name for a global write. It matches no request, so no regional attempt is applied. */
+const reservedForGlobal = 'global';
+
 /**
  * The results of writes with idempotency keys, by name (`I/NAME`) and by expiry time (`J/TIME/NAME`). A name does not reveal its target
  * key, so both halves of a split keep all records until they expire. A small request can read a large value, so from cluster version 0.4 a partition
@@ -82,11 +85,11 @@ export class IdempotencyRecords {
     return this.#bytes;
   }
 
-  has({ name }: Idempotency): boolean {
+  has({ name }: Pick<Idempotency, 'name'>): boolean {
     return this.#store.get(this.#byName + name) !== undefined;
   }
 
-  find({ name }: Idempotency): FirstAttempt | null {
+  find({ name }: Pick<Idempotency, 'name'>): FirstAttempt | null {
     const stored = decoded(layout, this.#store.get(this.#byName + name));
     if (stored?.shared === undefined) return stored;
     const { shared, result, ...attempt } = stored;
@@ -97,11 +100,24 @@ export class IdempotencyRecords {
   }
 
   /** The result for a consistent retry, which must not be applied; null if this is the first attempt. */
-  replay(idempotency: Idempotency): CommandResult | null {
+  replay(idempotency: Pick<Idempotency, 'name' | 'fingerprint'>): CommandResult | null {
     const first = this.find(idempotency);
     if (first === null) return null;
     if (first.fingerprint !== idempotency.fingerprint) return { kind: 'keyReused' };
     return first.result.kind === 'promoted' ? { kind: 'applied', stamp: first.result.stamp } : first.result;
+  }
+
+  /** The first attempt with this name, unless that was a global write. */
+  findRegional(name: string): FirstAttempt | null {
+    const first = this.find({ name });
+    return first?.fingerprint === reservedForGlobal ? null : first;
+  }
+
+  /** Reserves the name for a global write, whose outcome is stored elsewhere. Returns false if a regional write has used it. */
+  reserveForGlobal(name: string, keepMs: number): boolean {
+    if (this.has({ name })) return this.findRegional(name) === null;
+    this.add({ name, fingerprint: reservedForGlobal, keepMs, mode: 'mark' }, { kind: 'keyReused' }, null);
+    return true;
   }
 
   /** Runs a consistent write, or replays the result of an earlier attempt. */

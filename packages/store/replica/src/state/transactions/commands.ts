@@ -1,10 +1,11 @@
 import { hasTypedSteps, isReadStep, type Compare, type TxnOperation } from '@skerry/api';
+import { deadlineOf } from '@skerry/crdt';
 import { commandId, type CommandId } from '../retries/command-id.ts';
-import type { Machine, WriteDefinitions } from '../machine.ts';
-import { compareHolds } from './program/conditions.ts';
+import { valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
+import { compareHolds, refusalOfGuard } from './program/conditions.ts';
 import { NativeTxn } from './program/native.ts';
 import { count, list } from '../encoding/record.ts';
-import { tagged } from '../encoding/tagged.ts';
+import { flag, tagged } from '../encoding/tagged.ts';
 import { readValueBytes, type CommandResult, type UnstoredResult } from '../result.ts';
 import { Draft } from './draft.ts';
 import { applySteps, requestShares } from './steps.ts';
@@ -16,13 +17,14 @@ export interface TxnCommand {
   readonly compares: readonly Compare[];
   readonly then: readonly TxnOperation[];
   readonly otherwise: readonly TxnOperation[];
-  /** Only a transaction with typed steps has them. */
   readonly added?: AddedFields;
 }
 
 interface AddedFields {
-  /** The receiving node's limit on the size of the results. Merged values have no maximum size from which a bound would follow. */
+  /** With typed steps, the receiving node's limit on the size of the results. Merged values have no maximum size from which a bound would follow. */
   readonly readBytesMax?: number;
+  /** Each `set` of `then` gets the deadline of the value that it replaces. It needs cluster version 0.9. */
+  readonly keepsDeadline?: true;
 }
 
 /** The largest result of a read-only transaction that is stored for a retry. A retry of a larger one reads again. */
@@ -42,8 +44,11 @@ export const txnCommands: WriteDefinitions<TxnCommand> = {
       then: list(operationLayout),
       otherwise: list(operationLayout),
     },
-    added: tagged<AddedFields>({ readBytesMax: [1, count] }),
-    answer(machine, command) {
+    added: tagged<AddedFields>({ readBytesMax: [1, count], keepsDeadline: [2, flag] }),
+    answer(machine, given) {
+      const refusal = refusalOfGuard(machine, given.compares);
+      if (refusal !== null) return { kind: 'error', ...refusal };
+      const command = given.added?.keepsDeadline === true ? withKeptDeadlines(machine, given) : given;
       const result = hasTypedSteps(command) ? runTyped(machine, command) : runOnRegisters(machine, command);
       if (result.kind !== 'txn' || !isReadOnly(command) || readValueBytes(result) <= storedResultBytesMax)
         return result;
@@ -51,6 +56,14 @@ export const txnCommands: WriteDefinitions<TxnCommand> = {
     },
   },
 };
+
+function withKeptDeadlines(machine: Machine, command: TxnCommand): TxnCommand {
+  const then = command.then.map((step): TxnOperation => {
+    const ms = deadlineOf(valueAt(machine, step.key));
+    return step.kind === 'set' && ms !== undefined ? { ...step, expiry: { kind: 'at', ms } } : step;
+  });
+  return { ...command, then };
+}
 
 function runOnRegisters(machine: Machine, command: TxnCommand): CommandResult {
   const txn = new NativeTxn(machine, command);

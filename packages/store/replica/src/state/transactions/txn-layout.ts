@@ -1,5 +1,5 @@
 import { DecodeError } from '@skerry/base';
-import { isFlags, type Compare, type TxnOperation, type Expiry } from '@skerry/api';
+import { bareVersionOf, isFlags, type Compare, type TxnOperation, type Expiry } from '@skerry/api';
 import { stampFromText } from '@skerry/crdt';
 import {
   undefinable,
@@ -81,7 +81,9 @@ export const crossPartitionOperationLayout: Field<CrossPartitionOperation> = uni
   },
 );
 
-/** True if the string is a valid version, as responses carry it. */
+const versionLengthMax = 64;
+
+/** True if the string is a valid version, as responses carry it, or with a digest of the content. */
 export function isVersion(candidate: string): boolean {
-  return stampFromText(candidate) !== null;
+  return candidate.length <= versionLengthMax && stampFromText(bareVersionOf(candidate)) !== null;
 }

@@ -3,7 +3,7 @@ import { valueType, type Stamp } from '@skerry/crdt';
 import { hasRule } from '../legacy/replay-rules.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
 import { storedValueAt, type Machine } from '../machine.ts';
-import { compareHolds } from './program/conditions.ts';
+import { compareHolds, refusalOfGuard } from './program/conditions.ts';
 import { NativeTxn } from './program/native.ts';
 import { txnResultBytes } from '../result.ts';
 import { partOf, type BranchVote, type Preparation, type Vote } from './cross-partition-txn.ts';
@@ -40,13 +40,14 @@ export function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
     if (refusal !== null) return { ...tried[name], results: [] };
     return bytes > txn.readBytesMax ? { refusal: 'TXN_TOO_LARGE', results: [] } : tried[name];
   };
+  const unguarded = refusalOfGuard(machine, compares);
   return {
     partition: machine.partition,
     deleteMarker: needsDeleteMarker(machine, [...steps.then, ...steps.otherwise]) ? nextMarker(machine) : undefined,
     draft: tried.draft,
     validity: validityOf(machine, txn),
     holds: compares.every((one) => compareHolds(machine, one)) && then.every((one) => hasArrived(machine, one)),
-    then: withinLimit('then'),
+    then: unguarded === null ? withinLimit('then') : { refusal: unguarded.code, detail: unguarded.detail, results: [] },
     otherwise: withinLimit('otherwise'),
     stamp,
   };

@@ -1,10 +1,19 @@
 import { equalBytes } from '@skerry/base';
-import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest, type Value } from '@skerry/crdt';
+import {
+  deadlineOf,
+  decodeRequest,
+  encodeRequest,
+  registerValue,
+  valueType,
+  type UpdateRequest,
+  type Value,
+} from '@skerry/crdt';
 import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
 import { clearingFields, mustSpareHidden, sparedHidden, type ClearingFields } from '../expiry/hidden-values.ts';
 import { commandId, type CommandId } from '../retries/command-id.ts';
 import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bytes, optional, text, deadline, uint48, list } from '../encoding/record.ts';
+import { flag, tagged } from '../encoding/tagged.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 import type { WriteResult } from './values.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
@@ -34,6 +43,7 @@ export type WriteCommand =
       readonly oldValue: Uint8Array | null;
       readonly expiresAtMs?: number | undefined;
       readonly lease: string | null;
+      readonly added?: SwapFields;
     }
   | {
       readonly kind: 'update';
@@ -49,6 +59,11 @@ export type WriteCommand =
   | { readonly kind: 'deleteHidden'; readonly id: CommandId; readonly keys: readonly string[] }
   /** Ensures that the write `id` is never applied, unless it already was. */
   | { readonly kind: 'fence'; readonly id: CommandId };
+
+interface SwapFields {
+  /** The new value gets the deadline of the old one. It needs cluster version 0.9. */
+  readonly keepsDeadline?: true;
+}
 
 export const writeCommands: WriteDefinitions<WriteCommand> = {
   set: {
@@ -86,11 +101,13 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
       expiresAtMs: deadline,
       lease: optional(text),
     },
-    answer(machine, { key, newValue, oldValue, lease, expiresAtMs }) {
+    added: tagged<SwapFields>({ keepsDeadline: [1, flag] }),
+    answer(machine, { key, newValue, oldValue, lease, expiresAtMs: givenMs, added }) {
       const current = valueAt(machine, key);
       const type = valueType(current);
       if (type !== null && type !== 'register') return { kind: 'error', code: 'WRONG_TYPE' };
       if (!sameValue(registerValue(current), oldValue)) return { kind: 'refused', ...registerAt(machine, key) };
+      const expiresAtMs = added?.keepsDeadline === true ? deadlineOf(current) : givenMs;
       if (newValue !== null) return setKey(machine, { key, value: newValue, lease, expiresAtMs });
       if (lease !== null && machine.leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
       deleteKey(machine, key);
