@@ -26,7 +26,6 @@ export class Shop {
   #db;
   #now;
 
-  /** Connect `db` with `timeoutMs`, so that a call which times out throws. */
   constructor(db, { now = Date.now } = {}) {
     this.#db = db;
     this.#now = now;

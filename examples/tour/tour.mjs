@@ -2,8 +2,8 @@ import { connect } from '@skerry/client';
 import { chaos, repair } from './chaos.mjs'; // these run `skerry chaos`
 
 await repair();
-const eu = await connect({ endpoints: ['ws://127.0.0.1:7110'], timeoutMs: 30_000 }); // region-1
-const us = await connect({ endpoints: ['ws://127.0.0.1:7210'], timeoutMs: 30_000 }); // region-2
+const eu = await connect({ endpoints: ['ws://127.0.0.1:7110'] }); // region-1
+const us = await connect({ endpoints: ['ws://127.0.0.1:7210'] }); // region-2
 const visits = async (db) => Number((await db.counter('tour/visits').get({ consistent: false })).value);
 await eu.deletePrefix('tour/', { regions: 'all' });
 
