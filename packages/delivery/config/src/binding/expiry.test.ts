@@ -146,7 +146,8 @@ test('an agent gets no event for the delete of a hidden value, and follows its n
   await cutAndWrite();
   await south.expire(key, 3 * hourMs);
   await moveClock(2);
-  await scene.deliver([key, null]);
+  // Without `regions`, the delete would leave a new tombstone, because `south` does not respond.
+  await scene.operator.delete(key, { regions: 1 });
   await failOver();
   await scene.cluster.restart('north');
   await pass();
