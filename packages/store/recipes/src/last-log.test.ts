@@ -1,5 +1,5 @@
 import { randomInt, SeededRandom } from '@skerry/base';
-import type { Client } from '@skerry/client';
+import { SkerryError, type Client } from '@skerry/client';
 import { proxyOf, startVirtualCluster } from '@skerry/testing/internal';
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -41,13 +41,6 @@ describe('getLastLog', () => {
 
   it('never fails over, and rejects with the ticket if the outcome is undecided', async () => {
     const options: unknown[] = [];
-    const undecided = {
-      valid: false,
-      timeout: true,
-      value: null,
-      outcome: 'undecided',
-      ticket: 'region-1:0:c:1',
-    } as const;
     const db = proxyOf(client, {
       get: (key, its) => {
         options.push(its);
@@ -55,7 +48,8 @@ describe('getLastLog', () => {
       },
       swap: async (...args) => {
         options.push(args[3]);
-        return { ...(await client.swap(...args)), ...undecided };
+        await client.swap(...args);
+        throw new SkerryError({ code: 'TIMEOUT', outcome: 'undecided', ticket: 'region-1:0:c:1' });
       },
     });
     await expect(getLastLog(db, 's', ['1'])).rejects.toMatchObject({
