@@ -11,6 +11,66 @@ export const clientBugs: readonly PlantedBug[] = [
     caughtBy: plan('users-3270'),
   },
   {
+    name: 'loss-ignores-down-region',
+    what: 'A write counts as lost although a region that may have it is only down.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/requests/lost-writes.ts',
+        find: 'return state.regions.isEvicted(region);',
+        replace: 'return true;',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/lost-writes.test.ts',
+      'a write is not lost while a region that may have it is down',
+    ),
+  },
+  {
+    name: 'loss-of-running-log',
+    what: 'A pending write counts as lost although its region still runs.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/requests/lost-writes.ts',
+        find: 'if (runningLogs(replica).some(isLog)) return false;',
+        replace: '',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/lost-writes.test.ts',
+      'a write that is pending in a region that runs is not lost with another region',
+    ),
+  },
+  {
+    name: 'client-flaps-without-quorum',
+    what: 'A client leaves a node without a leader for another one without a leader.',
+    edits: [
+      {
+        file: 'packages/store/client/src/connection/connector.ts',
+        find: 'return hasOwn(leaders, others) && !hasOwn(others, leaders);',
+        replace: 'return !hasOwn(others, leaders);',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/isolated-node.test.ts',
+      'without a quorum in the region, a client stays, dials less and less, and moves once other nodes have a leader',
+    ),
+  },
+  {
+    name: 'client-leaves-pending-writes',
+    what: 'A client that leaves an isolated node no longer reads its pending writes there.',
+    edits: [
+      {
+        file: 'packages/store/client/src/dispatch/pending-write-node.ts',
+        find: 'if (this.#keys.size === 0) return false;',
+        replace: 'if (this.#keys.size >= 0) return false;',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/isolated-node.test.ts',
+      'a client that has left because of %s reads its pending writes',
+    ),
+  },
+  {
     name: 'lock-moves',
     what: 'What belongs to the home region alone, leases and locks, goes on in the region that a client is in.',
     edits: [

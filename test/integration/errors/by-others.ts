@@ -204,6 +204,21 @@ export const byClient: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted: null,
     },
   ],
+  WRITES_LOST: [
+    {
+      what: 'replicated() after the region of a write was evicted, in virtual time',
+      provoke: async () => {
+        const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
+        const db = await cluster.connect('eu', { onWarning: () => {} });
+        cluster.cut('eu');
+        await db.set('k', 'v');
+        cluster.destroy('eu');
+        await cluster.finish((await cluster.connect('us')).evictRegion('eu'));
+        return rejectionOf(cluster.finish(db.replicated({ regions: 1 }))).finally(() => cluster.close());
+      },
+      counted: null,
+    },
+  ],
   NO_ENDPOINT: [
     {
       what: 'a port without a listener',

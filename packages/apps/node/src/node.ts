@@ -79,6 +79,7 @@ export class SkerryNode {
   #loop: TurnLoop | null = null;
   #directory: readonly DirectoryEntry[] = [];
   #hasLoggedMigration = false;
+  #life = 0;
   /** Set while this node's region is removed from its cluster. The node is not ready then, but serves reads. */
   #regionRemoval: NotReadyReason | null = null;
 
@@ -147,6 +148,11 @@ export class SkerryNode {
     return this.#directory;
   }
 
+  /** The life of the region, or 0 while it has none. */
+  get life(): number {
+    return this.#life;
+  }
+
   get isRegionRemoved(): boolean {
     return this.#regionRemoval !== null;
   }
@@ -197,6 +203,7 @@ export class SkerryNode {
       },
       onLives: (lives) => {
         network.onLives(lives);
+        this.#life = lives.life;
         gateway.setLife(lives.life);
         this.#setRegionRemoved(lives.isRemoved);
       },

@@ -270,8 +270,11 @@ export interface RegionStatus {
     readonly head: number;
     /** The last entry of that region's log that the responding region has applied. */
     readonly applied: number;
-    /** The replication lag: how long the oldest known entry has been waiting to be applied, in milliseconds. */
-    readonly lagMs: number;
+    /**
+     * The replication lag: how long the oldest known entry has been waiting to be applied, in milliseconds. It is null if the
+     * region is not up and no entry is known to wait, because the region may have accepted writes since its last heartbeat.
+     */
+    readonly lagMs: number | null;
     /** The number of entries in the responding region's log that the other region has not acknowledged. */
     readonly unacknowledged: number;
   }[];

@@ -139,7 +139,7 @@ const replicaErrors = {
   STOPPING: { text: 'The node is starting or stopping.', httpStatus: 503, definite: false, retry: 'otherNode' },
 } as const;
 
-export type ReplicaErrorCode = keyof typeof replicaErrors | 'NOT_FOUND';
+export type ReplicaErrorCode = keyof typeof replicaErrors | 'NOT_FOUND' | 'WRITES_LOST';
 
 const otherErrors = {
   // Errors with which a connection is rejected or closed. Requests on it may already have been executed, so the errors
@@ -173,6 +173,12 @@ const otherErrors = {
     httpStatus: 503,
     definite: true,
     retry: 'later',
+  },
+  WRITES_LOST: {
+    text: 'Writes that this session made or read were lost with their region. Repeat them if they are still needed.',
+    httpStatus: 410,
+    definite: true,
+    retry: 'no',
   },
   NOT_SYNCHRONIZED: {
     text: 'The region started empty and has not synchronized with another region yet.',

@@ -15,6 +15,7 @@ export * from './txn-steps.ts';
 export type * from './sessions.ts';
 export * from './system-keys.ts';
 export * from './local-watch.ts';
+export * from './lost-writes.ts';
 export * from './whole-watch.ts';
 export type * from './front-end.ts';
 export * from './global.ts';

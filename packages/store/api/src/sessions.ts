@@ -11,6 +11,7 @@ export interface After {
   readonly partitions: readonly (Causality & { readonly partition: number })[];
   /**
    * If set, the node does not wait again for writes on which an earlier request with this flag has already timed out.
+   * On a `replicated`, it marks a `lossQuery`.
    */
   readonly once?: true;
 }

@@ -5,18 +5,19 @@
  */
 import { interruptible, type NodeId, type RegionId } from '@skerry/base';
 import type { ChangeRule, ChangeRuleInput, ChangeRuleName } from '@skerry/delivery-records';
-import type {
-  ClientLimits,
-  Expiry,
-  HistoryStatus,
-  LockRegionRule,
-  Member,
-  MemberSpec,
-  NodeStatus,
-  Operation,
-  RegionStatus,
-  Validation,
-  ValueChange,
+import {
+  withLagKnown,
+  type ClientLimits,
+  type Expiry,
+  type HistoryStatus,
+  type LockRegionRule,
+  type Member,
+  type MemberSpec,
+  type NodeStatus,
+  type Operation,
+  type RegionStatus,
+  type Validation,
+  type ValueChange,
 } from '@skerry/protocol';
 import { answerOf, promised } from './answers.ts';
 import type { KnownRegion, OpenCall } from './connection-types.ts';
@@ -573,7 +574,8 @@ export class Client extends TypedValues {
   /** Returns the state and replication lag of every region, as seen by the connected node. */
   async regions(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<readonly RegionStatus[]> {
     checkOptions('regions()', options, names.callNames);
-    return answerOf(await this.#calls.ask({ kind: 'regions' }, this.#neverBlocking(options)), 'regions').regions;
+    const result = await this.#calls.ask({ kind: 'regions' }, this.#neverBlocking(options));
+    return answerOf(result, 'regions').regions.map(withLagKnown);
   }
 
   /**

@@ -12,7 +12,7 @@ import { checkOptions } from './unknown-options.ts';
 import { Regions } from './failover/regions.ts';
 import { Timeouts } from './operations/timeouts.ts';
 import { SessionToken } from './session/token.ts';
-import { warnOfPlaintext } from './warnings.ts';
+import { lossWarning, warnOfLoss, warnOfPlaintext } from './warnings.ts';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions {
@@ -48,7 +48,8 @@ export interface ConnectOptions {
   /** Called with the new region whenever the client fails over or returns to its home region. */
   readonly onMove?: (region: string) => void;
   /**
-   * Called once if the client skips addresses without TLS. The default emits a process warning, or writes to a browser's console.
+   * Called once if the client skips addresses without TLS, and whenever its session gives up writes that were lost with their region.
+   * The default emits a process warning, or writes to a browser's console.
    */
   readonly onWarning?: (message: string) => void;
   /** If false, the client uses only the given endpoints and does not discover other nodes. The default is true. */
@@ -197,6 +198,7 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
   if (options.timeoutMs === 0)
     throw new TypeError('timeoutMs: expected more than 0; to wait without a limit, pass Infinity');
   const token = new SessionToken(options.token);
+  token.onLoss.add(() => (options.onWarning ?? warnOfLoss)(lossWarning));
   const timing = { ...defaultTiming, ...options.timing };
   const regions = new Regions(
     host,

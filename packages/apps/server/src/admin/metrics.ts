@@ -141,7 +141,7 @@ export class Metrics {
       const labels = { ...regionLabels, partition: String(partition) };
       const isKnown = isLagKnown(state, one);
       this.#set('region_lag_entries', isKnown ? Math.max(0, head - applied) : Number.NaN, labels);
-      this.#set('region_lag_seconds', isKnown ? lagMs / 1_000 : Number.NaN, labels);
+      this.#set('region_lag_seconds', isKnown && lagMs !== null ? lagMs / 1_000 : Number.NaN, labels);
       this.#set('region_unacknowledged_entries', unacknowledged, labels);
     }
   }

@@ -8,11 +8,11 @@ export interface RegionHealth {
   readonly state: RegionStatus['state'];
   /** Present if the region is up, but other regions relay its traffic. */
   readonly indirect?: NonNullable<RegionStatus['indirect']>;
-  /** The known entries of the other region's log that this region has not applied. */
-  readonly lagEntries: number;
+  /** The known entries of the other region's log that this region has not applied. Null if `lagKnown` is false. */
+  readonly lagEntries: number | null;
   /** How long the oldest of those entries has been waiting to be applied. */
-  readonly lagSeconds: number;
-  /** False if `lagEntries` and `lagSeconds` are 0 only because the region is not up. */
+  readonly lagSeconds: number | null;
+  /** False if the region is not up, and none of its entries is known to wait. */
   readonly lagKnown: boolean;
   /** The entries of this region's log that the other region has not acknowledged. */
   readonly unacknowledgedEntries: number;
@@ -51,14 +51,24 @@ export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
       region,
       state,
       ...(indirect !== undefined && { indirect }),
-      lagEntries: partitions.reduce((sum, { head, applied }) => sum + Math.max(0, head - applied), 0),
-      lagSeconds: Math.max(0, ...partitions.map(({ lagMs }) => lagMs)) / 1_000,
-      lagKnown: partitions.some((one) => isLagKnown(state, one)),
+      ...lagOf({ state, partitions }),
       unacknowledgedEntries: partitions.reduce((sum, { unacknowledged }) => sum + unacknowledged, 0),
       unconfirmedWrites: writes,
       unconfirmedAgeSeconds: oldestMs === null ? null : oldestMs / 1_000,
       clockOffsetSeconds: clockOffsetMs === null ? null : clockOffsetMs / 1_000,
     }));
+}
+
+function lagOf({
+  state,
+  partitions,
+}: Pick<RegionStatus, 'state' | 'partitions'>): Pick<RegionHealth, 'lagEntries' | 'lagSeconds' | 'lagKnown'> {
+  if (!partitions.some((one) => isLagKnown(state, one))) return { lagEntries: null, lagSeconds: null, lagKnown: false };
+  return {
+    lagEntries: partitions.reduce((sum, { head, applied }) => sum + Math.max(0, head - applied), 0),
+    lagSeconds: Math.max(0, ...partitions.map(({ lagMs }) => lagMs ?? 0)) / 1_000,
+    lagKnown: true,
+  };
 }
 
 /** Warnings that need an operator's attention, but do not affect readiness. */

@@ -1,4 +1,4 @@
-import { partitionOf } from '@skerry/protocol';
+import { lossQuery, partitionOf } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
@@ -42,7 +42,7 @@ describe('a request with a session header', () => {
       harness.reply = () => answer;
       const response = await harness.call(method, path, { headers, ...(body !== undefined && { body }) });
       expect(response.body).toMatchObject({ behind: true });
-      expect(harness.requests).toMatchObject([{ after }]);
+      expect(harness.requests).toMatchObject([{ after }, lossQuery(partitions)]);
     },
   );
 
@@ -50,6 +50,7 @@ describe('a request with a session header', () => {
     await harness.call('GET', `/v1/kv/${key}?timeout=5000`, { headers });
     expect(harness.requests.map((request) => [request.timeoutMs, request.after])).toEqual([
       [5_000, { partitions, waitMs: null }],
+      [lossQuery(partitions).timeoutMs, lossQuery(partitions).after],
     ]);
   });
 

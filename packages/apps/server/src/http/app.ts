@@ -11,7 +11,7 @@ import { HttpError, regionHeader } from './problem.ts';
 
 /** The response headers that cross-origin pages may read. */
 const exposedHeaders =
-  'Allow, ETag, Location, Skerry-Behind, Skerry-Expires-At-Ms, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms';
+  'Allow, ETag, Location, Skerry-Behind, Skerry-Expires-At-Ms, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms, Skerry-Writes-Lost';
 const preflightSecondsMax = '600';
 
 export interface AppOptions {

@@ -166,6 +166,38 @@ describe('a session over HTTP', () => {
     expect(headers[sessionHeader]).toBe('2:a-5+b-0:1-7');
   });
 
+  test('reports once that its writes were lost, and continues with the positions of the node', async () => {
+    harness = new HttpApiHarness(({ operation, after }) => {
+      if (operation.kind === 'set') return accepted('000000000002-7', 2);
+      if (operation.kind === 'replicated') return { kind: 'error', code: 'WRITES_LOST', detail: '' };
+      const lacks =
+        after !== undefined && 'partitions' in after && after.partitions.some(({ dots }) => dots.length > 0);
+      return {
+        kind: 'key',
+        valid: true,
+        timeout: false,
+        value: Uint8Array.of(1),
+        version: '1',
+        ...(lacks && { behind: true }),
+      };
+    });
+    harness.life = 0xabc;
+    harness.seen = { version: 1, partitions: [seen(0, [3, 3], 0), seen(2, [5, 4], 0)] };
+    const written = await harness.call('PUT', `/v1/kv/${key}?consistent=false`, { body: 'v' });
+    expect(written.headers[sessionHeader]).toBe('2:a-5+b-4+2000abc-0:2-7');
+    const read = (session: unknown) =>
+      harness.call('GET', `/v1/kv/${key}`, { headers: { [sessionHeader]: String(session) } });
+    const { headers } = await read(`0:a-9:/${String(written.headers[sessionHeader])}`);
+    expect(harness.requests.at(-1)?.after).toMatchObject({ partitions: [{ partition: 0 }, { partition: 2 }] });
+    expect(headers).toMatchObject({
+      'skerry-behind': 'true',
+      'skerry-writes-lost': 'true',
+      [sessionHeader]: '0:a-3+b-3:/2:a-5+b-4:',
+    });
+    const next = await read(headers[sessionHeader]);
+    expect([next.headers['skerry-behind'], next.headers['skerry-writes-lost']]).toEqual([undefined, undefined]);
+  });
+
   test('is refused if its token names a partition that the cluster does not have', async () => {
     harness = new HttpApiHarness(() => ({ kind: 'done' }));
     const response = await harness.call('GET', '/v1/kv/k', { headers: { [sessionHeader]: '4:a-5:' } });

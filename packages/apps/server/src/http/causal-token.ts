@@ -1,5 +1,5 @@
 import { type ReplicaId, replicaId } from '@skerry/base';
-import { parseReceipt, type After } from '@skerry/protocol';
+import { isLifeMarkOf, lifeMarkOf, parseReceipt, type After } from '@skerry/protocol';
 import {
   dropCoveredMarks,
   coversKey,
@@ -71,9 +71,7 @@ export class CausalToken {
   /** Returns the positions and dots of one partition, or of all partitions if `only` is null. */
   after(only: number | null): After['partitions'] {
     return [...this.#partitions].flatMap(([partition, { positions, dots }]) =>
-      only === null || only === partition
-        ? { partition, positions: Array.from(positions, ([origin, sequence]) => ({ origin, sequence })), dots }
-        : [],
+      only === null || only === partition ? { partition, positions: listOf(positions), dots } : [],
     );
   }
 
@@ -86,6 +84,8 @@ export class CausalToken {
     for (const { origin, sequence } of only === null ? positions : positionsOfKey(positions, only.key, only.roots)) {
       known.positions.set(origin, Math.max(sequence, known.positions.get(origin) ?? 0));
     }
+    const lifeMarks = listOf(known.positions).filter((one) => known.dots.some((dot) => isLifeMarkOf(one, dot)));
+    for (const { origin } of lifeMarks) known.positions.delete(origin);
     dropCoveredMarks(known.positions, positions);
     // Drop the dots that have been promoted, because the positions cover their log entries.
     known.dots = known.dots.filter(
@@ -94,14 +94,22 @@ export class CausalToken {
         dot.sequence > promoted.sequence ||
         (only !== null && !coversKey(dot, only.key, only.roots)),
     );
+    for (const mark of lifeMarks)
+      if (known.dots.some((dot) => isLifeMarkOf(mark, dot))) known.positions.set(mark.origin, 0);
   }
 
-  /** Records the dot of a quorum-less write, which is not in any log yet. Other responses have no effect. */
-  recordWrite({ receipt }: KeyAnswer): void {
+  /** Replaces the token with the positions of a node, which has all of its writes that still exist. */
+  giveUp({ partitions }: Seen): void {
+    for (const seen of partitions) if (this.#partitions.delete(seen.partition)) this.mergeApplied(seen);
+  }
+
+  /** Records the dot of a quorum-less write, which is not in any log yet, and the region's life unless that is 0. */
+  recordWrite({ receipt }: KeyAnswer, life = 0): void {
     const name = receipt === undefined ? null : parseReceipt(receipt);
     if (name === null) return;
     const known = this.#touchPartition(name.partition);
     known.dots = [...known.dots, name.dot].slice(-dotsMax);
+    if (life !== 0) known.positions.set(lifeMarkOf(name.dot, life), 0);
   }
 
   toString(): string {
@@ -141,6 +149,10 @@ export class CausalToken {
     this.#partitions.set(partition, known);
     return known;
   }
+}
+
+function listOf(positions: ReadonlyMap<ReplicaId, number>): Causality['positions'] {
+  return Array.from(positions, ([origin, sequence]) => ({ origin, sequence }));
 }
 
 function parseItems(text: string): Causality['dots'] {

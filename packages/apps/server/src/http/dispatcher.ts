@@ -9,6 +9,7 @@ import {
   globalTicketText,
   globalWriteId,
   notAGlobalCall,
+  lossQuery,
   partitionOf,
   skippingSchemas,
   ticketText,
@@ -59,6 +60,8 @@ export interface HttpDispatcherOptions extends Pick<ClientIdPoolOptions, 'cluste
   readonly hasOtherRegions: () => boolean;
   /** Returns the minor number of the cluster version. */
   readonly clusterVersion: () => number;
+  /** The life of this node's region, or 0 while it has none. */
+  readonly life: () => number;
 }
 
 export interface WriteOptions {
@@ -346,7 +349,7 @@ export class HttpDispatcher {
     const roots = this.#options.partitionCount;
     const [key = ''] = keys;
     const partitions = keys.map((one) => partitionOf(one, roots));
-    if (answer.kind === 'key') token.recordWrite(answer);
+    if (answer.kind === 'key') token.recordWrite(answer, this.#options.life());
     for (const seen of this.#options.seen().partitions)
       if (partitions.includes(seen.partition)) token.mergeApplied(seen, answer.kind === 'key' ? { key, roots } : null);
     reply.header(sessionHeader, token.toString());
@@ -374,9 +377,20 @@ export class HttpDispatcher {
     };
     this.#pendingAborts.add(stop);
     reply.raw.once('close', onDisconnect);
-    return answer.finally(() => {
+    const given = await answer.finally(() => {
       reply.raw.off('close', onDisconnect);
       this.#pendingAborts.delete(stop);
     });
+    if ('behind' in given && request.after !== undefined) await this.#giveUpLostWrites(reply);
+    return given;
+  }
+
+  /** If the writes that this node lacks were lost with their region, the response says so, and its token no longer has them. */
+  async #giveUpLostWrites(reply: FastifyReply): Promise<void> {
+    const token = this.#token(reply);
+    const answer = await this.#options.requests.ask(lossQuery(token.after(null)), null).answer;
+    if (answer.kind !== 'error' || answer.code !== 'WRITES_LOST') return;
+    token.giveUp(this.#options.seen());
+    reply.header(sessionHeader, token.toString()).header('skerry-writes-lost', 'true');
   }
 }

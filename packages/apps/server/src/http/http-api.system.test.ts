@@ -60,6 +60,7 @@ beforeEach(() => {
     requests,
     timing: defaultTiming,
     clusterNowMs: () => clusterMs,
+    life: () => 0,
     seen: () => ({ version: 0, partitions: [] }),
     hasOtherRegions: () => false,
     clusterVersion: () => 9,

@@ -305,7 +305,8 @@ describe('the endpoints for conflicts and regions', () => {
     harness.reply = () => ({ kind: 'regions', regions });
     const { body } = await harness.call('GET', '/v1/regions?timeout=50');
     const parsed = httpRegionsResponseSchema.parse(body);
-    expect(parsed).toMatchObject({ regions });
+    const unknown = [...region.partitions, { ...level, lagMs: null }];
+    expect(parsed).toMatchObject({ regions: [regions[0], { ...regions[1], partitions: unknown }] });
     expect(parsed.regions.map((one) => one.partitions.map(({ lagKnown }) => lagKnown))).toEqual([
       [true, true],
       [true, false],

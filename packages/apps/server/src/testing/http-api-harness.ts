@@ -21,6 +21,7 @@ export class HttpApiHarness {
   readonly codes: string[] = [];
   /** Produces the core's response. Null leaves the request open. */
   reply: (request: ClientRequest) => Answer | null;
+  life = 0;
   seen: Seen = { version: 0, partitions: [] };
   clusterVersion: number = currentRelease;
   readonly api: HttpApi;
@@ -57,6 +58,7 @@ export class HttpApiHarness {
       origins: new Origins(allowedOrigins),
       timing: defaultTiming,
       clusterNowMs: () => 1_700_000_000_000,
+      life: () => this.life,
       seen: () => this.seen,
       hasOtherRegions: () => false,
       clusterVersion: () => this.clusterVersion,

@@ -137,6 +137,10 @@ export class Connector {
   #failingSinceMs = 0;
   /** True if the present search replaces the current node only with one that knows a leader. */
   #needsLeader = false;
+  /** True if it replaces the current node only with one that knows all of `#leaders`, and more. */
+  #needsMoreLeaders = false;
+  /** The leaders that the current node knows. */
+  #leaders: MembersMessage['leaders'] = [];
   #awake = false;
 
   constructor(
@@ -189,6 +193,7 @@ export class Connector {
 
   /** Records the members, and which of them leads the most partitions, so that it is dialed first after a disconnect. */
   setLeaders({ members, leaders }: Pick<MembersMessage, 'members' | 'leaders'>): void {
+    this.#leaders = leaders;
     this.#memberUrls = members.map(({ clientUrl }) => endpointUrls([clientUrl])[0]);
     const led = (node: string): number => leaders.filter((leader) => leader === node).length;
     const [busiest] = [...members].sort((a, b) => led(b.node) - led(a.node));
@@ -221,10 +226,21 @@ export class Connector {
    * `needsLeader`, a node that knows no leader does not qualify.
    */
   moveOn(needsLeader = false): void {
+    this.#needsMoreLeaders = false;
     this.#needsLeader = needsLeader && (this.#needsLeader || !this.#dials.isAnyAwaited);
     if (this.#current === null || this.#dials.isAnyAwaited) return;
     this.#replacingSinceMs = null;
     this.#round = this.#others(this.#current.url);
+    this.#dialNext(this.#host.nowMs());
+  }
+
+  /** Looks for a node that knows more leaders than the connected one. Only such a node replaces it, so the client cannot flap. */
+  seekLeaders(): void {
+    if (this.#current === null || this.#dials.isAnyAwaited || this.#round.length > 0) return;
+    const { url } = this.#current;
+    this.#needsMoreLeaders = true;
+    this.#replacingSinceMs = null;
+    this.#round = [...this.#others(url), ...(this.#mayBeShared(url) ? [url] : [])];
     this.#dialNext(this.#host.nowMs());
   }
 
@@ -240,7 +256,7 @@ export class Connector {
    * (`elsewhere`). The current link serves calls until the new one is up.
    */
   greetAgain(whom: 'again' | 'elsewhere'): void {
-    this.#needsLeader = false;
+    this.#needsLeader = this.#needsMoreLeaders = false;
     if (this.#current === null || this.#dials.isAnyAwaited || this.#round.length > 0) return;
     const others = whom === 'again' ? [] : this.#others(this.#current.url);
     this.#replacingSinceMs = null;
@@ -432,6 +448,8 @@ export class Connector {
     }
     if (this.#needsLeader && this.#current !== null && welcome.leaders.every((leader) => leader === null))
       return link.close('the node knows no leader');
+    if (this.#needsMoreLeaders && this.#current !== null && !knowsMore(welcome.leaders, this.#leaders))
+      return link.close('the node knows no further leader');
     const nowMs = this.#host.nowMs();
     // If part of a message has arrived on the silent link, it resumes now and closes this dial.
     this.#silent?.tick(nowMs);
@@ -517,4 +535,10 @@ export class Connector {
     if (detail !== null && (this.#dials.isEmpty || nowMs >= this.#failingSinceMs + rejectedMsMin))
       this.#listener.onUnauthenticated(detail);
   }
+}
+
+function knowsMore(leaders: MembersMessage['leaders'], others: MembersMessage['leaders']): boolean {
+  const hasOwn = (some: typeof leaders, rest: typeof leaders): boolean =>
+    some.some((leader, id) => leader !== null && rest[id] == null);
+  return hasOwn(leaders, others) && !hasOwn(others, leaders);
 }

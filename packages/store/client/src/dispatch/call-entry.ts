@@ -145,6 +145,12 @@ export class CallEntry implements Linked<CallEntry> {
   life: number | null = null;
   /** The writes that the last attempt asked the node to wait for, or null if there were none. */
   awaited: After['partitions'] | null = null;
+  /** The route to the node with the client's pending writes, if the attempt needs them; see `PendingWriteNode`. */
+  detour: Route | null = null;
+  /** True while the attempt is one of a call that both that node and the main node serve. */
+  isCompared = false;
+  /** The main node's response to such a call, once it has arrived. */
+  mainAnswer: Extract<Answer, { readonly kind: 'key' }> | null = null;
 
   constructor(request: CallRequest, call: Call, settle: Settle) {
     this.request = request;

@@ -1,5 +1,11 @@
 import { LinkedList, unreachable, type RegionId } from '@skerry/base';
-import { type Answer, type MembersMessage, type ServerMessage, type WelcomeMessage } from '@skerry/protocol';
+import {
+  parseReceipt,
+  type Answer,
+  type MembersMessage,
+  type ServerMessage,
+  type WelcomeMessage,
+} from '@skerry/protocol';
 import { Alarm, graceMs } from '../alarm.ts';
 import { isAboutAttempt, isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
 import { afterOf, noteAnswer } from '../session/after.ts';
@@ -7,6 +13,9 @@ import { Connector } from '../connection/connector.ts';
 import type { Host } from '../host.ts';
 import type { DispatcherListener, DispatcherOptions, DispatcherParts } from './options.ts';
 import type { Link, LinkEnd } from '../connection/link.ts';
+import { LossCheck } from '../session/loss-check.ts';
+import { LeaderSearch } from './leader-search.ts';
+import { PendingWriteNode } from './pending-write-node.ts';
 import { LocalWatchNode } from './local-watch-node.ts';
 import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
@@ -30,6 +39,11 @@ function needsLiveRegion({ write, isGlobal }: CallRequest): boolean {
   return write || isGlobal === true;
 }
 
+/** True for `replicated()`, unlike the barrier that follows a write without a change. */
+function coversSession({ operation, catchUpMs }: CallRequest): boolean {
+  return operation.kind === 'replicated' && catchUpMs !== 0;
+}
+
 /** Sends the calls of one region, and passes responses, timeouts and lost connections to their state machines. */
 export class Dispatcher {
   readonly #host: Host;
@@ -41,6 +55,9 @@ export class Dispatcher {
   readonly #open: OpenCalls;
   readonly #streams: Streams;
   readonly #localNode: LocalWatchNode;
+  readonly #pendingNode: PendingWriteNode;
+  readonly #leaderSearch = new LeaderSearch(() => this.#connector.seekLeaders());
+  readonly #lossCheck: LossCheck;
   #region: RegionId | null;
   readonly #health: RouteHealth;
   readonly #alarm: Alarm;
@@ -91,9 +108,22 @@ export class Dispatcher {
       options,
       main,
       watches: () => this.#streams.local,
+      isUsed: () => this.#streams.local.length > 0,
       onMessages: (route, messages) => this.#receive(route, messages),
       onChange: (lost) => this.#localNodeChanged(lost),
     });
+    this.#pendingNode = new PendingWriteNode({
+      host,
+      options,
+      main,
+      onMessages: (route, messages) => this.#receive(route, messages),
+      onChange: (lost) => {
+        if (lost !== null) this.#sendAgain(this.#open.takeAll(lost));
+        this.#advanceAll();
+        this.#alarm.at(0);
+      },
+    });
+    this.#lossCheck = new LossCheck(main, () => this.#open.unusedId());
     this.#alarm = new Alarm(host, () => this.#sweep());
     const addresses = {
       region: () => this.#region,
@@ -232,6 +262,7 @@ export class Dispatcher {
     this.#calls.add(entry);
     this.#connector.wake();
     if (!this.isUp) this.#alarm.at(0);
+    else if (isLocal(entry.request.operation)) this.#alarm.at(this.#leaderSearch.called(nowMs));
     this.#advance(entry, nowMs);
   }
 
@@ -402,9 +433,11 @@ export class Dispatcher {
   }
 
   #send(entry: CallEntry, action: { timeoutMs: number | null; retry: boolean }, nowMs: number): void {
+    this.#pendingNode.direct(entry);
     const route = this.#open.routeOf(entry);
     const link = route.link as Link;
     const { request } = entry;
+    if (route.views.token.hasUnreportedLoss && coversSession(request)) return this.#reportLoss(entry);
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
@@ -415,10 +448,54 @@ export class Dispatcher {
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;
-    const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
+    const attempt = { timeoutMs: action.timeoutMs, retry: action.retry, after };
+    const message = this.#pendingNode.adapt(entry, entry.message(requestId, attempt));
+    if (entry.awaited?.some((one) => route.views.regionMayLack(one)) === true) this.#alarm.at(this.#askForLoss(nowMs));
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);
+  }
+
+  /** A node without all leaders cannot tell. Returns when to call this method again. */
+  #askForLoss(nowMs: number): number {
+    return this.hasLeaders ? this.#lossCheck.ask(nowMs) : Number.POSITIVE_INFINITY;
+  }
+
+  /** The session has given up lost writes, so nothing may keep waiting for them. A whole watch reports a loss by itself. */
+  #continueAfterLoss(): void {
+    for (const entry of this.#calls.all()) {
+      const { request, awaited, requestId } = entry;
+      const waitsForever = (request.catchUpMs ?? this.#options.catchUpMs) === Number.POSITIVE_INFINITY;
+      if (coversSession(request)) this.#reportLoss(entry);
+      else if (waitsForever && !request.write && awaited !== null && requestId !== null) {
+        this.#cancel(entry);
+        this.#sendAgain([entry]);
+      }
+    }
+    this.#advanceAll();
+    for (const entry of this.#laggingWatches()) {
+      this.#cancel(entry);
+      this.#streams.resend(entry);
+    }
+  }
+
+  #laggingWatches(): StreamEntry[] {
+    return this.#streams.movable(true).filter(({ isBehind, stream }) => isBehind && stream.adjust === undefined);
+  }
+
+  #reportLoss(entry: CallEntry): void {
+    this.#routes.main.views.token.hasUnreportedLoss = false;
+    const detail = 'their region was evicted or rebuilt before it replicated them; the session continues without them';
+    this.#apply(entry, entry.call.refuse('WRITES_LOST', detail));
+  }
+
+  /** Records a quorum-less write that a node has accepted. */
+  #noteReceipt(entry: CallEntry, text: string): void {
+    const receipt = parseReceipt(text);
+    if (receipt === null) return;
+    const { views, link } = entry.route ?? this.#routes.main;
+    views.token.wrote(receipt.partition, receipt.dot, link?.life ?? 0);
+    this.#pendingNode.wrote(entry, receipt);
   }
 
   #settle(entry: CallEntry, settlement: Settlement): void {
@@ -430,6 +507,8 @@ export class Dispatcher {
     const ticket = this.#writeIds.finish(entry, settlement);
     const answered = settlement.kind === 'answer';
     if (answered) noteAnswer(entry, settlement.answer, views);
+    if (answered && settlement.answer.kind === 'key' && settlement.answer.receipt !== undefined)
+      this.#noteReceipt(entry, settlement.answer.receipt);
     entry.settle({
       settlement,
       ticket,
@@ -460,6 +539,8 @@ export class Dispatcher {
     this.#routes.main.views.connected();
     this.#routes.main.credit.reset();
     this.#writeIds.welcomed();
+    this.#leaderSearch.setLeaders(welcome.leaders, this.#host.nowMs());
+    this.#lossCheck.hurry();
     this.#sendAgain(this.#routes.learn(welcome, this.#open, this.#host.nowMs()) ?? []);
     for (const entry of this.#calls.all()) entry.heldUntilMs = 0;
     this.#advanceAll();
@@ -513,8 +594,11 @@ export class Dispatcher {
 
   #replaced(link: Link, next: WelcomeMessage): void {
     const last = this.welcome as WelcomeMessage;
-    if (this.#localNode.sharesMain && next.node !== last.node) {
-      this.#localNode.keep(link, last);
+    const isOther = next.node !== last.node;
+    const hasWatches = isOther && this.#localNode.sharesMain;
+    const hasWrites = isOther && this.#pendingNode.leave(link, last, { isFree: !hasWatches });
+    if (hasWatches) this.#localNode.keep(link, last);
+    if (hasWatches || hasWrites) {
       // The connection stays open, so its node would otherwise continue with the other requests.
       for (const requestId of this.#open.idsOn(this.#routes.main)) link.send({ kind: 'cancel', requestId }, 8);
     } else link.close('switched to another node');
@@ -584,6 +668,8 @@ export class Dispatcher {
     this.#alarm.at(0);
     if (route !== this.#routes.main) return;
     this.#connector.setLeaders(message);
+    this.#leaderSearch.setLeaders(leaders, this.#host.nowMs());
+    this.#lossCheck.hurry();
     this.welcome = { ...this.welcome, members, leaders, regions };
     this.#listener.onMembers(this, message);
   }
@@ -605,13 +691,14 @@ export class Dispatcher {
 
   #answered(requestId: number, answer: Answer, nowMs: number): void {
     const entry = this.#open.find(requestId);
-    // The call was canceled while the response was in transit.
-    if (entry === undefined) return;
+    // Otherwise, the call was canceled while the response was in transit.
+    if (entry === undefined) return this.#lossCheck.answered(requestId, answer) ? this.#continueAfterLoss() : undefined;
     if (answer.kind === 'error' && answer.code === 'UNAUTHENTICATED' && this.#options.rotatesToken) {
       // It is sent again on the next connection, which has a fresh token.
       this.#open.remove(entry);
       if (entry.route === this.#localNode.route) return entry.route?.link?.close('the access token was refused');
       if ('call' in entry) entry.call.turnedAway(nowMs);
+      if (entry.route === this.#pendingNode.route) return entry.route?.link?.close('the access token was refused');
       return this.#greetAgain('call' in entry ? entry : null, 'again');
     }
     if ('stream' in entry) {
@@ -631,12 +718,16 @@ export class Dispatcher {
       entry.refusal = answer.code;
       entry.turn?.refused();
     }
-    if (answer.kind === 'error' && this.#health.refused(route, answer.code, nowMs)) {
-      this.#apply(entry, entry.call.turnedAway(nowMs));
+    const final = entry.isCompared ? this.#pendingNode.compare(entry, answer) : answer;
+    const isRefused =
+      answer.kind === 'error' && entry.detour === null && this.#health.refused(route, answer.code, nowMs);
+    if (final === null || isRefused) {
+      // The second node must treat a write as a retry.
+      this.#apply(entry, isRefused ? entry.call.turnedAway(nowMs) : entry.call.lost(nowMs));
       return this.#advance(entry, nowMs);
     }
     if (answer.kind !== 'error') this.#health.responded(entry, answer, nowMs);
-    this.#apply(entry, entry.call.answered(answer, nowMs));
+    this.#apply(entry, entry.call.answered(final, nowMs));
   }
 
   /** Withdraws a request that has been sent. */
@@ -660,8 +751,12 @@ export class Dispatcher {
     const stalled = new Map<Route, boolean>();
     let nextMs = Math.min(this.#connector.tick(nowMs), this.#routes.leaders.tick(nowMs));
     nextMs = Math.min(nextMs, this.#localNode.tick(nowMs, this.isUp ? this.welcome : null));
+    nextMs = Math.min(nextMs, this.#pendingNode.tick(nowMs, this.isUp ? this.welcome : null));
+    if (this.isUp && !this.isRemoved) nextMs = Math.min(nextMs, this.#leaderSearch.tick(nowMs));
     this.#reportTrouble();
+    let isAnyLagging = this.#streams.isAnyBehind && this.#laggingWatches().length > 0;
     for (const entry of this.#calls.all()) {
+      isAnyLagging ||= entry.awaited !== null;
       if (entry.wakeMs <= nowMs) {
         const route = entry.route as Route;
         if (this.#health.awaitIfDue(entry, nowMs)) nextMs = nowMs;
@@ -675,6 +770,7 @@ export class Dispatcher {
     if (this.#open.isAnyWaiting) nextMs = Math.min(nextMs, nowMs + responseMsMax);
     for (const [route, needsLeader] of stalled) this.#health.stalled(route, nowMs, needsLeader);
     if (!this.hasLeaders && this.#streams.isAnyBehind) nextMs = Math.min(nextMs, this.#health.watchIsBehind(nowMs));
+    if (isAnyLagging) nextMs = Math.min(nextMs, this.#askForLoss(nowMs));
     this.#alarm.at(Math.min(nextMs, this.#restWhenUnused(nowMs)));
   }
 
@@ -691,5 +787,6 @@ export class Dispatcher {
     this.#connector.rest(detail);
     this.#routes.leaders.close(detail);
     this.#localNode.release(detail);
+    this.#pendingNode.release(detail);
   }
 }

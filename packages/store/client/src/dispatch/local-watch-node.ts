@@ -19,11 +19,13 @@ type Leaders = WelcomeMessage['leaders'];
 /** A node, and the latest leaders that it has reported. */
 type NodeView = Pick<WelcomeMessage, 'region' | 'node' | 'leaders'>;
 
-interface LocalWatchNodeParts {
+export interface LocalWatchNodeParts {
   readonly host: Host;
   readonly options: LinkOptions & { readonly lingerMs: number };
   readonly main: Route;
   readonly watches: () => readonly StreamEntry[];
+  /** True while the connection is needed, given the leaders that its node knows. */
+  readonly isUsed: (leaders: Leaders) => boolean;
   readonly onMessages: (route: Route, messages: readonly ServerMessage[]) => void;
   /** The requests on `lost` have ended with its connection. The watches without a request must be sent again. */
   readonly onChange: (lost: Route | null) => void;
@@ -33,7 +35,7 @@ interface OwnConnection extends Route, NodeView {
   readonly link: Link;
   readonly dialedMs: number;
   leaders: Leaders;
-  /** When a local watch was last open. A watch that restarts must find its node again. */
+  /** When the connection was last needed. A watch that restarts must find its node again. */
   usedMs: number;
   /** Since when the main node has had a leader that the watches lack. */
   outdoneSinceMs?: number | undefined;
@@ -42,7 +44,7 @@ interface OwnConnection extends Route, NodeView {
 /**
  * Keeps the local watches of a region with their node, which may be the only one that has a pending write. They share the
  * main connection until that leaves the node, and then keep a connection of their own. They return to the main connection
- * if their node stops responding, or lacks a leader that the main node has.
+ * if their node stops responding, or lacks a leader that the main node has. `PendingWriteNode` keeps its connection with an instance without watches.
  */
 export class LocalWatchNode {
   readonly #parts: LocalWatchNodeParts;
@@ -81,8 +83,8 @@ export class LocalWatchNode {
    * Dials the node again after its connection has closed, unless it is stopping. A proxy or an expired token also closes
    * connections, and the main connection then prefers another node.
    */
-  redial(url: string, last: NodeView, { goodbye }: LinkEnd): void {
-    if (goodbye?.code === 'STOPPING' || this.#parts.watches().length === 0) return;
+  redial(url: string, last: NodeView, { goodbye }: Pick<LinkEnd, 'goodbye'>): void {
+    if (goodbye?.code === 'STOPPING' || !this.#parts.isUsed(last.leaders)) return;
     const { host, options } = this.#parts;
     this.#begin(new Link(url, { host, options, listener: this.#listener() }), last, host.nowMs());
   }
@@ -102,7 +104,7 @@ export class LocalWatchNode {
     const own = this.#own;
     if (own === null) return Number.POSITIVE_INFINITY;
     const watches = this.#parts.watches();
-    if (watches.length > 0) own.usedMs = nowMs;
+    if (this.#parts.isUsed(own.leaders)) own.usedMs = nowMs;
     const isOutdone = main !== null && servesBetter(main, own.leaders, watches);
     own.outdoneSinceMs = isOutdone ? (own.outdoneSinceMs ?? nowMs) : undefined;
     const patienceMs = main !== null && !main.leaders.includes(null) ? 0 : silentMsMax;

@@ -122,8 +122,8 @@ export class OpenCalls {
   }
 
   /** The route of a call that may be sent now. */
-  routeOf({ queue }: CallEntry): Route {
-    return queue?.pipeline.route ?? this.#routes.main;
+  routeOf({ queue, detour }: CallEntry): Route {
+    return detour ?? queue?.pipeline.route ?? this.#routes.main;
   }
 
   add(entry: Entry, nowMs: number): number {

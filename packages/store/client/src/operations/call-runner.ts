@@ -139,6 +139,7 @@ export class CallRunner {
     this.#regionCount = regionCount;
     this.#regions = regions;
     this.#seen = new SeenVersions(seenKeysMax);
+    regions.token.onLoss.add(() => this.#seen.clear());
   }
 
   get home(): string {

@@ -5,8 +5,8 @@ import type { Views } from './views.ts';
 
 /*
  * The client's part of the session guarantee (I13). A request names what the session has seen and the node is not known to have. The
- * node waits for it, or responds with `behind`. The writes of a lost region may never arrive, so after one wait has timed out, later
- * calls on that partition do not wait until the node has caught up.
+ * node waits for it, or responds with `behind`. The writes of a region that is down may not arrive for long, so after one wait has
+ * timed out, later calls on that partition do not wait until the node has caught up, or `LossCheck` has given the writes up.
  */
 
 /** Returns the request's `after` field, or null if the node has everything that the request depends on. */
@@ -30,9 +30,7 @@ function missingFor({ operation, partition, others, shows }: CallRequest, views:
 
 /** The leader decides a consistent write, and has everything that any node of its region has applied. */
 function missingAtLeader(partitions: readonly number[], views: Views): After['partitions'] {
-  return partitions
-    .flatMap((one) => views.missing(one))
-    .filter((missing) => missing.dots.length > 0 || !views.region.has(missing.partition, missing));
+  return partitions.flatMap((one) => views.missing(one)).filter((missing) => views.regionMayLack(missing));
 }
 
 const dependsOnValue: ReadonlySet<string> = new Set(['swap', 'update', 'expire', 'restore', 'txn', 'purge']);
@@ -55,10 +53,6 @@ export function noteAnswer(
   if (awaited !== null && request.shows) {
     if ('behind' in answer) node.stuck.add(request.partition);
     else if (answer.kind === 'key' && answer.valid) for (const marks of awaited) node.confirm(marks.partition, marks);
-  }
-  if (answer.kind === 'key' && answer.receipt !== undefined) {
-    const receipt = parseReceipt(answer.receipt);
-    if (receipt !== null) token.wrote(receipt.partition, receipt.dot);
   }
   const isSettled = answer.kind === 'receipt' && answer.state !== 'accepted' && answer.state !== 'unknown';
   const receipt = isSettled && request.operation.kind === 'receipt' ? parseReceipt(request.operation.receipt) : null;

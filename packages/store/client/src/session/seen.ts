@@ -93,6 +93,12 @@ export class SeenVersions {
       known.isGone = known.isDeleted = true;
   }
 
+  /** Forgets all versions, because some of them were lost with their region. */
+  clear(): void {
+    this.#younger.clear();
+    this.#older.clear();
+  }
+
   hasDeadline(key: string): boolean {
     return this.#find(key)?.expiresAtMs !== undefined;
   }

@@ -10,7 +10,7 @@ import {
   type ReplicaId,
 } from '@skerry/base';
 import { decodeDot, dotToText, encodeDot, equalDots, type Dot } from '@skerry/crdt';
-import type { After, Causality, SeenMessage } from '@skerry/protocol';
+import { isLifeMarkOf, lifeMarkOf, type After, type Causality, type SeenMessage } from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
 
 /*
@@ -49,9 +49,10 @@ interface NodePartition {
    */
   readonly confirmedPositions: Map<ReplicaId, number>;
   /**
-   * True once these positions were merged into the session token, because a response that reflects them was delivered.
+   * The token's `lossCount` when these positions were merged into it, because a response that reflects them was delivered, or -1.
+   * An evicted region can still respond, and its positions must then enter the token again.
    */
-  folded: boolean;
+  foldedAt: number;
   /** The last `SessionPartition.version` that this node was found to cover. It saves repeating the comparison. */
   coveredVersion: number;
 }
@@ -75,7 +76,7 @@ export class NodeSeen {
         promoted,
         confirmed: known?.confirmed ?? new Set(),
         confirmedPositions: known?.confirmedPositions ?? new Map(),
-        folded: false,
+        foldedAt: -1,
         coveredVersion: known?.coveredVersion ?? -1,
       });
     }
@@ -144,7 +145,12 @@ interface SessionPartition {
 export class SessionToken {
   /** The cluster of an imported token, or null for a new token, which fits any cluster. */
   readonly cluster: string | null;
+  /** Listeners that are called when the session has given up the writes of a lost region. */
+  readonly onLoss: Set<() => void> = new Set();
+  /** True from a loss until `replicated()` has reported it. */
+  hasUnreportedLoss = false;
   readonly #partitions: Map<number, SessionPartition>;
+  #lossCount = 0;
 
   /** Imports a token, or creates an empty one. Throws `BAD_REQUEST` if the string did not come from {@link text}. */
   constructor(text: string | null = null) {
@@ -220,9 +226,41 @@ export class SessionToken {
     );
   }
 
-  /** Records that a node accepted a quorum-less write of this session. */
-  wrote(partition: number, dot: Dot): void {
+  /** Adds the life marks of the quorum-less writes, which a node needs to tell whether those are lost. */
+  withLifeMarks(missing: After['partitions']): After['partitions'] {
+    return missing.map(({ partition, positions, dots }) => {
+      const marks = listOf(this.#of(partition).positions).filter((one) => dots.some((dot) => isLifeMarkOf(one, dot)));
+      return { partition, positions: [...positions, ...marks], dots };
+    });
+  }
+
+  /**
+   * Replaces `lost` with the positions of `node`, which has all of those writes that still exist. Returns false if the
+   * token has none of them any more.
+   */
+  giveUp(lost: After['partitions'], node: NodeSeen): boolean {
+    let isChanged = false;
+    for (const { partition, positions, dots } of lost) {
+      const part = this.#of(partition);
+      const count = part.positions.size + part.dots.length;
+      for (const { origin, sequence } of positions)
+        if (sequence > 0 && part.positions.get(origin) === sequence) part.positions.delete(origin);
+      dropDots(part, (own) => dots.some((dot) => equalDots(own, dot)));
+      part.version++;
+      isChanged ||= part.positions.size + part.dots.length < count;
+    }
+    if (!isChanged) return false;
+    this.#lossCount++;
+    for (const { partition } of lost) this.#fold(partition, node);
+    this.hasUnreportedLoss = true;
+    for (const listener of this.onLoss) listener();
+    return true;
+  }
+
+  /** Records that a node accepted a quorum-less write of this session. `life` is that of its region, or 0 if it is unknown. */
+  wrote(partition: number, dot: Dot, life = 0): void {
     const part = this.#of(partition);
+    if (life !== 0) part.positions.set(lifeMarkOf(dot, life), 0);
     part.dots.push(dot);
     part.version++;
     if (part.dots.length > dotsMax) part.dots.shift();
@@ -269,14 +307,14 @@ export class SessionToken {
   #settle(partition: number, node: NodeSeen, isSettled: (dot: Dot) => boolean): void {
     const part = this.#partitions.get(partition);
     if (part?.dots.some(isSettled) !== true) return;
-    part.dots = part.dots.filter((dot) => !isSettled(dot));
+    dropDots(part, isSettled);
     this.#fold(partition, node);
   }
 
   #fold(partition: number, node: NodeSeen): void {
     const seen = node.partitions.get(partition);
-    if (seen === undefined || seen.folded) return;
-    seen.folded = true;
+    if (seen === undefined || seen.foldedAt === this.#lossCount) return;
+    seen.foldedAt = this.#lossCount;
     const part = this.#of(partition);
     const wasCovered = seen.coveredVersion === part.version;
     for (const [origin, sequence] of seen.positions) {
@@ -304,6 +342,13 @@ export class SessionToken {
     if (part === undefined) this.#partitions.set(partition, (part = { positions: new Map(), dots: [], version: 0 }));
     return part;
   }
+}
+
+/** The life marks leave with the last quorum-less write. */
+function dropDots(part: SessionPartition, isDropped: (dot: Dot) => boolean): void {
+  part.dots = part.dots.filter((dot) => !isDropped(dot));
+  if (part.dots.length > 0) return;
+  for (const [origin, sequence] of part.positions) if (sequence === 0) part.positions.delete(origin);
 }
 
 function listOf(positions: ReadonlyMap<ReplicaId, number>): Causality['positions'] {

@@ -29,6 +29,11 @@ export class Views {
     this.token.settleOwn(this.node);
   }
 
+  /** False if some node of the region is known to have these writes, so that its leader has them too. */
+  regionMayLack(missing: After['partitions'][number]): boolean {
+    return missing.dots.length > 0 || !this.region.has(missing.partition, missing);
+  }
+
   /** Returns the writes to `partition` (to all if null) that the session has seen and the node is not known to have. */
   missing(partition: number | null): After['partitions'] {
     return this.token.missing(partition, this.node);

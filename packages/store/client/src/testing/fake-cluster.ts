@@ -5,6 +5,7 @@ import {
   decodeClientFrame,
   encodeFrame,
   frameBytesMaxDefault,
+  isLossQuery,
   protocolVersion,
   type Answer,
   type ClientMessage,
@@ -257,6 +258,8 @@ export class FakeCluster {
             send({ kind: 'answer', requestId: message.requestId, answer });
           },
         };
+        // These nodes lose no writes.
+        if (isLossQuery(message)) return arrived.answer({ kind: 'replicated', replicatedTo: [], timeout: true });
         this.requests.push(arrived);
         const answer = this.onRequest(arrived);
         if (answer !== undefined) arrived.answer(answer);

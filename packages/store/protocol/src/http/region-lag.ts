@@ -2,7 +2,7 @@ import type { RegionStatus } from '@skerry/api';
 
 type PartitionStatus = RegionStatus['partitions'][number];
 
-/** The JSON form of a region's status. If `lagKnown` is false, `lagMs` is 0, but the actual lag is unknown. */
+/** The JSON form of a region's status. If `lagKnown` is false, `lagMs` is null. */
 export type RegionStatusWithLag = Omit<RegionStatus, 'partitions'> & {
   readonly partitions: readonly (PartitionStatus & { readonly lagKnown: boolean })[];
 };
@@ -16,6 +16,9 @@ export function isLagKnown(state: RegionStatus['state'], { head, applied }: Part
 }
 
 export function withLagKnown(status: RegionStatus): RegionStatusWithLag {
-  const partitions = status.partitions.map((one) => ({ ...one, lagKnown: isLagKnown(status.state, one) }));
+  const partitions = status.partitions.map((one) => {
+    const lagKnown = isLagKnown(status.state, one);
+    return { ...one, lagMs: lagKnown ? one.lagMs : null, lagKnown };
+  });
   return { ...status, partitions };
 }

@@ -218,7 +218,7 @@ export const httpRegionsResponseSchema: z.ZodType<HttpRegionsResponse> = z.stric
           partition: z.int(),
           head: z.int(),
           applied: z.int(),
-          lagMs: z.number(),
+          lagMs: z.number().nullable(),
           lagKnown: z.boolean(),
           unacknowledged: z.int(),
         }),

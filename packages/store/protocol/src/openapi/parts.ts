@@ -158,6 +158,11 @@ export const keyAnswer: JsonObject = {
       schema: text,
       description: 'The updated session token. Send it with the next request.',
     },
+    'Skerry-Writes-Lost': {
+      schema: { const: 'true' },
+      description:
+        'Present if writes of the session were lost with their region. The updated session token no longer has them.',
+    },
   },
   content: json('KeyResponse'),
 };

@@ -350,7 +350,8 @@ const regionPartition = record<RegionStatus['partitions'][number]>('region parti
   partition: uint,
   head: uint,
   applied: uint,
-  lagMs: finite,
+  // Clients of 0.8 need a number, so a node sends 0 for an unknown lag, and `withLagKnown` turns that into null.
+  lagMs: finite as Field<number | null>,
   unacknowledged: uint,
 });
 const unconfirmed = record<NonNullable<RegionStatus['unconfirmed']>>('unconfirmed writes', {

@@ -76,6 +76,19 @@ export class CausalityWaits {
     return own.positions.filter((position) => !regions.hasApplied(position));
   }
 
+  /** The writes of `after` that this partition has not committed, holds back or has discarded. Null while that cannot be told. */
+  uncommitted(after: Causality): Causality | null {
+    const { regions } = this.#replica.state;
+    const own = this.#forThisPartition(after);
+    if (own === null || regions.isReplacing()) return null;
+    return {
+      positions: own.positions.filter(
+        (one) => !regions.hasApplied(one) || one.sequence > regions.sessionLimit(one.origin),
+      ),
+      dots: this.#missingFrom(own, false).dots,
+    };
+  }
+
   wait(request: CausalWait): void {
     this.#waiting.push(request);
     if (showsPending(request.operation)) return;

@@ -1,5 +1,12 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
-import { isRenewal, parseGlobalTicket, type Answer, type ChangesOperation, type ClientRequest } from '@skerry/api';
+import {
+  isLossQuery,
+  isRenewal,
+  parseGlobalTicket,
+  type Answer,
+  type ChangesOperation,
+  type ClientRequest,
+} from '@skerry/api';
 import type { Replica } from '../replica.ts';
 import { DescendantRequests, isDescendantRequest } from './forwarding/descendant-requests.ts';
 import { ForwardedChanges } from './forwarding/forwarded-changes.ts';
@@ -23,6 +30,7 @@ import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
 import { hasMisses } from './second-step.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
+import { LostWrites } from './lost-writes.ts';
 import { LocalVisibility } from './local-visibility.ts';
 import { WakeStage } from './wake-stage.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
@@ -64,6 +72,7 @@ export class RequestRouter {
   /** Watches whose events this node merges from sub-requests. */
   readonly #joinedWatches: Map<RequestHandle, JoinedWatch> = new Map();
   readonly #laggingWatches: LaggingWatches;
+  readonly #lostWrites: LostWrites;
   readonly #forwardedChanges: ForwardedChanges;
 
   constructor(nodeContext: NodeContext, parts: RequestRouterParts) {
@@ -88,6 +97,7 @@ export class RequestRouter {
     const forwarder = new RequestForwarder(nodeContext, { replicas, places, subRequests: this.subRequests, seen });
     const proceed = this.#proceed.bind(this);
     this.#forwarder = forwarder;
+    this.#lostWrites = new LostWrites(nodeContext, { replicas, places, forwarder });
     this.#regionStage = new RegionStage(nodeContext, {
       replicas,
       places,
@@ -155,7 +165,8 @@ export class RequestRouter {
     const refusal = refusalOfDeadlines(original.operation);
     if (refusal !== null) return this.#serveStage.refuse(new OpenRequest(this.#table, handle, original, null), refusal);
     const request = withAbsoluteDeadlines(original, this.#nodeContext.clocks);
-    const split = regionCallOf(request, this.#firstPartition.state.header.clusterVersion);
+    const { clusterVersion } = this.#firstPartition.state.header;
+    const split = isLossQuery(request) ? null : regionCallOf(request, clusterVersion);
     const open = new OpenRequest(this.#table, handle, split?.request ?? markedIfGlobal(request), null);
     open.regionCall = split?.call ?? null;
     if (this.#voterWait.mustWait(open)) this.#voterWait.hold(this.#park(open));
@@ -203,7 +214,8 @@ export class RequestRouter {
   }
 
   #route(open: OpenRequest): void {
-    this.#wakeStage.enter(open);
+    if (isLossQuery(open.request)) this.#lostWrites.serve(open);
+    else this.#wakeStage.enter(open);
     // A request that completes immediately, such as a local get, never enters the table.
     if (open.open) this.#track(open);
   }

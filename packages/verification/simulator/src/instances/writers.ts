@@ -162,8 +162,8 @@ export class Writers {
   async #replicate(world: World, regions: RegionCount): Promise<readonly string[]> {
     const db = await this.#stage.clientIn(world);
     const result = await db.replicated({ regions, blocking: false, timeoutMs: 1_000 }).catch((error: unknown) => {
-      // A rebuilt region that is cut off does not know the voters.
-      if (!(error instanceof SkerryError) || error.code !== 'UPGRADE_FIRST') throw error;
+      // A rebuilt region that is cut off does not know the voters, and the session may have seen writes of its earlier life.
+      if (!(error instanceof SkerryError) || !['UPGRADE_FIRST', 'WRITES_LOST'].includes(error.code)) throw error;
     });
     return result?.valid === true ? [...new Set([world.region, ...result.replicatedTo])] : [];
   }

@@ -135,7 +135,7 @@ function falseProgress({ machine, from, to, status }: Pair, { dead, writtenMs }:
     const reported = status.partitions.find(({ partition }) => partition === id);
     if (reported?.head !== head || reported.applied !== applied || reported.unacknowledged !== unacknowledged)
       return `partition ${id} has ${JSON.stringify({ head, applied, unacknowledged })}`;
-    if (!isTrueAge(reported.lagMs, head - applied, ageMsOf(to, id)))
+    if (reported.lagMs === null || !isTrueAge(reported.lagMs, head - applied, ageMsOf(to, id)))
       return `partition ${id} lacks ${head - applied} entries of ${ageMsOf(to, id)} ms ago`;
   }
   // Balancing transfers leaders without any fault. A node that lacks one for that moment must report the count as unknown.

@@ -22,6 +22,8 @@ type Answered = Response & { readonly region?: string | null | undefined };
 /** A real client and its process. It records its calls in the journal for the checkers. */
 export class User {
   readonly name: string;
+  /** The process of the user's calls in the journal. It changes when the client reports lost writes, which I13 no longer covers. */
+  readonly session: { readonly name: string };
   /** The index of the user's home region, whose endpoints it was given. */
   readonly home: number;
   readonly process: UserProcess;
@@ -29,8 +31,9 @@ export class User {
   readonly db: Client;
   readonly load: UserLoad;
 
-  constructor(options: Pick<User, 'name' | 'home' | 'process' | 'random' | 'db' | 'load'>) {
+  constructor(options: Pick<User, 'name' | 'session' | 'home' | 'process' | 'random' | 'db' | 'load'>) {
     this.name = options.name;
+    this.session = options.session;
     this.home = options.home;
     this.process = options.process;
     this.random = options.random;
@@ -77,13 +80,14 @@ export class User {
     const { journal, regions, onAway } = this.load;
     return this.during(async () => {
       const before = this.db.connection?.region ?? null;
-      const entry = journal.invoke(this.name, input, { consistent, region: -1 });
+      const session = this.session.name;
+      const entry = journal.invoke(session, input, { consistent, region: -1 });
       try {
         const response: Answered = await make();
         const region = response.region ?? regionOf(this.db, before);
         entry.region = region === null ? -1 : regions.indexOf(region);
         if (response.timeout) this.load.onUndone(this, `got a timeout from ${input.op}`);
-        end(journal, entry, response);
+        end(journal, entry, session === this.session.name ? response : { ...response, behind: true });
         if (consistent && region !== null && region !== regions[this.home]) onAway(this, input.op, region);
         return response;
       } catch (error) {

@@ -162,11 +162,15 @@ export class Users {
     endpoints,
   }: Pick<User, 'name' | 'home' | 'process' | 'random'> & { readonly endpoints: readonly string[] }): Promise<void> {
     const { sometimes, worlds } = this.#system;
+    const session = { name };
     const db = await connectWith(process, {
       endpoints,
       connectTimeoutMs: 120_000,
       // These users make few calls, so let even a low call rate open a direct connection to the leader.
       timing: { shortcutEveryMs },
+      onWarning: (message) => {
+        if (message.includes('were lost')) session.name += "'";
+      },
       onMove: (region) =>
         sometimes.saw(
           region === worlds[home]?.region ? 'client returned to its home region' : 'client left its home region',
@@ -174,6 +178,7 @@ export class Users {
     });
     const user = new User({
       name,
+      session,
       home,
       process,
       random,

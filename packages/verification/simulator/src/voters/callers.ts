@@ -44,7 +44,12 @@ export class Callers {
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
     const host = proxyOf(process, { stampMs: () => process.stampMs() + aheadMs });
-    const db = await connectWith(host, { endpoints, connectTimeoutMs: 120_000, timeoutMs: Infinity });
+    const db = await connectWith(host, {
+      endpoints,
+      connectTimeoutMs: 120_000,
+      timeoutMs: Infinity,
+      onWarning: () => {},
+    });
     const caller = { world, db: waitingForSpace(this.#system, db), process };
     this.all.push(caller);
     return caller;

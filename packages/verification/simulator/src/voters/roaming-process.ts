@@ -83,7 +83,13 @@ export class RoamingProcess {
   /** The client knows only the endpoints of its home region, and passes on every error. */
   connectPlainly(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const endpoints = [...this.home.machines.keys()].map((node) => `ws://${node}/client`);
-    return connectWith(this.#host, { endpoints, connectTimeoutMs: 120_000, timeoutMs: Infinity, ...options });
+    return connectWith(this.#host, {
+      endpoints,
+      connectTimeoutMs: 120_000,
+      timeoutMs: Infinity,
+      onWarning: () => {},
+      ...options,
+    });
   }
 
   sleep(ms: number): Promise<void> {

@@ -11,5 +11,5 @@ export function seconds(ms: number): string {
 
 /** How long this region has been behind the other region, in the partition that lags most. */
 export function lagMs({ partitions }: RegionStatus): number {
-  return Math.max(0, ...partitions.map((partition) => partition.lagMs));
+  return Math.max(0, ...partitions.map((partition) => partition.lagMs ?? 0));
 }

@@ -24,8 +24,8 @@ export interface Sample {
   readonly conflicts: number;
   /** The writes that each other region has not confirmed, and the age of the oldest. Null means unknown. */
   readonly unconfirmed: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
-  /** The inbound lag behind each other region. */
-  readonly lag: Readonly<Record<string, { readonly operations: number; readonly seconds: number }>>;
+  /** The inbound lag behind each other region. Null means unknown. */
+  readonly lag: Readonly<Record<string, { readonly operations: number | null; readonly seconds: number | null }>>;
   readonly disk: {
     readonly usedBytes: number;
     readonly fileBytes: number;
