@@ -47,6 +47,7 @@ const entryPoints: ReadonlySet<string> = new Set([
   '@skerry/schemas/encrypted',
   '@skerry/schemas/portability',
   '@skerry/node/delivery',
+  '@skerry/recipes/copy',
   '@skerry/testing/internal',
 ]);
 
