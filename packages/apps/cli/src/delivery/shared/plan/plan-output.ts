@@ -47,7 +47,7 @@ function* sectionTexts(plan: Plan, markup: Markup, options: OutputOptions): Gene
       markup.paragraph(ruleAdvice([plan], markup)) +
       markup.block(`${ruleLines([plan]).join('\n')}\n`, 'text')
     );
-  const warnings = planWarnings(plan, options);
+  const warnings = planWarnings(plan, { showSecrets: options.showSecrets });
   if (warnings.length > 0)
     yield (
       markup.heading('warnings') + markup.block(warnings.map((warning) => `${visible(warning)}\n`).join(''), 'text')
@@ -66,7 +66,7 @@ function shortenedText(plan: Plan, options: OutputOptions): string {
     summary: [fixedPart(summaryText(plan, markup) + lastApplyText(plan, markup))],
     chapters: [
       problemChapter([plan], markup),
-      warningChapter(planWarnings(plan, options).map(visible), markup),
+      warningChapter(planWarnings(plan, { showSecrets: options.showSecrets }).map(visible), markup),
       ruleChapter([plan], markup),
       drift,
       deletes,
@@ -101,7 +101,7 @@ function summaryText(plan: Plan, markup: Markup): string {
 
 export function planJson(planned: Plan, options: OutputOptions): object {
   const plan = markEncrypted(planned);
-  const warnings = planWarnings(plan, options);
+  const warnings = planWarnings(plan, { showSecrets: options.showSecrets });
   return { ...markedPlanJson(plan, options), ...(warnings.length > 0 && { warnings }) };
 }
 
