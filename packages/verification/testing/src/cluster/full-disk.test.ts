@@ -61,7 +61,7 @@ describe('a region that a runaway writer in another region has filled', () => {
     for (const { disk } of machinesOf(cluster, 'small')) expect([disk.isFull, disk.isStalled]).toEqual([true, false]);
 
     for (const region of deletesIn) {
-      await (region === 'big' ? big : small).deletePrefix('junk/');
+      await cluster.finish((region === 'big' ? big : small).deletePrefix('junk/'));
       await cluster.advance(3_000);
     }
     await cluster.converged();
@@ -196,7 +196,7 @@ describe('a region on its reserve', () => {
     await cluster.restart('eu');
     await cluster.advance(5_000);
     expect([disk.isFull, disk.isStalled]).toEqual([true, false]);
-    expect((await keysOf(db)).length).toBeLessThan(10);
+    expect((await keysOf(await cluster.connect('eu'))).length).toBeLessThan(10);
     disk.setCapacity(null);
     await cluster.finish(writes);
     expect(await keysOf(db)).toHaveLength(60);
