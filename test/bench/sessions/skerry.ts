@@ -27,7 +27,6 @@ export async function skerrySession(target: Target): Promise<Session> {
     swap: async (key, value, read) => {
       const answer = await db.swap(key, value, read.value);
       if (answer.outcome === 'applied') return { done: true, read: { value } };
-      if (answer.outcome !== 'refused') throw new Error(`a swap ended as ${answer.outcome}`);
       return { done: false, read: { value: answer.value } };
     },
     add: async (key) => applied(await db.counter(key).add(1)),

@@ -8,6 +8,7 @@ import { expectTimeBelow } from '../../support/timing.ts';
 import { outcome, runInNode, scopes, writeMain } from './bundlers.ts';
 import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { bindingProgram, printed, program } from './first-program.ts';
+import { compileManual } from './manual-types.ts';
 import { Project, repository, tarballs, tsc } from './project.ts';
 import { expectRolloutExample } from './readme.ts';
 
@@ -112,6 +113,8 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
       await project.run(process.execPath, tsc, ...options, '--moduleResolution', resolution, 'typed.ts');
     },
   );
+
+  test("compile the manual's examples in strict mode, with exactOptionalPropertyTypes", () => compileManual(project));
 
   test.each(['@skerry/', 'skerry/'])(
     "provide %stesting, whose clients are the application's own, and which prints nothing and lets the process exit",

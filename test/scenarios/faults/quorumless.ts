@@ -1,4 +1,4 @@
-import type { Client } from '@skerry/client';
+import type { Client, Response } from '@skerry/client';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
@@ -119,7 +119,7 @@ async function localCalls(
     () => db.delete(`${prefix}gone`, { consistent: false }),
   ];
   for (const write of writes) {
-    const { value, ms } = await timed(write);
+    const { value, ms } = await timed<Response>(write);
     times.localWrites.push(ms);
     expected.holds('a quorum-less write is not valid', value.valid);
     receipts.push(value.receipt ?? '');

@@ -2,7 +2,7 @@ import type { Answer, Outcome } from '@skerry/protocol';
 import { SkerryError } from './errors.ts';
 import type { CallResult } from './dispatch/call-entry.ts';
 
-export function signalOf({ signal }: { readonly signal?: AbortSignal }): { readonly signal?: AbortSignal } {
+export function signalOf({ signal }: { readonly signal?: AbortSignal | undefined }): { readonly signal?: AbortSignal } {
   return signal === undefined ? {} : { signal };
 }
 

@@ -60,16 +60,23 @@ import {
 import type { Lease, LeaseOptions } from './operations/lease.ts';
 import { Leases } from './operations/leases.ts';
 import { untilChanged, type MemberChange } from './operations/member-change.ts';
-import { awaitReplication, resolveTicket, trackReceipt, type ResolvedResponse } from './operations/outcomes.ts';
+import {
+  awaitReplication,
+  resolveTicket,
+  trackReceipt,
+  type ResolvedResponse,
+  type ResolveOptions,
+} from './operations/outcomes.ts';
 import { entriesOf, listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
-import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/txn-step-types.ts';
-import type { Txn, TxnResponse } from './operations/txn-types.ts';
+import type { TxnStep, TypedTxn, TypedTxnResponse, WithTypedStep } from './operations/txn-step-types.ts';
+import type { Committed, Txn, TxnResponse } from './operations/txn-types.ts';
 import { timeoutMsDefault } from './operations/timeouts.ts';
 import { checkTxnNames, runTxn, TxnBuilder } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
 import { openWatch, watchBatches } from './operations/watch.ts';
 import { WholeWatcher } from './operations/whole-watch.ts';
+import type { Applied, Blocking, Done, Read, Refused, Timed, WithBlocking, Written } from './responses.ts';
 import type {
   CallOptions,
   ConflictPage,
@@ -182,6 +189,10 @@ export class Client extends TypedValues {
    * never older than what this client has already seen, unless `behind` is set. Rejects with `WRONG_TYPE` if the key is
    * not a register.
    */
+  get<F extends Form = 'text', B extends Blocking = undefined>(
+    key: string,
+    options?: WithBlocking<WithGlobal<GetOptions<F>>, B>,
+  ): Promise<Read<ValueOf<F>, B>>;
   get<F extends Form = 'text'>(key: string, options: WithGlobal<GetOptions<F>> = {}): Promise<Response<ValueOf<F>>> {
     try {
       checkOptions('get()', options, names.getNames);
@@ -203,6 +214,11 @@ export class Client extends TypedValues {
    * If it times out without a response, it is `undecided` and has no ticket. Repeat the call in that case: the repeat
    * is a separate write, and the later of the two wins.
    */
+  set<V extends string | Uint8Array, B extends Blocking = undefined>(
+    key: string,
+    value: V,
+    options?: WithBlocking<WithGlobal<SetOptions>, B>,
+  ): Promise<Written<Done<null>, B>>;
   set<V extends string | Uint8Array>(
     key: string,
     value: V,
@@ -233,6 +249,12 @@ export class Client extends TypedValues {
    * false, `outcome` is `refused`, and `value` is the current value. It is atomic only in its region, unless it has
    * `regions: 'global'`. The value keeps its deadline, unless the options name a deadline, `null` or a lease.
    */
+  swap<V extends string | Uint8Array | null, W extends string | Uint8Array | null, B extends Blocking = undefined>(
+    key: string,
+    newValue: V,
+    oldValue: W,
+    options?: WithBlocking<WithGlobal<SwapOptions>, B>,
+  ): Promise<Written<Applied<null, V extends null ? null : string> | Refused<ValueOf<FormOf<V | W>>>, B>>;
   swap<V extends string | Uint8Array | null, W extends string | Uint8Array | null>(
     key: string,
     newValue: V,
@@ -267,12 +289,22 @@ export class Client extends TypedValues {
    * Lets a key expire in `expiresInMs` milliseconds, or never if that is null, and leaves its value unchanged. If the key
    * does not exist or has expired, `valid` is false and `outcome` is `refused`. A concurrent `set` or delete wins.
    */
+  expire<B extends Blocking = undefined>(
+    key: string,
+    expiresInMs: number | null,
+    options?: WithBlocking<ExpireOptions, B>,
+  ): Promise<Written<Done<null> | Refused<never>, B>>;
   async expire(key: string, expiresInMs: number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
     checkOptions('expire()', options, names.deleteNames);
     return responseOf<never>(await this.#expire(key, expiryIn(expiresInMs), options), null);
   }
 
   /** Like {@link expire}, with an absolute time: a `Date`, or milliseconds since the Unix epoch. */
+  expireAt<B extends Blocking = undefined>(
+    key: string,
+    time: Date | number | null,
+    options?: WithBlocking<ExpireOptions, B>,
+  ): Promise<Written<Done<null> | Refused<never>, B>>;
   async expireAt(key: string, time: Date | number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
     checkOptions('expireAt()', options, names.deleteNames);
     return responseOf<never>(await this.#expire(key, expiryAt(time), options), null);
@@ -291,6 +323,11 @@ export class Client extends TypedValues {
    * Applies changes of one merging type to a key, all or none, as restores and imports do. With the right `operate`, the
    * value may exceed the limits of a value and of a frame.
    */
+  restore<B extends Blocking = undefined>(
+    key: string,
+    changes: readonly ValueChange[],
+    options?: WithBlocking<RestoreOptions, B>,
+  ): Promise<Timed<WriteResponse, B>>;
   async restore(key: string, changes: readonly ValueChange[], options: RestoreOptions = {}): Promise<WriteResponse> {
     checkOptions('restore()', options, names.restoreNames);
     return responseOf<never>(await this.#restores.restore(checkKey(key), changes, options), null);
@@ -300,6 +337,10 @@ export class Client extends TypedValues {
    * Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. If a
    * consistent delete without `regions` finds nothing, it waits up to a second for a key that is on its way from another region.
    */
+  delete<B extends Blocking = undefined>(
+    key: string,
+    options?: WithBlocking<WithGlobal<DeleteOptions>, B>,
+  ): Promise<Written<Done<null, null>, B>>;
   delete(key: string, options: WithGlobal<DeleteOptions> = {}): Promise<Response> {
     return promised(() => {
       checkOptions('delete()', options, names.deleteNames);
@@ -318,12 +359,20 @@ export class Client extends TypedValues {
    * atomic: keys written meanwhile may survive, and an aborted or timed-out call may have deleted some keys.
    * It deletes nothing if the prefix could contain a protected or frozen key.
    */
+  deletePrefix<B extends Blocking = undefined>(
+    prefix: string,
+    options?: WithBlocking<DeletePrefixOptions, B>,
+  ): Promise<Timed<DeletePrefixResponse, B>>;
   async deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
     checkOptions('deletePrefix()', options, names.deletePrefixNames);
     return deletePrefix(this.#calls, prefix, options);
   }
 
   /** Lists one page of the keys that start with `prefix`, sorted by their UTF-8 bytes. */
+  list<F extends Form = 'text', B extends Blocking = undefined>(
+    prefix: string,
+    options?: WithBlocking<ListOptions<F>, B>,
+  ): Promise<Timed<Page<ValueOf<F>>, B>>;
   async list<F extends Form = 'text'>(prefix: string, options: ListOptions<F> = {}): Promise<Page<ValueOf<F>>> {
     checkOptions('list()', options, names.listNames);
     return listKeys(this.#calls, prefix, options);
@@ -344,12 +393,19 @@ export class Client extends TypedValues {
    * Runs an atomic transaction that reads or updates data types. It runs `else` if a condition fails, or if this region's
    * share of a bounded counter does not cover the takes of `then`.
    */
-  txn<const Then extends readonly TxnStep[] = [], const Else extends readonly TxnStep[] = []>(
+  txn<
+    const Then extends readonly TxnStep[] = [],
+    const Else extends readonly TxnStep[] = [],
+    B extends Blocking = undefined,
+  >(
     txn: TypedTxn<Then, Else> & WithTypedStep<Then[number] | Else[number]>,
-    options?: TxnOptions,
-  ): Promise<ResponseTo<Then, Else>>;
+    options?: WithBlocking<TxnOptions, B>,
+  ): Promise<Committed<TypedTxnResponse<Then, Else, B>, B>>;
   /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
-  txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
+  txn<B extends Blocking = undefined>(
+    txn: Txn,
+    options?: WithBlocking<TxnOptions, B>,
+  ): Promise<Committed<TxnResponse, B>>;
   txn(txn?: TypedTxn, options: TxnOptions = {}): TxnBuilder<unknown> | Promise<TxnResponse<unknown>> {
     if (txn !== undefined) return this.#txn(txn, options);
     checkOptions('Without a transaction, txn()', options, names.noNames);
@@ -413,11 +469,15 @@ export class Client extends TypedValues {
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
-  async resolve(
+  resolve<F extends Form = 'text', B extends Blocking = undefined>(
     ticket: string,
-    options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {},
-  ): Promise<ResolvedResponse> {
-    checkOptions('resolve()', options, names.callNames);
+    options?: WithBlocking<ResolveOptions<F>, B>,
+  ): Promise<Timed<ResolvedResponse<ValueOf<F>>, B>>;
+  async resolve<F extends Form = 'text'>(
+    ticket: string,
+    options: ResolveOptions<F> = {},
+  ): Promise<ResolvedResponse<ValueOf<F>>> {
+    checkOptions('resolve()', options, names.callNamesAnd('as'));
     return resolveTicket(this.#calls, ticket, options);
   }
 
@@ -425,6 +485,9 @@ export class Client extends TypedValues {
    * Waits until `regions` regions (`'majority'` by default) have everything that this session has written or read,
    * including its quorum-less writes, and everything else that the responding region has committed so far.
    */
+  replicated<B extends Blocking = undefined>(
+    options?: WithBlocking<CallOptions, B>,
+  ): Promise<Timed<ReplicatedResponse, B>>;
   async replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
     checkOptions('replicated()', options, names.callNames);
     return awaitReplication(this.#calls, options);
@@ -455,6 +518,10 @@ export class Client extends TypedValues {
    * Restores the values that a key, or a prefix with `prefix: true`, had at a past revision or time. The rollback is an ordinary
    * conditional write, which is refused if one of its keys changes meanwhile. With `blocking: false`, `timeoutMs` applies to each of its requests.
    */
+  rollback<F extends Form = 'text', B extends Blocking = undefined>(
+    key: string,
+    options?: WithBlocking<RollbackOptions<F>, B>,
+  ): Promise<Timed<RollbackResponse<ValueOf<F>>, B>>;
   rollback<F extends Form = 'text'>(
     key: string,
     options: RollbackOptions<F> = {},
@@ -466,6 +533,10 @@ export class Client extends TypedValues {
    * Erases the past values of a key from the history and the rollout records of every region. The current value is kept, so overwrite
    * or delete it first: `version` is null if the key has none. Pass `regions: 'all'` to wait until every region has the purge.
    */
+  purge<B extends Blocking = undefined>(
+    key: string,
+    options?: WithBlocking<CallOptions, B>,
+  ): Promise<Timed<PurgeResponse, B>>;
   purge(key: string, options: CallOptions = {}): Promise<PurgeResponse> {
     return purgeHistory(this.#calls, key, options);
   }
@@ -535,7 +606,10 @@ export class Client extends TypedValues {
     partition = null,
     to = null,
     ...options
-  }: { readonly partition?: number | null; readonly to?: string | null } & CallOptions = {}): Promise<void> {
+  }: {
+    readonly partition?: number | null | undefined;
+    readonly to?: string | null | undefined;
+  } & CallOptions = {}): Promise<void> {
     checkOptions('transferLeadership()', options, names.callNamesAnd('partition', 'to'));
     answerOf(
       await this.#calls.ask({ kind: 'transferLeadership', partition, to: to as NodeId | null }, options),
@@ -553,8 +627,8 @@ export class Client extends TypedValues {
     force = false,
     ...options
   }: {
-    readonly add?: readonly MemberSpec[];
-    readonly remove?: readonly string[];
+    readonly add?: readonly MemberSpec[] | undefined;
+    readonly remove?: readonly string[] | undefined;
     readonly force?: boolean;
   } & CallOptions): Promise<void> {
     checkOptions('changeMembers()', options, names.callNamesAnd('add', 'remove', 'force'));
@@ -612,7 +686,7 @@ export class Client extends TypedValues {
   async addRegion(
     region: string,
     urls: readonly string[],
-    { voting, ...options }: { readonly voting?: false } & CallOptions = {},
+    { voting, ...options }: { readonly voting?: false | undefined } & CallOptions = {},
   ): Promise<void> {
     checkOptions('addRegion()', options, names.callNamesAnd('voting'));
     const kind = voting === false ? 'addNonVoter' : 'addRegion';

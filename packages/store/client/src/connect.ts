@@ -26,69 +26,69 @@ export interface ConnectOptions {
    * default is the region of the endpoints, or the nearest at connection time if they span several regions. For mutual
    * exclusion without a global lock, all clients must name the same region and set `failover: false`.
    */
-  readonly region?: string;
+  readonly region?: string | undefined;
   /**
    * If true (the default), consistent calls fail over to another region while the home region is unreachable. If false,
    * they wait for the home region or time out. Each call can override this option.
    */
-  readonly failover?: boolean;
+  readonly failover?: boolean | undefined;
   /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. */
-  readonly regions?: RegionCount;
+  readonly regions?: RegionCount | undefined;
   /**
    * How long a call may take, in milliseconds, before it rejects with `TIMEOUT`. The default is 30000, and `Infinity` removes the limit.
    * A call's own `timeoutMs` overrides the time, and a call with `blocking` ignores this option. Watches, leases and the libraries that
    * build on the client keep their own waits.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * A session token from another client's `token()`. This client then reads everything that the other had seen. For
    * authentication, use `accessToken`.
    */
-  readonly token?: string;
+  readonly token?: string | undefined;
   /** Called with the new region whenever the client fails over or returns to its home region. */
-  readonly onMove?: (region: string) => void;
+  readonly onMove?: ((region: string) => void) | undefined;
   /**
    * Called once if the client skips addresses without TLS, and whenever its session gives up writes that were lost with their region.
    * The default emits a process warning, or writes to a browser's console.
    */
-  readonly onWarning?: (message: string) => void;
+  readonly onWarning?: ((message: string) => void) | undefined;
   /** If false, the client uses only the given endpoints and does not discover other nodes. The default is true. */
-  readonly discover?: boolean;
+  readonly discover?: boolean | undefined;
   /** The expected cluster name. The client rejects nodes of any other cluster. The default is the cluster of the first node. */
-  readonly cluster?: string;
+  readonly cluster?: string | undefined;
   /**
    * The CA and client certificate for `wss://` endpoints. The client reads the fields for each connection, so getters can
    * supply a renewed certificate. This option is available only in Node.js.
    */
-  readonly tls?: ClientTls;
+  readonly tls?: ClientTls | undefined;
   /**
    * If `tls` has a CA or a certificate, `connect()` throws a `TypeError` for an endpoint without TLS. Set this option to
    * accept that the access token and the data travel to such an endpoint in clear text.
    */
-  readonly allowPlaintext?: boolean;
+  readonly allowPlaintext?: boolean | undefined;
   /**
    * The access token to authenticate with. It is required if the cluster has access control enabled. To rotate tokens,
    * pass a function, which the client calls whenever it opens a connection, and before a JWT expires.
    */
-  readonly accessToken?: string | AccessTokenSource;
+  readonly accessToken?: string | AccessTokenSource | undefined;
   /** How long `connect()` tries before it rejects with `NO_ENDPOINT`, in milliseconds. The default is 10000. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | undefined;
   /** Aborts connecting. `connect()` then rejects with `ABORTED`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** The maximum number of calls in flight. Further calls reject with `OVERLOADED`. The default is 16384. */
-  readonly inFlightMax?: number;
+  readonly inFlightMax?: number | undefined;
   /**
    * The approximate maximum size of the calls in flight, in bytes. Further calls reject with `OVERLOADED`. The default
    * is 64 MiB.
    */
-  readonly inFlightBytesMax?: number;
+  readonly inFlightBytesMax?: number | undefined;
   /**
    * The number of keys whose last seen version the client remembers, to keep local reads monotonic. The default is
    * 10000.
    */
-  readonly seenKeysMax?: number;
+  readonly seenKeysMax?: number | undefined;
   /** Overrides the client's timeouts and intervals. */
-  readonly timing?: Partial<ClientTiming>;
+  readonly timing?: Partial<ClientTiming> | undefined;
 }
 
 /** The client's timeouts and intervals. All values are in milliseconds. */
@@ -184,14 +184,13 @@ export const defaultTiming: ClientTiming = {
  * belong to another cluster, that error is the `cause` of `NO_ENDPOINT`.
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
-  checkKinds(options);
+  checkConnectOptions(options);
   return connectWith(thisHost(options), options);
 }
 
 /** Like {@link connect}, but takes the clock, timers and sockets from `host`. Use it for tests or other runtimes. */
 export async function connectWith(host: Host, options: ConnectOptions): Promise<Client> {
-  checkKinds(options);
-  checkOptions('connect()', options, connectNames);
+  checkConnectOptions(options);
   checkOptions('The timing of connect()', options.timing, new Set(Object.keys(defaultTiming)));
   if (options.endpoints.length === 0) throw new SkerryError({ code: 'NO_ENDPOINT', detail: 'no endpoint was given' });
   // Many libraries take 0 for "no timeout", but here it would fail every call.
@@ -234,6 +233,13 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
     regions: options.regions ?? undefined,
     timeouts: new Timeouts(options.timeoutMs ?? null, () => host.nowMs()),
   });
+}
+
+function checkConnectOptions(options: Partial<ConnectOptions> | undefined): void {
+  if (typeof options === 'object') checkKinds(options);
+  checkOptions('connect()', options, connectNames);
+  if (options?.endpoints === undefined)
+    throw new TypeError("connect() needs the option endpoints, as in connect({ endpoints: ['ws://127.0.0.1:7110'] })");
 }
 
 function firstWelcome(

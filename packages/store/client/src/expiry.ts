@@ -14,7 +14,7 @@ export function expiryOf({ expiresInMs, expiresAtMs }: ExpiryOptions): Expiry | 
 }
 
 /** Like {@link expiryOf}, for a write that replaces a register and its deadline, so that "never" needs no field. */
-export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: string }): Expiry | undefined {
+export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: string | undefined }): Expiry | undefined {
   const expiry = expiryOf(options);
   if (expiry === undefined || expiry === never) return undefined;
   if (options.lease != null) throw badRequest('a key cannot have both a lease and a deadline; give only one of them');
@@ -22,7 +22,10 @@ export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: str
 }
 
 /** Like {@link registerExpiryOf}, for a swap of one value for another, which keeps the deadline unless it says "never". */
-export function swapExpiryOf(key: string, options: ExpiryOptions & { readonly lease?: string }): Expiry | undefined {
+export function swapExpiryOf(
+  key: string,
+  options: ExpiryOptions & { readonly lease?: string | undefined },
+): Expiry | undefined {
   return options.lease != null || isSystemKey(key) ? registerExpiryOf(options) : expiryOf(options);
 }
 

@@ -7,10 +7,11 @@ export type { DocumentConflict, DocumentHistory, TextEdits } from '@skerry/crdt'
 export { SkerryError } from './errors.ts';
 export { Lease, type LeaseOptions } from './operations/lease.ts';
 export { Receipt } from './operations/receipt.ts';
+export type * from './responses.ts';
 export { notText } from './values.ts';
 export type { TxnResult, TxnStep, TxnValues, TypedTxn, TypedTxnResponse } from './operations/txn-step-types.ts';
-export type { ResolvedResponse } from './operations/outcomes.ts';
-export type { Txn, TxnAction, TxnCompare, TxnResponse } from './operations/txn-types.ts';
+export type { ResolvedResponse, ResolveOptions } from './operations/outcomes.ts';
+export type { Committed, Txn, TxnAction, TxnCompare, TxnResponse } from './operations/txn-types.ts';
 export { TxnBuilder } from './operations/txn.ts';
 export type {
   BypassOptions,

@@ -13,7 +13,7 @@ export type WithGlobal<O extends CallOptions> = Omit<O, 'regions'> & {
    * See {@link CallOptions.regions}. `'global'` makes the call linearizable across all regions, so that only one region
    * can win a swap. Such a call always fails over, and excludes `lease` and `consistent: false`.
    */
-  readonly regions?: RegionCount | 'global';
+  readonly regions?: RegionCount | 'global' | undefined;
 };
 
 /** The form in which values are returned: `'text'` for strings, or `'bytes'` for `Uint8Array`s. */
@@ -77,28 +77,28 @@ export interface CallOptions {
    * about `timeoutMs`. Without this option, the call rejects with `TIMEOUT` if the client was connected with `timeoutMs`,
    * and otherwise waits as with true.
    */
-  readonly blocking?: boolean;
+  readonly blocking?: boolean | undefined;
   /**
    * How long the call may take, in milliseconds. It overrides the `timeoutMs` of `connect()`. With `blocking: false`, the
    * default is 1000. It has no effect on a call that waits indefinitely.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Aborts the call, which then rejects with `ABORTED`. If a consistent write may already have been applied, the error
    * carries a ticket.
    */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * If true, a consistent call fails over to another region while the home region is unreachable. If false, it waits
    * for the home region or times out. The default is the value given to `connect()`. Local reads, quorum-less writes
    * and global calls always fail over.
    */
-  readonly failover?: boolean;
+  readonly failover?: boolean | undefined;
   /**
    * How many voting regions a consistent read or write waits for. A write with `'majority'` survives the loss of its
    * region, and every later read with `'majority'` sees it. The default is the value given to `connect()`, or else 1.
    */
-  readonly regions?: RegionCount;
+  readonly regions?: RegionCount | undefined;
 }
 
 /** The result of `db.replicated()`. */
@@ -128,7 +128,7 @@ export interface ConsistencyOptions extends CallOptions {
    * If true (the default), the call is linearizable within the region and needs a quorum. If false, it uses the local
    * view of one node and needs no quorum.
    */
-  readonly consistent?: boolean;
+  readonly consistent?: boolean | undefined;
 }
 
 /** Options that control read-your-writes across nodes and regions. */
@@ -140,7 +140,7 @@ export interface CatchUpOptions {
    *
    * The default is `timing.catchUpMs` (1000). Once a wait has timed out, the default is 0 until the node catches up.
    */
-  readonly catchUpMs?: number;
+  readonly catchUpMs?: number | undefined;
 }
 
 /** Options for reads with `consistent: false`. */
@@ -149,26 +149,26 @@ export interface StalenessOptions {
    * Rejects with `TOO_STALE` unless the node has heard from the leader within this many milliseconds. Consistent reads
    * always meet the limit. By default, there is none.
    */
-  readonly maxStalenessMs?: number;
+  readonly maxStalenessMs?: number | undefined;
 }
 
 /** Options for reading a value of any type. */
 export interface ReadOptions extends ConsistencyOptions, CatchUpOptions, StalenessOptions {
   /** The number of replicas to read, merge and repair when `consistent` is false. The default is 1; too many means all. */
-  readonly r?: number;
+  readonly r?: number | undefined;
 }
 
 /** Options for `db.get()`. */
 export interface GetOptions<F extends Form = Form> extends ReadOptions {
   /** The form of the value. With `'text'` (the default), the call rejects with `VALUE_NOT_TEXT` unless it is UTF-8. */
-  readonly as?: F;
+  readonly as?: F | undefined;
   /**
    * Reads the value that the key had at this revision of the home region, without failing over. The call rejects with
    * `HISTORY_TRIMMED` if that value is no longer kept.
    */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
   /** Like `revision`, for the value that the home region had at this time: a `Date`, or milliseconds since the Unix epoch. */
-  readonly time?: Date | number;
+  readonly time?: Date | number | undefined;
 }
 
 /** A region. Revisions can be compared only within one life of one region. */
@@ -186,13 +186,13 @@ export interface RegionIdentity {
 /** Options for writes that appear in the history. */
 export interface MessageOptions {
   /** Explains the change, in at most 1,024 bytes. It is dropped if the region records no history. */
-  readonly message?: string;
+  readonly message?: string | undefined;
 }
 
 /** Options for writes that a node validates. */
 export interface SchemaOptions {
   /** Writes the value although it may violate a schema. This needs the right to operate, and is audited. */
-  readonly skipSchema?: boolean;
+  readonly skipSchema?: boolean | undefined;
 }
 
 /** Options for writes that a protection or a freeze can refuse. */
@@ -201,7 +201,7 @@ export interface BypassOptions {
    * The reason to write despite protections and freezes, in at most 256 bytes. This needs the right to bypass on the keys. The reason
    * goes to the audit log, and to the start of the history's message.
    */
-  readonly bypass?: string;
+  readonly bypass?: string | undefined;
 }
 
 /** Options for `db.txn()`. */
@@ -221,7 +221,7 @@ export interface ExpiryOptions {
 /** Options for writing a value of any type. */
 export interface UpdateOptions extends ConsistencyOptions, BypassOptions, ExpiryOptions {
   /** The number of replicas that must store a quorum-less write durably before it returns. The default is 1; too many means all. */
-  readonly w?: number;
+  readonly w?: number | undefined;
 }
 
 /** Options for `db.set()`. */
@@ -230,13 +230,13 @@ export interface SetOptions extends UpdateOptions, MessageOptions, SchemaOptions
    * The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. Only consistent
    * writes can use a lease.
    */
-  readonly lease?: string;
+  readonly lease?: string | undefined;
 }
 
 /** Options for `db.swap()`. */
 export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions, ExpiryOptions {
   /** The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. */
-  readonly lease?: string;
+  readonly lease?: string | undefined;
 }
 
 /** Options for `db.delete()`. */
@@ -248,9 +248,9 @@ export type ExpireOptions = DeleteOptions;
 /** Options for `db.deletePrefix()`. */
 export interface DeletePrefixOptions extends DeleteOptions {
   /** Must be true if the prefix is empty, which deletes every key. */
-  readonly all?: boolean;
+  readonly all?: boolean | undefined;
   /** Called after each batch with the number of keys deleted so far. */
-  readonly onProgress?: (deleted: number) => void;
+  readonly onProgress?: ((deleted: number) => void) | undefined;
 }
 
 /** The result of `db.deletePrefix()`. */
@@ -296,21 +296,21 @@ export type View<V = string> = (
 /** Options for `db.list()` and `db.entries()`. */
 export interface ListOptions<F extends Form = Form> extends ConsistencyOptions, CatchUpOptions, StalenessOptions {
   /** The form of the values. The default is `'text'`. For values that are not UTF-8, see `notText()`. */
-  readonly as?: F;
+  readonly as?: F | undefined;
   /**
    * The maximum number of entries. For the one page of `list()`, the default is 256, and the node's limit caps it. By default,
    * `entries()` yields every key.
    */
   readonly limit?: number | undefined;
   /** Lists only the keys that sort after this key, such as the `next` of the previous page. Null starts at the first key. */
-  readonly after?: string | null;
+  readonly after?: string | null | undefined;
   /** If true, the entries contain no values. The default is false. */
-  readonly keysOnly?: boolean;
+  readonly keysOnly?: boolean | undefined;
   /**
    * If true, the listing includes the keys that have expired but are still stored, with `expired` set and without their values.
    * Use it to delete by listing, because an extension from another region can bring back a value that was not deleted.
    */
-  readonly withExpired?: boolean;
+  readonly withExpired?: boolean | undefined;
 }
 
 /** A key and its value in a listing. */
@@ -352,23 +352,23 @@ export interface Page<V = string> {
 /** Options for `db.watch()`. */
 export interface WatchOptions<F extends Form = Form> {
   /** The form of the values. The default is `'text'`. For values that are not UTF-8, see `notText()`. */
-  readonly as?: F;
+  readonly as?: F | undefined;
   /** If true, watches every key that starts with the given key. The default is false. */
-  readonly prefix?: boolean;
+  readonly prefix?: boolean | undefined;
   /** Resumes after this cursor. Without one, or with `''`, the watch first delivers the current state. */
-  readonly cursor?: string | null;
+  readonly cursor?: string | null | undefined;
   /**
    * If true, the watch starts with this call and omits the current state. It delivers every write that this client makes after the
    * call, so those writes wait until the watch has started. If that takes more than a second, the watch delivers the current
    * state after all. Writes of other clients are certain to arrive once the first batch has.
    */
-  readonly fromNow?: boolean;
+  readonly fromNow?: boolean | undefined;
   /**
    * If false, the watch follows what a local read of its node returns, also without a quorum. A write that is not committed arrives
    * marked `pending`, and is followed by the committed value or a delete. With a `cursor`, such a watch starts with the current state.
    * The default is true.
    */
-  readonly consistent?: boolean;
+  readonly consistent?: boolean | undefined;
   /**
    * The approximate number of bytes to buffer for a slow reader. The default is 64 MiB. When the buffer is full, the
    * watch pauses and later resumes from its cursor.
@@ -376,14 +376,14 @@ export interface WatchOptions<F extends Form = Form> {
    * The current state has no cursor to resume from. If it overflows the buffer, the watch delivers what it has buffered
    * and fails with `SLOW_CONSUMER`. Read faster, raise this limit, or read the state with `db.entries()`.
    */
-  readonly bufferBytesMax?: number;
+  readonly bufferBytesMax?: number | undefined;
   /** Stops the watch when aborted. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * If false, the watch stays in the home region and delivers nothing while that region is unreachable. The default is
    * the value given to `connect()`.
    */
-  readonly failover?: boolean;
+  readonly failover?: boolean | undefined;
 }
 
 /** A change to one key, delivered by a watch. */
@@ -458,14 +458,14 @@ export interface Conflict<V = string> extends Omit<ConflictEntry, 'loser' | 'win
 /** Options for `db.conflicts()`. */
 export interface ConflictsOptions<F extends Form = Form> extends CallOptions {
   /** The form of the values. The default is `'text'`. For values that are not UTF-8, see `notText()`. */
-  readonly as?: F;
+  readonly as?: F | undefined;
   /** The maximum number of records per page. The default is 256. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /**
    * The `next` of the previous page. You can also pass a comma-separated list of `PARTITION:NUMBER`, which selects the
    * records below those numbers in those partitions only.
    */
-  readonly before?: string | null;
+  readonly before?: string | null | undefined;
 }
 
 /** One page of the conflict ledger. */
@@ -475,7 +475,7 @@ export interface ConflictPage<V = string> {
   /** Pass this as `before` to get the next page. It is null on the last page. */
   readonly next: string | null;
   /** The region whose ledger was read. */
-  readonly region?: string | null | undefined;
+  readonly region: string;
   /** Set if the node had not applied everything that this session has seen, so records may be missing. */
   readonly behind?: true;
 }
@@ -483,13 +483,13 @@ export interface ConflictPage<V = string> {
 /** Options for watching a typed value, as in `db.counter(key).watch()`. */
 export interface FollowOptions {
   /** Resumes after this cursor from an earlier watch. By default, the watch starts with the current value. */
-  readonly cursor?: string | null;
+  readonly cursor?: string | null | undefined;
   /** If false, the watch also follows pending writes. See {@link WatchOptions.consistent}. */
-  readonly consistent?: boolean;
+  readonly consistent?: boolean | undefined;
   /** Stops the watch when aborted. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** If false, the watch stays in the home region. See {@link WatchOptions.failover}. */
-  readonly failover?: boolean;
+  readonly failover?: boolean | undefined;
 }
 
 /** A value delivered by the watch of a typed value, such as `db.counter(key).watch()`. */

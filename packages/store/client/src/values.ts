@@ -149,11 +149,11 @@ function contentOf<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
 }
 
 /** Adds the field `name`, which throws when it is read. It is not enumerable, so the object can be logged and copied. */
-export function refuseText<T extends object>(holder: T, name: string): T {
+export function refuseText<T extends object>(holder: T, name: string, detail = 'notText(view) returns its bytes'): T {
   return Object.defineProperty(holder, name, {
     enumerable: false,
     get: () => {
-      throw new SkerryError({ code: 'VALUE_NOT_TEXT', detail: 'notText(view) returns its bytes' });
+      throw new SkerryError({ code: 'VALUE_NOT_TEXT', detail });
     },
   });
 }

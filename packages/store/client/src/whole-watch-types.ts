@@ -3,18 +3,18 @@ import type { WatchedChange } from './types.ts';
 /** Options for `db.watchWhole()`. */
 export interface WholeWatchOptions {
   /** If true, the targets are prefixes. Otherwise there must be exactly one, which is a key. */
-  readonly prefix?: boolean;
+  readonly prefix?: boolean | undefined;
   /** The {@link WholeWatch.token} of each earlier watch, possibly of another process. Each state is compared with them. */
-  readonly tokens?: readonly string[];
+  readonly tokens?: readonly string[] | undefined;
   /**
    * If false, the watch also delivers the node's pending writes, as `watch()` does. It still delivers every committed change, and then
    * repeats the pending event that hides it, so apply a batch as a whole. The watch keeps a copy of the values.
    */
-  readonly consistent?: boolean;
+  readonly consistent?: boolean | undefined;
   /** Stops the watch when aborted. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** If false, the watch stays in the home region. */
-  readonly failover?: boolean;
+  readonly failover?: boolean | undefined;
 }
 
 /**

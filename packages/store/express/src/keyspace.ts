@@ -8,12 +8,12 @@ export type StoreClient = Pick<Client, 'map' | 'counter' | 'expire' | 'delete' |
 /** The options that both stores accept. */
 export interface StoreOptions {
   /** The prefix of the store's keys. The default is `session/` for sessions, and `rate/` for a rate limit. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
   /**
    * How long an operation waits for any node, in milliseconds, before it fails. The default is the client's `timeoutMs`, or
    * else 5000. A failover can take 3 seconds.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 interface LocalOptions {

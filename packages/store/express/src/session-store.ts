@@ -5,11 +5,11 @@ import { Sessions, type SessionData } from './sessions.ts';
 /** Options for {@link sessionStore}. */
 export interface SessionStoreOptions extends StoreOptions {
   /** The lifetime of a session whose cookie has no `maxAge`, and of the mark of a logout, in milliseconds. The default is one day. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** How long a save, a logout or a miss waits for a majority of the regions, in milliseconds. The default is 500. */
-  readonly majorityMs?: number;
+  readonly majorityMs?: number | undefined;
   /** Whether a save, a login or a logout fails with `TIMEOUT` if it has not reached a majority in that time. The default is false. */
-  readonly requireMajority?: boolean;
+  readonly requireMajority?: boolean | undefined;
 }
 
 type Callback<T = void> = (error: unknown, result?: T) => void;

@@ -85,7 +85,7 @@ export class Sessions {
   }
 
   /** The write is already durable on one node, and replicates in any case, so only its rejection throws. */
-  async #reachesMajority({ receipt }: WriteResponse): Promise<boolean> {
+  async #reachesMajority({ receipt }: Pick<WriteResponse, 'receipt'>): Promise<boolean> {
     if (receipt === undefined) return false;
     const status = await this.#keys.db
       .receipt(receipt)

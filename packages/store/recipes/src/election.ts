@@ -18,18 +18,20 @@ export interface Election {
   /** Waits until this candidate is the leader. Call `release()` on the result to resign. */
   readonly campaign: (options?: HoldOptions) => Promise<Hold>;
   /** Returns the current leader, or null if there is none. */
-  readonly leader: (options?: { readonly signal?: AbortSignal }) => Promise<Leader | null>;
+  readonly leader: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<Leader | null>;
   /**
    * Yields the current leader, or null, and then each change. A very short-lived change may be skipped. In a global
    * election, it also yields null while this client cannot reach a majority of the regions.
    */
-  readonly observe: (options?: { readonly signal?: AbortSignal }) => AsyncGenerator<Leader | null, void, undefined>;
+  readonly observe: (options?: {
+    readonly signal?: AbortSignal | undefined;
+  }) => AsyncGenerator<Leader | null, void, undefined>;
 }
 
 /** Options for {@link election}. */
 export interface ElectionOptions {
   /** Among which clients there is one leader. The default is `'region'`. */
-  readonly scope?: Scope;
+  readonly scope?: Scope | undefined;
 }
 
 /**

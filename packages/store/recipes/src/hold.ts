@@ -32,10 +32,9 @@ export interface Hold {
   readonly held: boolean;
   /**
    * How long the hold is certain to last if the region stops responding, in milliseconds. 0 means that it may be lost.
-   * The lease is renewed after about a third of `ttlMs`, so less than half of `ttlMs` indicates failing renewals. Real
-   * holds always have this field. It is optional so that test doubles can omit it.
+   * The lease is renewed after about a third of `ttlMs`, so less than half of `ttlMs` indicates failing renewals.
    */
-  readonly remainingMs?: number;
+  readonly remainingMs: number;
   /**
    * Releases the hold, and resolves with true if it was still held. It never releases another holder's key. If the
    * region is unreachable, it waits no longer than the lease lasts.
@@ -49,11 +48,11 @@ export interface HoldOptions {
    * The lease's TTL in milliseconds, which is how long a crashed holder blocks others. The default is 10000. For a
    * global lock, the maximum is the nodes' `timing.globalLockTtlMsMax` (15000).
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** Aborts the wait, which then rejects with `ABORTED`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Called when the lock cannot be acquired immediately, and again whenever the reason changes. */
-  readonly onWait?: (waiting: Waiting) => void;
+  readonly onWait?: ((waiting: Waiting) => void) | undefined;
 }
 
 export const holdOptionNames: readonly string[] = ['ttlMs', 'signal', 'onWait'];
@@ -89,7 +88,13 @@ export async function endLease(lease: Lease): Promise<void> {
 }
 
 /** Validates the scope, so that a misspelled or misplaced one does not silently give a regional lock. */
-export function checkScope({ scope, regions }: { readonly scope?: Scope; readonly regions?: unknown }): Scope {
+export function checkScope({
+  scope,
+  regions,
+}: {
+  readonly scope?: Scope | undefined;
+  readonly regions?: unknown;
+}): Scope {
   if (regions === 'global')
     throw new TypeError("regions: 'global' does not apply to a lock or an election; use scope: 'global'");
   if (scope == null || scope === 'region' || scope === 'global') return scope ?? 'region';

@@ -5,9 +5,9 @@ import { decodePosition, encodePosition, findPosition, HashedLog, positionAfter,
 /** Options for {@link getLastLog}. */
 export interface LastLogOptions {
   /** The prefix of the keys that store the log positions, one per server. The default is `skerry/last-log/`. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
   /** Aborts the call, which then rejects with `ABORTED`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**

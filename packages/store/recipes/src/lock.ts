@@ -7,11 +7,11 @@ import { take } from './regional.ts';
 /** Options for {@link lock}. */
 export interface LockOptions extends HoldOptions {
   /** If false, `lock()` returns null immediately when another client holds the lock. The default is true. */
-  readonly wait?: boolean;
+  readonly wait?: boolean | undefined;
   /** Which clients the lock excludes. The default is `'region'`. */
-  readonly scope?: Scope;
+  readonly scope?: Scope | undefined;
   /** A name for this holder, such as its host name. Waiting clients receive it in `onWait`. */
-  readonly holder?: string;
+  readonly holder?: string | undefined;
 }
 
 /**
@@ -33,7 +33,11 @@ export async function lock(
  * A global lock does not protect Skerry's own keys: a write whose wait for other regions has failed outlives the lock,
  * and the next holder can miss it. Each name of a global lock leaves a permanent key.
  */
-export async function lock(db: HoldDb, name: string, options?: Omit<LockOptions, 'wait'>): Promise<Hold>;
+export async function lock(
+  db: HoldDb,
+  name: string,
+  options?: LockOptions & { readonly wait?: true | undefined },
+): Promise<Hold>;
 /** Acquires the lock `name`, and returns null only if `wait` is false. */
 export async function lock(db: HoldDb, name: string, options: LockOptions): Promise<Hold | null>;
 export async function lock(db: HoldDb, name: string, given: LockOptions = {}): Promise<Hold | null> {

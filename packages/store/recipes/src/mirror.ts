@@ -16,15 +16,15 @@ export interface MirrorOptions<T, V = string> {
    * Converts a stored value, once for each change, and throws if it is invalid. It must be synchronous. A value that is not a
    * register, such as a map or a counter, arrives as JSON. By default, the mirror holds the values unchanged.
    */
-  readonly parse?: (value: V) => T;
+  readonly parse?: ((value: V) => T) | undefined;
   /** Called for each problem. The mirror keeps its values, and continues. */
-  readonly onProblem?: (problem: MirrorProblem) => void;
+  readonly onProblem?: ((problem: MirrorProblem) => void) | undefined;
   /** If false, the mirror follows only the home region. The default is the value given to `connect()`. */
-  readonly failover?: boolean;
+  readonly failover?: boolean | undefined;
   /** How long to wait for the first state. The default is the client's timeout. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Aborts the wait for the first state, which then rejects with `ABORTED`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**

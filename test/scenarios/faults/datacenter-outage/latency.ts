@@ -32,7 +32,9 @@ export async function measureLatency(datacenters: Datacenters, short: boolean): 
   for (const [name, call] of Object.entries(calls)) {
     const before = await positionRequests(region);
     const keys = Array.from({ length: concurrentCalls }, (_, index) => `concurrent/${index}`);
-    const { ms } = await timed(() => within(`the concurrent ${name}`, 60_000, Promise.all(keys.map(call))));
+    const { ms } = await timed(() =>
+      within(`the concurrent ${name}`, 60_000, Promise.all(keys.map<Promise<unknown>>(call))),
+    );
     const requests = (await positionRequests(region)) - before;
     const what = `${concurrentCalls} concurrent majority ${name}`;
     figures.push(

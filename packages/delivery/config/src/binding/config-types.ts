@@ -15,43 +15,43 @@ export type ConfigSource = ConfigClient | (() => Promise<ConfigClient>);
 /** Options for {@link bindConfig}. Specify exactly one of `key` and `prefix`. */
 export interface ConfigOptions<T> {
   /** Binds one key. The schema receives its value, or undefined if the key does not exist. */
-  readonly key?: string;
+  readonly key?: string | undefined;
   /**
    * Binds all keys with this prefix. The schema receives an object with one property per key, without the prefix. In a
    * list, a key under a later prefix replaces the key of the same name under an earlier one. `{region}`, here and in
    * `key`, stands for the client's home region, also during a failover.
    */
-  readonly prefix?: string | readonly string[];
+  readonly prefix?: string | readonly string[] | undefined;
   /** The schema that validates the configuration, such as a zod, valibot or arktype schema. */
   readonly schema: StandardSchema<T>;
   /** How register values are parsed. The default is `'json'`. */
-  readonly format?: Format;
+  readonly format?: Format | undefined;
   /**
    * The path of a file that caches the last valid configuration, so that the application can start while the cluster is
    * unreachable. By default, there is no cache.
    */
-  readonly cache?: string;
+  readonly cache?: string | undefined;
   /**
    * Decrypts the keys named `NAME.age` and `NAME.sops.EXT`, which the schema then receives as `NAME` and `NAME.EXT`. Prefixes are
    * merged by those names, and the cache holds the ciphertext. A failure counts as invalid configuration, and is retried.
    * With this option, problems and reports leave out the text of parsers, the schema, this function and the health check.
    */
-  readonly decrypt?: Decrypt;
+  readonly decrypt?: Decrypt | undefined;
   /** The time limit of each call of `decrypt`, in milliseconds. The default is 30000. */
-  readonly decryptTimeoutMs?: number;
+  readonly decryptTimeoutMs?: number | undefined;
   /**
    * If false, the binding follows what a local read of its node returns, so a write with `consistent: false` takes effect without a
    * quorum. The key returns to its stored value if that write loses. The cache holds only committed values. The default is true.
    */
-  readonly consistent?: boolean;
+  readonly consistent?: boolean | undefined;
   /** Registers the binding as an instance that takes part in staged rollouts. This needs a complete client. */
-  readonly rollout?: RolloutOptions;
+  readonly rollout?: RolloutOptions | undefined;
   /** How long `bindConfig()` waits for the cluster before it tries the cache, in milliseconds. The default is 3000. */
-  readonly startTimeoutMs?: number;
+  readonly startTimeoutMs?: number | undefined;
   /** Aborts `bindConfig()`. It has no effect once the configuration has loaded. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** A listener as for {@link Config.onProblem}, which also receives the problems that occur during startup. */
-  readonly onProblem?: (problem: ConfigProblem) => void;
+  readonly onProblem?: ((problem: ConfigProblem) => void) | undefined;
 }
 
 /** Identifies the values of a configuration. Log it with each change, and export it as the labels of a metric. */

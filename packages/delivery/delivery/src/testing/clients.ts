@@ -61,5 +61,5 @@ function withTransactions(db: Client, run: (txn: Txn, options?: TxnOptions) => P
   function txn(given?: Txn, options?: TxnOptions): TxnBuilder | Promise<TxnResponse> {
     return given === undefined ? db.txn() : run(given, options);
   }
-  return proxyOf(db, { txn });
+  return proxyOf(db, { txn: txn as Client['txn'] });
 }

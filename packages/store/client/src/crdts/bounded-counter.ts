@@ -1,6 +1,7 @@
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
 import { checkAmount, viewOf, Handle, type ViewOf } from './typed.ts';
+import type { Applied, Blocking, Read, Refused, WithBlocking, Written } from '../responses.ts';
 import type {
   BypassOptions,
   CallOptions,
@@ -31,11 +32,16 @@ type BoundedView = ViewOf<'boundedCounter'>;
  */
 export class BoundedCounter extends Handle<'boundedCounter'> {
   /** Reads the remaining amount. `value` is null if the key does not exist. */
+  get<B extends Blocking = undefined>(options?: WithBlocking<ReadOptions, B>): Promise<Read<Left, B>>;
   async get(options: ReadOptions = {}): Promise<Response<Left>> {
     return leftOf(await this.read(options));
   }
 
   /** Adds `amount` (1 by default) to the share of the current region. */
+  add<B extends Blocking = undefined>(
+    amount?: number | bigint,
+    options?: WithBlocking<CallOptions & BypassOptions, B>,
+  ): Promise<Written<Applied<Left | null>, B>>;
   add(amount: number | bigint = 1, options: CallOptions & BypassOptions = {}): Promise<Response<Left>> {
     return this.#change('add', amount, options);
   }
@@ -46,11 +52,19 @@ export class BoundedCounter extends Handle<'boundedCounter'> {
    * If the region's share is too small, `valid` is false, `outcome` is `refused`, and `value` shows what remains. If
    * `value.total` is large enough, the region has requested more from the other regions, so retry shortly.
    */
+  take<B extends Blocking = undefined>(
+    amount?: number | bigint,
+    options?: WithBlocking<CallOptions & BypassOptions, B>,
+  ): Promise<Written<Applied<Left | null> | Refused<Left>, B>>;
   take(amount: number | bigint = 1, options: CallOptions & BypassOptions = {}): Promise<Response<Left>> {
     return this.#change('take', amount, options);
   }
 
   /** Requests shares from other regions until this region has `amount`. Returns without waiting for the transfer. */
+  gather<B extends Blocking = undefined>(
+    amount: number | bigint,
+    options?: WithBlocking<CallOptions & BypassOptions, B>,
+  ): Promise<Written<Applied<Left | null>, B>>;
   gather(amount: number | bigint, options: CallOptions & BypassOptions = {}): Promise<Response<Left>> {
     return this.#change('gather', amount, options);
   }

@@ -10,7 +10,7 @@ import {
   type TextEdits,
 } from '@skerry/crdt';
 import { isBytes, wrongKind, wrongValue } from '../arguments.ts';
-import type { Written } from './document-bases.ts';
+import type { Written as SavedVersion } from './document-bases.ts';
 import type { DocumentEditor, DocumentEditors } from './document-editors.ts';
 import { addsNothing, documentEngine } from './document-engine.ts';
 import type { LoadedDocuments } from './loaded-documents.ts';
@@ -19,6 +19,7 @@ import { expiryOf } from '../expiry.ts';
 import { earlierWrite } from '../dispatch/call-entry.ts';
 import { timeoutError } from '../operations/timeouts.ts';
 import { viewOf, Handle, type TypedCalls, type ViewOf } from './typed.ts';
+import type { Blocking, Done, Read, Refused, Timed, WithBlocking, Written } from '../responses.ts';
 import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, WriteResponse } from '../types.ts';
 import { responseOf, type KeyResult } from '../values.ts';
 
@@ -31,7 +32,7 @@ export interface DocumentOptions<T extends object> {
    * document. If several clients create the document concurrently with the same `initial`, all their edits are kept.
    * Empty lists, objects and strings that an edit creates also merge without it.
    */
-  readonly initial?: Readonly<T>;
+  readonly initial?: Readonly<T> | undefined;
 }
 
 /** Options for `save()`. */
@@ -40,11 +41,11 @@ export interface SaveOptions extends UpdateOptions {
    * Edits every changed string in place. By default, a short string such as a name, an ID or a timestamp is replaced, so
    * that concurrent saves keep one of their values instead of mixing the characters.
    */
-  readonly mergeStrings?: boolean;
+  readonly mergeStrings?: boolean | undefined;
   /** The value from which the content was made. It is needed only if the client cannot tell: see {@link DocumentOf.save}. */
-  readonly base?: object;
+  readonly base?: object | undefined;
   /** Makes the document equal to the content, and so reverts every edit that the content lacks. */
-  readonly overwrite?: boolean;
+  readonly overwrite?: boolean | undefined;
 }
 
 /** The response to a read of a document. */
@@ -92,6 +93,9 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   /** Reads the document as plain data, and how full its history is. `value` is null if the key does not exist. */
+  get<B extends Blocking = undefined>(
+    options?: WithBlocking<ReadOptions, B>,
+  ): Promise<Read<T, B> & Pick<DocumentResponse<T>, 'history'>>;
   async get(options: ReadOptions = {}): Promise<DocumentResponse<T>> {
     const answer = await this.read(options);
     const view = viewOf(answer, 'document');
@@ -105,6 +109,9 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    * Lists the fields that were assigned concurrently, with the values that lost. The conflict ledger does not have them.
    * A field stays in the list until it is assigned again or deleted. `value` is null if the key does not exist.
    */
+  conflicts<B extends Blocking = undefined>(
+    options?: WithBlocking<ReadOptions, B>,
+  ): Promise<Read<DocumentConflict[], B>>;
   async conflicts(options: ReadOptions = {}): Promise<Response<DocumentConflict[]>> {
     const answer = await this.read(options);
     const view = viewOf(answer, 'document');
@@ -119,6 +126,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    * was made, and an edit could be reverted, the call rejects with `PRECONDITION_FAILED`. Pass `base` or `overwrite` then. It
    * rejects with `NOT_FOUND` if the document has been deleted or has expired since the read.
    */
+  save<B extends Blocking = undefined>(
+    content: Readonly<T>,
+    options?: WithBlocking<SaveOptions, B>,
+  ): Promise<Written<Done<T, string | null> | Refused<never>, B>>;
   async save(content: Readonly<T>, given: SaveOptions = {}): Promise<Response<T>> {
     const { mergeStrings = false, base, overwrite = false, ...options } = given;
     if (!isObject(content)) throw wrongKind('content', 'an object', content);
@@ -145,6 +156,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    * `edit` must be synchronous, and the draft is valid only while it runs. Assigning a string replaces it entirely, and
    * adds an operation for each character even if it is unchanged. To merge with concurrent edits of the same string, use `text`.
    */
+  change<B extends Blocking = undefined>(
+    edit: (draft: T, text: TextEdits) => void,
+    options?: WithBlocking<UpdateOptions, B>,
+  ): Promise<Written<Done<T, string | null> | Refused<never>, B>>;
   change(edit: (draft: T, text: TextEdits) => void, options: UpdateOptions = {}): Promise<Response<T>> {
     if (typeof edit !== 'function') return Promise.reject(wrongKind('edit', 'a function', edit));
     const checked = (draft: Json, text: TextEdits): void => {
@@ -155,7 +170,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       throw new TypeError('the edit function of a document must not be async');
     };
     const write: Write = (document, actor) => document.change(actor, checked, this.#initial);
-    const onWritten = (written: Written): void => this.#editor.bases.onWritten(written);
+    const onWritten = (written: SavedVersion): void => this.#editor.bases.onWritten(written);
     return this.#inTurn(options, (limited) => this.#change(write, onWritten, limited));
   }
 
@@ -164,6 +179,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    * already has are not written again. Rejects with `BAD_REQUEST` if the bytes are not Automerge changes, or if they
    * depend on changes that the document lacks.
    */
+  apply<B extends Blocking = undefined>(
+    changes: Uint8Array,
+    options?: WithBlocking<UpdateOptions, B>,
+  ): Promise<Timed<WriteResponse, B>>;
   apply(changes: Uint8Array, given: UpdateOptions = {}): Promise<WriteResponse> {
     if (!isBytes(changes)) return Promise.reject(wrongValue('changes', changes, 'a Uint8Array'));
     return this.#inTurn(given, async (options) => {
@@ -181,6 +200,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   /** Compacts the document's chunks into one, which frees bytes but no operations. Changes do this automatically from time to time. */
+  compact<B extends Blocking = undefined>(options?: WithBlocking<UpdateOptions, B>): Promise<Timed<WriteResponse, B>>;
   compact(options: UpdateOptions = {}): Promise<WriteResponse> {
     const { timeouts, writeInSteps } = this.#calls;
     return writeInSteps({ key: this.key }, options, (limited) => this.#compact(timeouts.share(limited)));
@@ -238,7 +258,11 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     });
   }
 
-  async #change(write: Write, onWritten: (written: Written) => void, options: UpdateOptions): Promise<Response<T>> {
+  async #change(
+    write: Write,
+    onWritten: (written: SavedVersion) => void,
+    options: UpdateOptions,
+  ): Promise<Response<T>> {
     const { view, answer } = await this.#read(options);
     if (!answer.valid) return responseOf<T>({ ...answer, outcome: 'notApplied' }, null);
     const chunks = view?.chunks ?? [];

@@ -2,6 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { mapDepthMax, namesProblem, parseFields, type JsonValue, type ValueChange } from '@skerry/protocol';
 import { checkText, kindOf, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
+import type { Blocking, Done, Read, WithBlocking, Written } from '../responses.ts';
 import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, WriteResponse } from '../types.ts';
 import { responseOf } from '../values.ts';
 import { Handle, viewOf, type TypedCalls, type ViewOf } from './typed.ts';
@@ -41,6 +42,7 @@ export class MapOf<T extends object = MapFields> {
   }
 
   /** Reads all fields. `value` is null if the key does not exist. */
+  get<B extends Blocking = undefined>(options?: WithBlocking<ReadOptions, B>): Promise<Read<Partial<T>, B>>;
   async get(options: ReadOptions = {}): Promise<Response<Partial<T>>> {
     const answer = await this.#calls.read(options);
     const view = viewOf(answer, 'map');
@@ -52,11 +54,19 @@ export class MapOf<T extends object = MapFields> {
    * stay, and so does a field whose given value is undefined. Rejects with a TypeError if JSON cannot hold a value as it is,
    * such as a `Buffer` or a `Date`.
    */
+  update<B extends Blocking = undefined>(
+    fields: Partial<T>,
+    options?: WithBlocking<UpdateOptions, B>,
+  ): Promise<Written<Done<null>, B>>;
   async update(fields: Partial<T>, options: UpdateOptions = {}): Promise<WriteResponse> {
     return this.#calls.change(mapUpdate(fields), options);
   }
 
   /** Removes one field or several, in one write. A concurrent write of a field wins over this call. */
+  remove<B extends Blocking = undefined>(
+    names: (keyof T & string) | readonly (keyof T & string)[],
+    options?: WithBlocking<UpdateOptions, B>,
+  ): Promise<Written<Done<null, string | null>, B>>;
   async remove(
     names: (keyof T & string) | readonly (keyof T & string)[],
     options: UpdateOptions = {},

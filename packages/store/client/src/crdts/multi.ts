@@ -1,5 +1,6 @@
 import { checkKinds } from '../arguments.ts';
 import { textOrBytes, viewOf, Handle, type TypedCalls, type ViewOf } from './typed.ts';
+import type { Blocking, Timed, WithBlocking } from '../responses.ts';
 import type { Followed, FollowOptions, Form, ReadOptions, Response, UpdateOptions, ValueOf } from '../types.ts';
 import { responseOf, toBytes, type KeyResult } from '../values.ts';
 
@@ -17,7 +18,7 @@ export interface MultiSetOptions extends UpdateOptions {
    * The `context` of an earlier read. The write replaces the values that this read returned. Without a context, the
    * write replaces nothing and adds a concurrent value.
    */
-  readonly context?: string | null;
+  readonly context?: string | null | undefined;
 }
 
 /** The response of a multi-value register. `values` is empty if the key does not exist or `valid` is false. */
@@ -41,11 +42,18 @@ export class Multi<F extends Form> extends Handle<'multiRegister'> {
   }
 
   /** Reads all concurrent values and their context. */
+  get<B extends Blocking = undefined>(
+    options?: WithBlocking<ReadOptions, B>,
+  ): Promise<Timed<MultiResponse<ValueOf<F>>, B>>;
   async get(options: ReadOptions = {}): Promise<MultiResponse<ValueOf<F>>> {
     return this.#responseOf(await this.read(options));
   }
 
   /** Writes a value that replaces the values identified by `context`, and returns the resulting values. */
+  set<B extends Blocking = undefined>(
+    value: string | Uint8Array,
+    options?: WithBlocking<MultiSetOptions, B>,
+  ): Promise<Timed<MultiResponse<ValueOf<F>>, B>>;
   async set(
     value: string | Uint8Array,
     { context = null, ...options }: MultiSetOptions = {},

@@ -1,6 +1,7 @@
 import { compareBytes } from '@skerry/base';
 import { checkKinds } from '../arguments.ts';
 import { textOrBytes, viewOf, Handle, type TypedCalls } from './typed.ts';
+import type { Blocking, Done, IfNonBlocking, Read, TimedOut, WithBlocking, Written } from '../responses.ts';
 import type {
   Followed,
   FollowOptions,
@@ -24,11 +25,19 @@ export class SetOf<F extends Form> extends Handle<'set'> {
   }
 
   /** Adds an element, creating the set if it does not exist. */
+  add<B extends Blocking = undefined>(
+    element: string | Uint8Array,
+    options?: WithBlocking<UpdateOptions, B>,
+  ): Promise<Written<Done<null>, B>>;
   add(element: string | Uint8Array, options: UpdateOptions = {}): Promise<WriteResponse> {
     return this.#change('add', element, options);
   }
 
   /** Removes an element. A concurrent add of the same element wins over this call. */
+  remove<B extends Blocking = undefined>(
+    element: string | Uint8Array,
+    options?: WithBlocking<UpdateOptions, B>,
+  ): Promise<Written<Done<null, string | null>, B>>;
   remove(element: string | Uint8Array, options: UpdateOptions = {}): Promise<WriteResponse> {
     return this.#change('remove', element, options);
   }
@@ -37,6 +46,10 @@ export class SetOf<F extends Form> extends Handle<'set'> {
    * Checks whether the set contains the element, by reading the whole set. `value` is false if the key does not exist,
    * and null only if `valid` is false.
    */
+  has<B extends Blocking = undefined>(
+    element: string | Uint8Array,
+    options?: WithBlocking<ReadOptions, B>,
+  ): Promise<Done<boolean, string | null> | IfNonBlocking<B, TimedOut>>;
   async has(element: string | Uint8Array, options: ReadOptions = {}): Promise<Response<boolean>> {
     const bytes = toBytes(element, 'element');
     const answer = await this.read(options);
@@ -45,6 +58,9 @@ export class SetOf<F extends Form> extends Handle<'set'> {
   }
 
   /** Reads all elements, sorted by their bytes. `value` is null if the key does not exist. */
+  values<B extends Blocking = undefined>(
+    options?: WithBlocking<ReadOptions, B>,
+  ): Promise<Read<readonly ValueOf<F>[], B>>;
   async values(options: ReadOptions = {}): Promise<Response<readonly ValueOf<F>[]>> {
     const answer = await this.read(options);
     return responseOf(answer, viewOf(answer, 'set')?.elements.map(textOrBytes(this.#form)) ?? null);

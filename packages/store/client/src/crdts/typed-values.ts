@@ -42,7 +42,7 @@ export abstract class TypedValues {
    * Returns a handle to the set at `key`. An add wins over a concurrent remove. Elements are returned as strings, or as
    * bytes with `as: 'bytes'`. To write a plain value, use `set()`.
    */
-  setOf<F extends Form = 'text'>(key: string, options: { readonly as?: F } = {}): SetOf<F> {
+  setOf<F extends Form = 'text'>(key: string, options: { readonly as?: F | undefined } = {}): SetOf<F> {
     checkOptions('setOf()', options, formNames);
     const { as = 'text' as F } = options;
     return new SetOf(this.typed, checkKey(key), as);
@@ -63,7 +63,7 @@ export abstract class TypedValues {
   }
 
   /** Returns a handle to the multi-value register at `key`, which keeps all concurrently written values. */
-  multi<F extends Form = 'text'>(key: string, options: { readonly as?: F } = {}): Multi<F> {
+  multi<F extends Form = 'text'>(key: string, options: { readonly as?: F | undefined } = {}): Multi<F> {
     checkOptions('multi()', options, formNames);
     const { as = 'text' as F } = options;
     return new Multi(this.typed, checkKey(key), as);

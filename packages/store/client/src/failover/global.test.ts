@@ -31,7 +31,8 @@ async function setUp(
 describe('a global write', () => {
   it('has a client ID of its own, which begins with the wall-clock time', async () => {
     const { cluster, db } = await setUp();
-    for (const call of [db.set('k', 'v', global), db.delete('k', global), db.swap('k', 'v', null, global)]) track(call);
+    for (const call of [db.set('k', 'v', global), db.delete('k', global), db.swap('k', 'v', null, global)])
+      track<unknown>(call);
     track(db.set('k', 'v'));
     await cluster.host.settle();
     const requests = cluster.requests.map(({ request }) => request);

@@ -13,20 +13,20 @@ import type {
 /** Options for `db.history()`. */
 export interface HistoryOptions<F extends Form = Form> extends ConsistencyOptions {
   /** The form of the values. The default is `'text'`. For values that are not UTF-8, see `notText()`. */
-  readonly as?: F;
+  readonly as?: F | undefined;
   /** If true, lists the changes of every key that starts with the given key. The default is false. */
-  readonly prefix?: boolean;
+  readonly prefix?: boolean | undefined;
   /** Omits the changes before this time: a `Date`, or milliseconds since the Unix epoch. */
-  readonly since?: Date | number;
+  readonly since?: Date | number | undefined;
   /** The maximum number of changes per page. The default is 256, and the node's limit caps it. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** The `next` of the previous page. */
-  readonly before?: string | null;
+  readonly before?: string | null | undefined;
   /**
    * With `prefix`: a revision for each partition, by its number, as `db.historyStatus()` returns them. The node then searches only the
    * later revisions.
    */
-  readonly afterRevisions?: readonly number[];
+  readonly afterRevisions?: readonly number[] | undefined;
 }
 
 /** One change of a register. */
@@ -48,7 +48,7 @@ export interface HistoryPage<V = string> {
   /** True on the first page of a single key if `db.conflicts()` has writes of it that lost a merge. */
   readonly conflicts: boolean;
   /** The region whose history was read. */
-  readonly region: string | null;
+  readonly region: string;
   /** Set if the node had not applied everything that this session has seen, so changes may be missing. */
   readonly behind?: true;
 }
@@ -56,13 +56,13 @@ export interface HistoryPage<V = string> {
 /** Options for `db.diff()`. Give either `revision` or `time`. */
 export interface DiffOptions<F extends Form = Form> extends CallOptions {
   /** The form of the values. With `'text'` (the default), a value that is not UTF-8 is returned as bytes. */
-  readonly as?: F;
+  readonly as?: F | undefined;
   /** If true, the call covers every key that starts with the given key. The default is false. */
-  readonly prefix?: boolean;
+  readonly prefix?: boolean | undefined;
   /** A revision of the home region. With `prefix`, it requires a region with one partition. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
   /** A point in time: a `Date`, or milliseconds since the Unix epoch. */
-  readonly time?: Date | number;
+  readonly time?: Date | number | undefined;
 }
 
 /** Two values of one key. A value is null if the key does not exist, and a `Uint8Array` if it is not UTF-8. */
@@ -93,16 +93,16 @@ export interface DiffResponse<V = string> {
 export interface RollbackOptions<F extends Form = Form>
   extends DiffOptions<F>, MessageOptions, SchemaOptions, BypassOptions {
   /** Must be true if the prefix is empty, which rolls back every key. A dry run does not need it. */
-  readonly all?: boolean;
+  readonly all?: boolean | undefined;
   /** If true, the call only reports what it would change. The default is false. */
-  readonly dryRun?: boolean;
+  readonly dryRun?: boolean | undefined;
   /**
    * If true (the default), a rollback that exceeds one transaction rejects with `TXN_TOO_LARGE` before it changes anything.
    * If false, it runs as several transactions.
    */
-  readonly atomic?: boolean;
+  readonly atomic?: boolean | undefined;
   /** Refuses the rollback of a single key unless the key has this version. Null means that it must not exist. */
-  readonly ifVersion?: string | null;
+  readonly ifVersion?: string | null | undefined;
 }
 
 /** The result of `db.rollback()`. */

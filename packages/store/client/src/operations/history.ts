@@ -1,5 +1,5 @@
 /* The calls on the history of registers. Revisions belong to one region, so these calls never fail over. */
-import { utf8Decode } from '@skerry/base';
+import { assertPresent, utf8Decode } from '@skerry/base';
 import {
   deadlineChange,
   historyStatusOf,
@@ -67,7 +67,8 @@ export async function readHistory<F extends Form>(
       ...(entry.purged === true ? toEntry(entry, form) : toChange(entry, form)),
       time: new Date(entry.timeMs),
     }));
-    return { entries: changes, next, conflicts, region: result.region, ...(result.behind && { behind: true }) };
+    const region = assertPresent(result.region, 'the region of a response');
+    return { entries: changes, next, conflicts, region, ...(result.behind && { behind: true }) };
   }
 }
 

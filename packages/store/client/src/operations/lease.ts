@@ -22,9 +22,9 @@ export interface LeaseOptions {
    */
   readonly key: string;
   /** The lease ID: 1 to 64 characters from `[A-Za-z0-9._-]`. The default is a random ID. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** Aborts the request for the lease, which then rejects with `ABORTED`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**

@@ -3,8 +3,8 @@ import { parseReceipt, parseTicket } from '@skerry/protocol';
 import { answerOf, expect } from '../answers.ts';
 import { checkKinds, checkText } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
-import type { CallOptions, ReceiptStatus, ReplicatedResponse, Response } from '../types.ts';
-import { responseIn } from '../values.ts';
+import type { CallOptions, Form, ReceiptStatus, ReplicatedResponse, Response, ValueOf } from '../types.ts';
+import { refuseText, responseOf, toChange } from '../values.ts';
 import type { CallRunner } from './call-runner.ts';
 import { Receipt } from './receipt.ts';
 
@@ -23,8 +23,14 @@ export function trackReceipt(calls: CallRunner, text: string): Receipt {
   });
 }
 
+/** Options for `db.resolve()`. */
+export interface ResolveOptions<F extends Form = Form> extends Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> {
+  /** The form of the value that a refused swap found. With `'text'` (the default), reading it throws `VALUE_NOT_TEXT` unless it is UTF-8. */
+  readonly as?: F | undefined;
+}
+
 /** The outcome of an undecided write. A transaction is `applied` whichever branch it took, so check `succeeded`. */
-export interface ResolvedResponse extends Response<Uint8Array> {
+export interface ResolvedResponse<V = string> extends Response<V> {
   /** For an applied transaction, true if `then` ran. */
   readonly succeeded?: boolean;
   /** For a transaction that ran `else` because this region's shares were too small, those bounded counters. */
@@ -32,18 +38,23 @@ export interface ResolvedResponse extends Response<Uint8Array> {
 }
 
 /** Implements `Client.resolve`. It queries the region that issued the ticket, or any region for a global write. */
-export async function resolveTicket(
+export async function resolveTicket<F extends Form>(
   calls: CallRunner,
   ticket: string,
-  options: CallOptions,
-): Promise<ResolvedResponse> {
+  options: ResolveOptions<F>,
+): Promise<ResolvedResponse<ValueOf<F>>> {
   checkText(ticket, 'ticket');
   const parsed = parseTicket(ticket);
   const result = await calls.ask({ kind: 'resolve', ticket }, options, parsed?.region ?? null);
   if (result.settlement.kind === 'expired') throw new SkerryError({ code: 'TIMEOUT', ticket });
   const { answer } = result.settlement;
   const outcome = 'outcome' in answer ? answer.outcome : undefined;
-  if (answer.kind === 'key') return responseIn('bytes')({ ...answer, region: result.region });
+  if (answer.kind === 'key') {
+    const { value } = toChange({ value: answer.value }, options.as ?? ('text' as F));
+    const response = responseOf({ ...answer, region: result.region }, value ?? null);
+    // A value that is not text must not hide the outcome.
+    return value === undefined ? refuseText(response, 'value', "pass { as: 'bytes' }") : response;
+  }
   const timeout = 'timeout' in answer && answer.timeout;
   return {
     valid: outcome === 'applied',

@@ -1,4 +1,5 @@
 /* The calls that read one page of a prefix: its keys, or its entries in the conflict ledger. */
+import { assertPresent } from '@skerry/base';
 import { stampFromText } from '@skerry/crdt';
 import { answerOf, expect } from '../answers.ts';
 import { wrongKind } from '../arguments.ts';
@@ -92,5 +93,10 @@ export async function listConflicts<F extends Form>(
     winner: shown(entry.winner),
     winnerStamp: stampFromText(entry.winnerVersion),
   }));
-  return { entries: all, next, region: result.region, ...(result.behind && { behind: true }) };
+  return {
+    entries: all,
+    next,
+    region: assertPresent(result.region, 'the region of a response'),
+    ...(result.behind && { behind: true }),
+  };
 }

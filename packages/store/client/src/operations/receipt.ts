@@ -31,7 +31,7 @@ export class Receipt {
   }
 
   /** Yields the current state and, if that is `accepted`, the final state once it is known. Like a watch, it ignores the client's timeout. */
-  changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ReceiptStatus, void, undefined> {
+  changes(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<ReceiptStatus, void, undefined> {
     return interruptible(options, (own) => this.#changes(own));
   }
 

@@ -24,7 +24,7 @@ export interface RestoreOptions extends CallOptions, ExpiryOptions, SchemaOption
    * - `create` (the default) needs a missing key, and `update` an existing one. Otherwise the outcome is `refused`.
    * - `replace` deletes any existing value in the same step.
    */
-  readonly mode?: RestoreMode;
+  readonly mode?: RestoreMode | undefined;
 }
 
 /** The most that the encoding adds to a change. It equals what an element of a set adds to the set's size. */

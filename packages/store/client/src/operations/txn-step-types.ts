@@ -4,6 +4,7 @@
  */
 import type { Left } from '../crdts/bounded-counter.ts';
 import type { Concurrent } from '../crdts/multi.ts';
+import type { Blocking, IfNonBlocking } from '../responses.ts';
 import type { ExpiryOptions, View } from '../types.ts';
 import type { TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 
@@ -35,7 +36,7 @@ export type TypedTxnStep =
       | { readonly setOf: string; readonly add: Element }
       | { readonly setOf: string; readonly remove: Element }
       | { readonly flag: string; readonly enabled: boolean }
-      | { readonly multi: string; readonly value: Element; readonly context?: string | null }
+      | { readonly multi: string; readonly value: Element; readonly context?: string | null | undefined }
       | { readonly map: string; readonly update: object }
       | { readonly map: string; readonly remove: string | readonly string[] }
     ) &
@@ -49,11 +50,11 @@ type Steps = readonly TxnStep[];
 /** A transaction whose steps can use every data type. Each step sees the effects of the earlier ones. */
 export interface TypedTxn<Then extends Steps = Steps, Else extends Steps = Steps> {
   /** The conditions, all of which must hold. */
-  readonly if?: readonly TxnCompare[];
+  readonly if?: readonly TxnCompare[] | undefined;
   /** The steps to run if all conditions hold, and this region's shares cover their takes. */
-  readonly then?: Then;
+  readonly then?: Then | undefined;
   /** The steps to run otherwise. */
-  readonly else?: Else;
+  readonly else?: Else | undefined;
 }
 
 /** The type of the value that each kind of update returns. The other types can be large, so only a `read` step returns them. */
@@ -77,24 +78,17 @@ export type TxnResult<Step extends TxnStep = TxnStep> = Omit<TxnResponse['result
 type ResultsOf<Branch extends Steps> = { readonly [At in keyof Branch]: TxnResult<Branch[At]> };
 
 /** The response to a {@link TypedTxn}. Check `succeeded` to get the types of one branch's results. */
-export type TypedTxnResponse<Then extends Steps = Steps, Else extends Steps = Steps> = Omit<
-  TxnResponse,
-  'succeeded' | 'results'
-> & {
+export type TypedTxnResponse<
+  Then extends Steps = Steps,
+  Else extends Steps = Steps,
+  B extends Blocking = Blocking,
+> = Omit<TxnResponse, 'succeeded' | 'results'> & {
   /** The bounded counters whose share in this region did not cover the takes of `then`. The region has requested more of them. */
   readonly short: readonly string[];
 } & (
     | { readonly succeeded: true; readonly results: ResultsOf<Then> }
-    | { readonly succeeded: false; readonly results: ResultsOf<Else> | readonly [] }
+    | { readonly succeeded: false; readonly results: ResultsOf<Else> | IfNonBlocking<B, readonly []> }
   );
 
 /** Excludes a transaction without typed steps from an overload, so that its response is a plain `TxnResponse`. */
 export type WithTypedStep<Step> = [Step] extends [TxnAction] ? never : unknown;
-
-/**
- * The response of that overload. TypeScript erases its type parameters when it checks an application's test double of `txn`, and
- * such a double may return a plain response.
- */
-export type ResponseTo<Then extends Steps, Else extends Steps> = unknown extends Then & Else
-  ? TxnResponse
-  : TypedTxnResponse<Then, Else>;

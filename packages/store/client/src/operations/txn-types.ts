@@ -1,4 +1,5 @@
 import type { Outcome } from '@skerry/protocol';
+import type { Blocking, IfNonBlocking, InTime } from '../responses.ts';
 import type { ExpiryOptions, View } from '../types.ts';
 
 /**
@@ -8,7 +9,7 @@ import type { ExpiryOptions, View } from '../types.ts';
  */
 export type TxnCompare =
   | { readonly key: string; readonly value: string | Uint8Array | null }
-  | { readonly key: string; readonly version: string | null; readonly relation?: '<' | '=' | '>' };
+  | { readonly key: string; readonly version: string | null; readonly relation?: '<' | '=' | '>' | undefined };
 
 /** A step on a register, or a delete. `TxnStep` adds the other data types. The `get`, `set` or `delete` field holds the key. */
 export type TxnAction =
@@ -16,9 +17,9 @@ export type TxnAction =
   | ({
       readonly set: string;
       readonly value: string | Uint8Array;
-      readonly lease?: string;
+      readonly lease?: string | undefined;
       /** Consul's flags: an unsigned 64-bit integer in decimal. A write without them resets them to 0. */
-      readonly flags?: string;
+      readonly flags?: string | undefined;
     } & ExpiryOptions)
   | { readonly delete: string };
 
@@ -28,12 +29,19 @@ export type TxnAction =
  */
 export interface Txn {
   /** The conditions, all of which must hold. */
-  readonly if?: readonly TxnCompare[];
+  readonly if?: readonly TxnCompare[] | undefined;
   /** The operations to run if all conditions hold. */
-  readonly then?: readonly TxnAction[];
+  readonly then?: readonly TxnAction[] | undefined;
   /** The operations to run otherwise. */
-  readonly else?: readonly TxnAction[];
+  readonly else?: readonly TxnAction[] | undefined;
 }
+
+/** The response `R` to a transaction, which is `applied` unless the call has `blocking: false`. */
+export type Committed<R, B extends Blocking = undefined> = R &
+  (
+    | (InTime & { readonly valid: true; readonly outcome: 'applied' })
+    | IfNonBlocking<B, { readonly valid: false; readonly timeout: true }>
+  );
 
 /** The response to a transaction. */
 export interface TxnResponse<V = string> {

@@ -3,11 +3,12 @@ import { expect } from '../answers.ts';
 import { wrongKind } from '../arguments.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { registerExpiryOf } from '../expiry.ts';
+import type { Blocking, WithBlocking } from '../responses.ts';
 import type { TxnOptions } from '../types.ts';
 import { checkOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
 import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
-import type { Txn, TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
+import type { Committed, Txn, TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 import { toTypedOperation, typedStepNames, typedValueOf } from './txn-steps.ts';
 import { checkKey, refuseText, toBytes, toBytesOrNull, toChange } from '../values.ts';
 
@@ -59,8 +60,8 @@ export class TxnBuilder<Result = TxnResponse> {
   }
 
   /** Runs the transaction. */
-  commit(options: TxnOptions = {}): Promise<Result> {
-    return this.#run(this.#parts as Txn, options) as Promise<Result>;
+  commit<B extends Blocking = undefined>(options: WithBlocking<TxnOptions, B> = {}): Promise<Committed<Result, B>> {
+    return this.#run(this.#parts as Txn, options) as Promise<Committed<Result, B>>;
   }
 }
 

@@ -14,8 +14,10 @@ const first = `${stagedPrefix}a`;
 
 const writesFirst = (action: TxnAction): boolean => 'set' in action && action.set === first;
 
+type WholeTxn = { readonly [Part in keyof Txn]-?: NonNullable<Txn[Part]> };
+
 /** The ways in which a faulty controller could change a promotion. `value` is not in any candidate. */
-const alterations: Readonly<Record<string, (txn: Required<Txn>, given: { id: string; value: string }) => Txn>> = {
+const alterations: Readonly<Record<string, (txn: WholeTxn, given: { id: string; value: string }) => Txn>> = {
   'with another value': (txn, { value }) => ({
     ...txn,
     then: txn.then.map((one) => (writesFirst(one) ? { set: first, value } : one)),
@@ -55,17 +57,14 @@ export class Promotions {
     const id = await service.start(stagedValues(`staged${++this.#count}`));
     const txn = async (sent: Txn, options: TxnOptions): Promise<TxnResponse> => {
       if (sent.then?.some(writesFirst) === true)
-        await this.#promote({ if: [], then: [], else: [], ...sent }, { id, startMs });
+        await this.#promote({ if: sent.if ?? [], then: sent.then, else: sent.else ?? [] }, { id, startMs });
       // After a promotion, the controller finds that it has lost a race.
       return db.txn(sent, options);
     };
     await service.promote(proxyOf(db, { txn: txnOverride(txn) }));
   }
 
-  async #promote(
-    txn: Required<Txn>,
-    { id, startMs }: { readonly id: string; readonly startMs: number },
-  ): Promise<void> {
+  async #promote(txn: WholeTxn, { id, startMs }: { readonly id: string; readonly startMs: number }): Promise<void> {
     const [{ fleet, attempts, service, minRolloutMs }, random] = [this.#parts, this.#random];
     const [{ db }, { queue, sometimes }] = [service.site, fleet.system];
     const send = (sent: Txn, { what, ...rest }: Omit<Attempt, 'invariant'>): ReturnType<Attempts['make']> =>

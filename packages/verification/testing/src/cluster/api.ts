@@ -7,18 +7,18 @@ export interface ClusterOptions {
    * The number of nodes in each region, from 1 to 9. The nodes of the region `eu` are named `eu-1`, `eu-2` and so on.
    * The default is `{ local: 1 }`.
    */
-  readonly regions?: Readonly<Record<string, number>>;
+  readonly regions?: Readonly<Record<string, number>> | undefined;
   /** The number of partitions, from 1 to 64. The default is 1, as on a server. */
-  readonly partitions?: number;
+  readonly partitions?: number | undefined;
   /** Whether the regions record the history of keys. The default is true, as on a server. */
-  readonly history?: boolean;
+  readonly history?: boolean | undefined;
   /**
    * The one-way delay of all traffic between regions, including that of clients, in milliseconds. The default is 20. With 0,
    * a write reaches every region before the next call begins, which hides races.
    */
-  readonly latencyMs?: number;
+  readonly latencyMs?: number | undefined;
   /** The cluster's name, which a client's option `cluster` must match. The default is `test`. */
-  readonly name?: string;
+  readonly name?: string | undefined;
 }
 
 /** The options of the client's `connect`, except those that describe a real network. */
@@ -52,7 +52,7 @@ export interface Cluster extends AsyncDisposable {
    * Resolves when all running nodes of all regions hold the same data, including quorum-less writes. If they do not within
    * `timeoutMs`, it rejects with the reason. The default is 10 seconds.
    */
-  converged(options?: { readonly timeoutMs?: number }): Promise<void>;
+  converged(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
   /** Closes all clients, and discards the nodes and their data. */
   close(): Promise<void>;
 }

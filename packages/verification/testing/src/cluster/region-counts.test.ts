@@ -21,7 +21,7 @@ describe("with `regions: 'all'`", () => {
     await eu.set('c', 'v');
     cluster.stop('ap');
     const steps = [{ set: 'b', value: 'v' }, { delete: 'c' }, { counter: 'd', add: 1 }];
-    const calls = [eu.set('a', 'v', all), ...steps.map((step) => eu.txn({ then: [step] }, all))];
+    const calls: Promise<unknown>[] = [eu.set('a', 'v', all), ...steps.map((step) => eu.txn({ then: [step] }, all))];
     calls.push(eu.txn({ then: ['e', 'f', 'g'].map((key) => ({ set: key, value: 'v' })) }, all));
     for (const response of await cluster.finish(Promise.all(calls)))
       expect(response).toMatchObject({ outcome: 'applied', timeout: true, replicatedTo: ['eu', 'us'] });

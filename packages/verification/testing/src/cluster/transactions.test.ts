@@ -2,10 +2,10 @@
 import {
   notText,
   type Client,
+  type Committed,
   type Left,
   type Txn,
   type TxnAction,
-  type TxnBuilder,
   type TxnResponse,
   type TxnStep,
 } from '@skerry/client';
@@ -137,12 +137,11 @@ describe('in one region', () => {
 
   test('a transaction without typed steps has only the types and the response of registers', async () => {
     const response = await db.txn({ then: [{ get: 'none' }] });
-    expectTypeOf(response).toEqualTypeOf<TxnResponse>();
-    expectTypeOf(await db.txn().then({ get: 'none' }).commit()).toEqualTypeOf<TxnResponse>();
+    expectTypeOf(response).toEqualTypeOf<Committed<TxnResponse>>();
+    expectTypeOf(await db.txn().then({ get: 'none' }).commit()).toEqualTypeOf<Committed<TxnResponse>>();
     expectTypeOf<Parameters<Client['txn']>[0]>().toEqualTypeOf<Txn>();
-    expectTypeOf<ReturnType<Client['txn']>>().resolves.toEqualTypeOf<TxnResponse>();
+    expectTypeOf<ReturnType<Client['txn']>>().resolves.toExtend<TxnResponse>();
     expectTypeOf<Exclude<TxnAction, { get: string } | { set: string } | { delete: string }>>().toBeNever();
-    expectTypeOf<{ (): TxnBuilder; (txn: Txn): Promise<TxnResponse> }>().toExtend<Client['txn']>();
     expect(Object.keys(response)).not.toContain('short');
     expect((await db.txn({ then: [{ get: 'none' }] as TxnStep[] })).short).toEqual([]);
   });

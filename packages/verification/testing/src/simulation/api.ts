@@ -11,13 +11,13 @@ export type FaultKind = 'delay' | 'cut' | 'restart' | 'skew';
 /** Options for {@link simulate}. */
 export interface SimulationOptions extends ClusterOptions {
   /** The number of runs, each with a new cluster and its own seed. The default is 100, or 1 with `seed`. */
-  readonly runs?: number;
+  readonly runs?: number | undefined;
   /** The seed of the first run, from which those of the others follow. Pass that of a failure to replay it. The default is random. */
-  readonly seed?: number;
+  readonly seed?: number | undefined;
   /** The kinds of faults that `withFaults` injects. The default is all of them. */
-  readonly faults?: readonly FaultKind[];
+  readonly faults?: readonly FaultKind[] | undefined;
   /** A run fails once it has taken this much virtual time, in milliseconds. The default is one hour. */
-  readonly timeLimitMs?: number;
+  readonly timeLimitMs?: number | undefined;
 }
 
 /** The cluster of one run of {@link simulate}, in virtual time. */

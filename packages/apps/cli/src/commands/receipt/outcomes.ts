@@ -11,7 +11,7 @@ export async function resolveTicket(
   ticket: string,
   options: CallOptions,
 ): Promise<KeyResult & Pick<ResolvedResponse, 'succeeded'>> {
-  const result = await withinDeadline(db, options, (signal) => db.resolve(ticket, { signal }));
+  const result = await withinDeadline(db, options, (signal) => db.resolve(ticket, { signal, as: 'bytes' }));
   return (
     result ?? { valid: false, timeout: true, value: null, version: null, outcome: 'undecided', ticket, region: null }
   );
