@@ -14,7 +14,7 @@ import { isTypedError } from '../../../shared/base/typed-error.ts';
 import { confirm } from '../../shared/plan/confirm.ts';
 import { asCliError, type PlanFlags } from '../../shared/plan/planning.ts';
 import { countOf, formatJson, visible } from '../../../shared/output/format.ts';
-import type { Invocation } from '../../../shared/invocation/command.ts';
+import { waitOptions, type Invocation } from '../../../shared/invocation/command.ts';
 import type { StageFlags } from '../../shared/rollout/flags.ts';
 import { gapLines, shellWord } from '../../shared/rollout/outcome-text.ts';
 import { awaitingText } from '../../shared/rollout/progress-text.ts';
@@ -45,7 +45,9 @@ export async function applyInStages(invocation: Invocation, plan: Plan, staged: 
   const onWaiting = (headcount: Headcount): void => printProgress(invocation, awaitingText(headcount));
   try {
     const id = await start(invocation, plan, { flags, options: { ...options, onGaps, onWaiting } });
-    rollout = await control(invocation, { prefix: plan.prefix, gate: flags.gate, options: { ...options, id } });
+    const { author, skipSchema, bypass, head } = options;
+    const run = { ...waitOptions(flags, invocation.terminal), author: author ?? null, skipSchema, bypass, head, id };
+    rollout = await control(invocation, { prefix: plan.prefix, gate: flags.gate, options: run });
     ({ reason, gaps } = rollout);
   } catch (error) {
     reason = reasonOf(error, invocation);

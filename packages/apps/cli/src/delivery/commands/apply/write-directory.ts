@@ -54,7 +54,6 @@ export async function applyDirectory(
   const options = {
     ...callOptions(flags, invocation.terminal),
     drift,
-    atomic,
     allowMassDelete,
     skipSchema,
     bypass: bypassFor(plan, flags),
@@ -62,8 +61,6 @@ export async function applyDirectory(
     author,
     abortOpen,
     head,
-    isExcluded,
-    retry: flags.retry,
     statedInstances: flags.minInstances,
     onAborted: (summary: RolloutSummary) => printProgress(invocation, takeoverText(summary)),
   };
@@ -71,8 +68,9 @@ export async function applyDirectory(
   const settings = settingsFor(plan, flags);
   const isStaged = settings !== null && changesKeys(plan, drift);
   const writer = { ...invocation, db: withBypassFallback(invocation.db, flags.bypass) };
-  if (isStaged) return applyInStages(writer, plan, { flags, json, options: { ...options, settings } });
-  return applyPlan(writer, plan, { flags, json, unreachable, verdicts, options });
+  if (isStaged)
+    return applyInStages(writer, plan, { flags, json, options: { ...options, settings, retry: flags.retry } });
+  return applyPlan(writer, plan, { flags, json, unreachable, verdicts, options: { ...options, atomic, isExcluded } });
 }
 
 export function printPlan({ terminal, output }: Invocation, plan: Plan, flags: WriteFlags & OutputOptions): void {
