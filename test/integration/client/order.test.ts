@@ -119,6 +119,7 @@ describe('after a failover to a region that lacks a write of this client', () =>
 
   test.for<[string, (db: Client) => Promise<unknown>]>([
     ['delete', (db) => db.delete('k')],
+    ['a quorum-less delete', (db) => db.delete('k', { consistent: false })],
     ['set', (db) => db.set('k', 'new')],
     ['swap', (db) => db.swap('k', null, 'old')],
     ['txn', (db) => db.txn({ then: [{ delete: 'k' }] })],

@@ -97,7 +97,7 @@ export {
   editsMissingDocument,
   withoutCollectedEdits,
 } from './types/document/ended-documents.ts';
-export { documentHistory, isCompactable, isEdited, type DocumentHistory } from './types/document/history.ts';
+export { documentHistory, isCompactable, type DocumentHistory } from './types/document/history.ts';
 export { isEqualContent, rebaseContent } from './types/document/rebase.ts';
 export type { SavedContent } from './types/document/save.ts';
 export type { DocumentConflict } from './types/document/conflicts.ts';

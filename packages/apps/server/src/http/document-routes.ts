@@ -1,5 +1,5 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto';
-import { documentHistory, isCompactable, isEdited } from '@skerry/crdt';
+import { documentHistory, isCompactable } from '@skerry/crdt';
 import type { Expiry, Idempotency, ValueChange } from '@skerry/protocol';
 import type { Answer, KeyAnswer, ValueView } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
@@ -150,7 +150,7 @@ export class DocumentRoutes {
         ...patchBody,
         actor: actorFor(chunks, idempotency && idempotency.name + textFingerprintOf(request)),
       });
-      if (patchBody.format === 'whole') this.#requireBase(context, read, change);
+      if (patchBody.format === 'whole') this.#requireBase(context, read);
     } catch (error) {
       // A patch that an earlier attempt applied may no longer fit the document.
       const earlier = error instanceof HttpError ? await this.#handleFailure(context, error) : null;
@@ -162,14 +162,10 @@ export class DocumentRoutes {
     return sendWritten(reply, read.behind === undefined ? written : { ...written, behind: true }, dispatcher.region);
   }
 
-  /** A `PUT` writes its differences from the version that the node has read, so the caller must have read the same one. */
-  #requireBase({ reply, key, view }: PatchContext, read: KeyAnswer, change: Chunk | null): void {
+  /** A `PUT` writes its differences from the version that the node has read. With `If-Match`, the caller must have read the same one. */
+  #requireBase({ reply, key }: PatchContext, read: KeyAnswer): void {
     const header = reply.request.headers['if-match'];
-    if (header === undefined) {
-      if (change === null || !isEdited(view)) return;
-      const detail = `saving ${JSON.stringify(key)} could revert an edit; send the ETag of your GET in If-Match, use PATCH, or send If-Match: * to replace all of its content`;
-      throw new HttpError('PRECONDITION_FAILED', detail);
-    }
+    if (header === undefined) return;
     const [current, [given]] = [tagOf(read, 'json'), readTags(header)];
     if (current === null || given?.startsWith(current) === false)
       throw preconditionFailed(key, { region: this.#dispatcher.region, isBehind: read.behind === true });

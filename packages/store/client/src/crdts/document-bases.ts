@@ -44,8 +44,8 @@ export interface SaveRequest extends SavedContent {
 
 /** One call of `save`. */
 export interface Save {
-  /** Returns the content that the document should get. `isEdited` is false if it has had at most one write. */
-  rebase(document: LoadedDocument, isEdited: boolean): Json;
+  /** Returns the content that the document should get. */
+  rebase(document: LoadedDocument): Json;
   readonly onWritten: (written: Written) => void;
   /** Unless the save was written, its read is open again. */
   end(): void;
@@ -98,9 +98,9 @@ export class DocumentBases {
     if (given !== undefined) given.read = undefined;
     let saved: Json | undefined;
     return {
-      rebase: (document, isEdited) => {
+      rebase: (document) => {
         const current = document.read() as Json;
-        const search = { request, document, current, isEdited, followsRead: taken !== null };
+        const search = { request, document, current, followsRead: taken !== null };
         const from = request.overwrite ? current : this.#baseOf(search, versions ?? this.#versions);
         if (from === null) {
           taken = null;
@@ -139,15 +139,12 @@ export class DocumentBases {
     if (known != null && (known === current || identifies(origin as Origin, known, search))) return known;
     const newest = versions.at(-1);
     const latest = newest === undefined ? null : contentOf(newest, search);
-    if (latest === null) {
-      if (followsRead) return null;
-      if (!search.isEdited || isEqualContent(content, current)) return current;
-      throw this.#unknownBase('this client has not read it');
-    }
+    // Without a read, the caller has no version to differ from, and means to replace the content.
+    if (latest === null) return followsRead ? null : current;
     const others = versions.slice(0, -1).map((version) => contentOf(version, search));
     if (followsRead) others.push(known ?? null);
     if (others.some((other) => other !== null && lacksEdits(request, { from: other, to: latest })))
-      throw this.#unknownBase('this client has read several versions, and the content is a copy of an unknown one');
+      throw this.#unknownBase();
     return latest;
   }
 
@@ -166,8 +163,8 @@ export class DocumentBases {
     return version;
   }
 
-  #unknownBase(why: string): SkerryError {
-    const detail = `saving ${JSON.stringify(this.#key)} could revert an edit, because ${why}; pass the value that you read as base, or pass overwrite: true to replace all of its content`;
+  #unknownBase(): SkerryError {
+    const detail = `saving ${JSON.stringify(this.#key)} could revert an edit, because this client has read several versions, and the content is a copy of an unknown one; pass the value that you read as base, or pass overwrite: true to replace all of its content`;
     return new SkerryError({ code: 'PRECONDITION_FAILED', detail });
   }
 
@@ -181,7 +178,6 @@ interface Search {
   readonly request: SaveRequest;
   readonly document: LoadedDocument;
   readonly current: Json;
-  readonly isEdited: boolean;
   readonly followsRead: boolean;
 }
 

@@ -2,7 +2,6 @@ import {
   defaultLimits,
   documentHistory,
   isCompactable,
-  isEdited,
   type DocumentHistory,
   type DocumentBytes,
   type DocumentConflict,
@@ -62,7 +61,7 @@ interface DocumentContext {
 }
 
 type Json = Record<string, unknown>;
-type Write = (document: LoadedDocument, actor: string, view: ViewOf<'document'> | null) => DocumentBytes | null;
+type Write = (document: LoadedDocument, actor: string) => DocumentBytes | null;
 
 /**
  * An Automerge (JSON) document, in which concurrent changes from all regions are merged. It keeps its whole history, and
@@ -119,8 +118,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   /**
-   * Writes the differences between `content` and the version that the caller read, so that later edits by others stay. It
-   * creates a missing document. The response holds the resulting document.
+   * Writes the differences between `content` and the version that the caller read, so that later edits by others stay. Without
+   * a read, it replaces the content, or creates the document. The response holds the resulting document.
    *
    * `content` can be an object that this client has returned, or a copy of it. If the client cannot tell from which version a copy
    * was made, and an edit could be reverted, the call rejects with `PRECONDITION_FAILED`. Pass `base` or `overwrite` then. It
@@ -139,8 +138,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     const initial = this.#initial;
     const request = { content: content as Json, mergeStrings, base: base as Json | undefined, overwrite, initial };
     const save = this.#editor.bases.begin(request);
-    const write: Write = (document, actor, view) =>
-      document.save(actor, { content: save.rebase(document, isEdited(view)), mergeStrings }, initial);
+    const write: Write = (document, actor) =>
+      document.save(actor, { content: save.rebase(document), mergeStrings }, initial);
     try {
       return await this.#inTurn(options, (limited) => this.#change(write, save.onWritten, limited));
     } finally {
@@ -268,7 +267,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     const chunks = view?.chunks ?? [];
     const { change, ...result } = this.#loaded.use(await documentEngine(), { key: this.key, chunks }, (document) => ({
       before: document.heads,
-      change: this.#editor.asActor(document, (actor) => write(document, actor, view)),
+      change: this.#editor.asActor(document, (actor) => write(document, actor)),
       heads: document.heads,
       value: document.read() as Json,
     }));

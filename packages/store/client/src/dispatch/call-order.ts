@@ -57,7 +57,7 @@ export class Turn {
     return this.#places.some(({ line }) => line.endedNumber > this.#number);
   }
 
-  /** True if a later write of one of its keys was sent, and has been neither answered nor refused. */
+  /** True if a later write of one of its keys was sent, and has no response yet. */
   get mayBeOvertaken(): boolean {
     for (const { next } of this.#places)
       for (let later = next; later !== null; later = later.next)

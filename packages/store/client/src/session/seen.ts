@@ -73,10 +73,10 @@ export class SeenVersions {
     return version === null ? !known.isGone : compareText(version, known.version) < 0;
   }
 
-  /** True if a consistent read with `version` would contradict a committed write that this client has made or seen. */
+  /** True if a consistent read with `version` would contradict a write that this client has made or seen. */
   contradicts(key: string, version: string | null): boolean {
     const known = this.#find(key);
-    if (known?.committed !== true) return false;
+    if (known === undefined) return false;
     return known.version === version ? known.isDeleted : this.isBehind(key, version);
   }
 

@@ -72,7 +72,7 @@ export const documentOperations: JsonObject = {
   put: {
     ...operation(
       'saveDocument',
-      'Make a document equal to the body, or create it. Only the differences are written, and they merge with concurrent edits. A document that has been edited needs If-Match, with the ETag of a read or with *.',
+      'Make a document equal to the body, or create it. Only the differences are written, and they merge with concurrent edits. With the ETag of a read in If-Match, the request fails if the document has changed since.',
       [...writeParameters, ifMatch],
       writeAnswers,
     ),

@@ -90,9 +90,10 @@ test('a copy that may come from either of many reads is refused, unless the call
   expect(await stored()).toEqual({ title: 'b', state: 39, more: 1 });
 });
 
-test('without a read, an edited document is saved only with a base or as an overwrite', async () => {
+test('without a read, a save replaces the content, unless it names a base', async () => {
+  await edit({ more: 1 });
+  expect((await db.inRegion(db.home).document(key).save(flat)).value).toEqual(flat);
   await edit({ state: 'paid' });
-  await expect(mine.save({ ...flat, title: 'b' })).rejects.toMatchObject(refused);
   expect((await mine.save({ ...flat, title: 'b' }, { base: flat })).value).toEqual({ title: 'b', state: 'paid' });
   await edit({ more: 1 });
   expect((await mine.save(flat, { overwrite: true })).value).toEqual(flat);

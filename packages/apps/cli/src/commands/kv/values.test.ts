@@ -164,12 +164,7 @@ describe('doc', () => {
     await cli.run(['doc', 'set', 'd', '-'], { input: '{"title":"a"}' });
     await cli.run(['doc', 'edit', 'd', 'count:=2', '--delete', 'title']);
     expect(await printed(cli, 'doc', 'get', 'd')).toEqual([0, '{\n  "count": 2\n}\n']);
-    const refused = await cli.run(['doc', 'set', 'd', '{"count":3}']);
-    expect([refused.code, refused.errors()]).toEqual([2, expect.stringContaining('--base FILE')]);
-    expect(await printed(cli, 'doc', 'set', 'd', '{"count":3}', '--overwrite')).toEqual([
-      0,
-      await applied(cli, 'd', '{"count":3}'),
-    ]);
+    expect(await printed(cli, 'doc', 'set', 'd', '{"count":3}')).toEqual([0, await applied(cli, 'd', '{"count":3}')]);
     expect(await cli.run(['doc', 'set', 'd', '--file', '/nonexistent'])).toMatchObject({ code: 1 });
   });
 

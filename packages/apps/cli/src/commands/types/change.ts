@@ -31,7 +31,6 @@ export type Change =
       readonly type: 'document';
       readonly content: Readonly<Record<string, unknown>>;
       readonly base?: object;
-      readonly overwrite?: boolean;
     }
   /** Automerge changes that were made elsewhere. `operations` counts them, if they are a whole document. */
   | { readonly type: 'document'; readonly changes: Uint8Array; readonly operations?: number };

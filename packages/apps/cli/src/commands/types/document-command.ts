@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { readProblem, readText } from '@skerry/base';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { jsonText, parseJson } from '../../shared/base/json.ts';
 import { watchUntilAborted } from '../../shared/cluster/client-invocation.ts';
@@ -39,7 +39,6 @@ const inputBytesMaxDefault = 4 * 1_024 * 1_024;
 interface SetFlags extends WriteFlags {
   readonly file?: string;
   readonly base?: string;
-  readonly overwrite?: boolean;
   readonly maxBytes: number;
 }
 
@@ -80,14 +79,10 @@ function setCommand(context: TypeContext): Command {
     .argument('[json]', 'a JSON object, or - to read it from standard input')
     .option('--file <path>', 'read the JSON object from this file')
     .option('--base <path>', 'a file with the document as you read it; only your differences from it are written')
-    .addOption(
-      new Option('--overwrite', 'replace all content, including edits that you have not read').conflicts('base'),
-    )
     .option('--max-bytes <count>', 'size limit of the file or standard input', parseSize, inputBytesMaxDefault)
     .addHelpText(
       'after',
       `
-A document that has been edited since its creation needs --base or --overwrite, so that no edit is reverted by accident.
 The command compares objects by field, lists by item, and strings by character, so concurrent edits to other
 parts are preserved. If several clients create a document concurrently, their documents and lists are merged.
 To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
@@ -97,11 +92,11 @@ To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
     command,
     directWrite(async (invocation, flags, [key = '', json]) => {
       const content = parseObject(await readDocument(invocation, json, flags));
-      const { base: file, overwrite = false } = flags;
+      const { base: file } = flags;
       const base = file !== undefined && {
         base: parseObject(await readDocument(invocation, undefined, { ...flags, file })),
       };
-      const change = { type: 'document', content, overwrite, ...base } as const;
+      const change = { type: 'document', content, ...base } as const;
       const result = invocation.checkOrigin(
         await context.type.update(invocation.db, { key, change }, writeOptions(flags, invocation)),
       );

@@ -1,7 +1,5 @@
 import { assert } from '@skerry/base';
 import { documentChange, SkerryError } from '@skerry/client';
-import { CliError, exitCode } from '@skerry/processes';
-import { visible } from '../../shared/output/format.ts';
 import type { Shown } from '../../shared/output/shown.ts';
 import { docCommand } from './document-command.ts';
 import type { CliTypeOf } from './type.ts';
@@ -15,15 +13,7 @@ export const document: CliTypeOf<'document'> = {
     const handle = client.document(key);
     if ('edit' in change) return viewResult(await handle.change(change.edit, options), shown);
     const { type: _, content, ...from } = change;
-    try {
-      return viewResult(await handle.save(content, { ...options, ...from, mergeStrings: true }), shown);
-    } catch (error) {
-      if (!(error instanceof SkerryError) || error.code !== 'PRECONDITION_FAILED') throw error;
-      throw new CliError(
-        `setting ${visible(key)} could revert an edit; pass the output of your doc get as --base FILE, use doc edit, or pass --overwrite to replace all of its content`,
-        exitCode.refused,
-      );
-    }
+    return viewResult(await handle.save(content, { ...options, ...from, mergeStrings: true }), shown);
   },
   /** A listing has the chunks, and does not load the document, which may not fit in memory. */
   async readStored(client, key, options) {

@@ -1,4 +1,4 @@
-import { framesOf, savedDocumentType, unlessMalformed } from './frames.ts';
+import { framesOf, unlessMalformed } from './frames.ts';
 import { defaultLimits } from '../../limits.ts';
 
 /** How full a document's history is. A change that would exceed either limit is refused. */
@@ -25,13 +25,4 @@ export function documentHistory(
 /** True if a compaction has anything to combine. A restore joins all chunks into one, without combining their contents. */
 export function isCompactable(chunks: readonly Uint8Array[]): boolean {
   return chunks.length > 1 || unlessMalformed(false, () => chunks.flatMap(framesOf).length > 1);
-}
-
-/** False for a document that has had at most one write, and so has no edit that a save could revert. A compaction hides that. */
-export function isEdited(
-  view: { readonly chunks: readonly Uint8Array[]; readonly operations: number } | null,
-): boolean {
-  if (view === null || view.operations === 0) return false;
-  const isCompacted = (): boolean => view.chunks.flatMap(framesOf).some(({ type }) => type === savedDocumentType);
-  return view.chunks.length > 1 || unlessMalformed(true, isCompacted);
 }
