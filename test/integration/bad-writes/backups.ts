@@ -46,7 +46,7 @@ export async function merged(
 
 /** The default is the restore of `--as new`. */
 export async function restoreKeys(cli: TestCli, backup: string, options: Partial<RestoreOptions> = {}): Promise<void> {
-  const call = { blocking: true, consistent: true, signal };
+  const call = { blocking: false as const, timeoutMs: Infinity, consistent: true, signal };
   const asNew = { mode: 'merge', prefix: '', isNew: true, keys: 0, call } as const;
   await restore(inputOf('backup', backup), await cli.invocation(), { ...asNew, ...options });
 }

@@ -166,7 +166,7 @@ async function expectRestored(backup: string, contents: Contents, interruptAt: n
 
 async function restoreInto(cli: TestCli, backup: string, mode: RestoreMode): Promise<RestoreCounts> {
   const terminal = testTerminal({ input: backup });
-  const call = { blocking: true, consistent: true, signal: terminal.interrupted };
+  const call = { blocking: false as const, timeoutMs: Infinity, consistent: true, signal: terminal.interrupted };
   const input = { name: 'the backup', bytes: () => terminal.input() };
   const counts = await restore(input, await cli.invocation(terminal), {
     mode,

@@ -182,7 +182,9 @@ describe('member', () => {
     if (change.add.length > 0) cli.script = () => ({ changeMembers: () => Promise.resolve() });
     const run = await cli.run(['member', ...args]);
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
-    expect(cli.calls.argumentsOf('changeMembers')).toEqual([[{ force: false, blocking: true, ...change }]]);
+    expect(cli.calls.argumentsOf('changeMembers')).toEqual([
+      [{ force: false, blocking: false as const, timeoutMs: Infinity, ...change }],
+    ]);
   });
 
   test('transfer accepts no arguments, a target node, or a target node with --partition', async () => {

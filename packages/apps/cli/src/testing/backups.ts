@@ -28,6 +28,6 @@ export async function restored(
     prefix: '',
     isNew,
     keys: lines.length,
-    call: { blocking: true, consistent: true, signal },
+    call: { blocking: false as const, timeoutMs: Infinity, consistent: true, signal },
   });
 }

@@ -91,8 +91,10 @@ test('a copy that may come from either of many reads is refused, unless the call
 });
 
 test('without a read, a save replaces the content, unless it names a base', async () => {
-  await edit({ more: 1 });
-  expect((await db.inRegion(db.home).document(key).save(flat)).value).toEqual(flat);
+  const edited = other.document<Json>(`${key}/2`);
+  await edited.save({ more: 1 });
+  await edited.save({ more: 2 });
+  expect((await db.document(`${key}/2`).save(flat)).value).toEqual(flat);
   await edit({ state: 'paid' });
   expect((await mine.save({ ...flat, title: 'b' }, { base: flat })).value).toEqual({ title: 'b', state: 'paid' });
   await edit({ more: 1 });

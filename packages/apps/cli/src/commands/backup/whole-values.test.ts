@@ -21,7 +21,7 @@ const importOf = (lines: readonly object[]): { input: string } => ({
 
 async function errorsOfRestore(cli: TestCli, lines: readonly object[]): Promise<{ counts: object; err: string }> {
   const terminal = testTerminal({ input: backupOf(lines) });
-  const call = { blocking: true, consistent: true, signal: terminal.interrupted };
+  const call = { blocking: false as const, timeoutMs: Infinity, consistent: true, signal: terminal.interrupted };
   const options = { mode: 'merge', prefix: '', isNew: false, keys: lines.length, call } as const;
   const counts = await restore(
     { name: 'backup', bytes: () => terminal.input() },

@@ -216,7 +216,9 @@ describe('conflicts restore', () => {
       [set('k/other', 'another'), set('k/other', '3')],
     );
     expect((await skerry(cli, 'restore', 'k')).printed()).toBe('restored\tk\tnewer\n');
-    expect(cli.calls.argumentsOf('set').map((call) => call[2])).toEqual([{ consistent: true, blocking: true }]);
+    expect(cli.calls.argumentsOf('set').map((call) => call[2])).toEqual([
+      { consistent: true, blocking: false as const, timeoutMs: Infinity },
+    ]);
   });
 
   test('adds each element of a discarded set, and honors --local and --as', async () => {
@@ -228,7 +230,11 @@ describe('conflicts restore', () => {
     expect(run.printed()).toBe('restored\tother\t{"a", "b"}\n');
     await cli.cluster.converged();
     expect((await cli.db.setOf('other').values()).value).toEqual(['a', 'b']);
-    expect(cli.calls.argumentsOf('setOf.add').at(-1)?.at(-1)).toEqual({ consistent: false, blocking: true });
+    expect(cli.calls.argumentsOf('setOf.add').at(-1)?.at(-1)).toEqual({
+      consistent: false,
+      blocking: false as const,
+      timeoutMs: Infinity,
+    });
   });
 
   const losing =

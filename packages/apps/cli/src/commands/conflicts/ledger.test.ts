@@ -7,7 +7,7 @@ import { takeDown } from '../../testing/faults.ts';
 import { startCli, type TestCli } from '../../testing/test-cli.ts';
 import { LedgerFollower, ledgerOf, recordOf } from './ledger.ts';
 
-const options = { blocking: true, signal: new AbortController().signal };
+const options = { blocking: false as const, timeoutMs: Infinity, signal: new AbortController().signal };
 
 async function take(follower: LedgerFollower): Promise<string[]> {
   return (await follower.take(options)).records.map(({ id }) => id);

@@ -44,7 +44,10 @@ describe('counter', () => {
         0,
         expect.stringMatching(`^accepted\treceipt region-1:0:[0-9a-f-]+\t${total}\n$`),
       ]);
-      expect(cli.calls.argumentsOf('counter.add').at(-1)).toEqual([2n, { consistent: false, blocking: true, w: 2 }]);
+      expect(cli.calls.argumentsOf('counter.add').at(-1)).toEqual([
+        2n,
+        { consistent: false, blocking: false as const, timeoutMs: Infinity, w: 2 },
+      ]);
       await cli.cluster.converged();
     }
   });

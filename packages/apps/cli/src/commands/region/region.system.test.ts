@@ -211,7 +211,7 @@ describe('with many regions, one of which is reachable only through another', ()
 
 describe('region add, evict and remove', () => {
   const [a, b] = ['ws://127.0.0.1:1', 'ws://127.0.0.1:2'];
-  const call = { blocking: true };
+  const call = { blocking: false as const, timeoutMs: Infinity };
 
   test.each([
     [`--peer ${a},${b}`, [[a, b], call], 'added, but region-3 does not vote yet\n'],
