@@ -74,7 +74,7 @@ describe('a global lock in three regions', () => {
   it('is observed from every region, and an observer that is cut off sees no leader', async () => {
     const cluster = clusterOf(3);
     const clients = await cluster.clients([1, 2, 3]);
-    const elections = clients.map((db) => election(db, 'e', db.home, global));
+    const elections = clients.map((db) => election(db, 'e', db.home, { scope: 'global' }));
     const seen = elections.map(({ observe }) => {
       const names: (Leader['candidate'] | null)[] = [];
       void (async (): Promise<void> => {
@@ -181,7 +181,7 @@ describe('a regional lock', () => {
     const waiting = lock(db, 'l', { ttlMs, onWait: (why) => waits.push(why) });
     await cluster.run(500);
     cluster.destroy(1);
-    const [write, read] = [db.set('k', 'v'), db.get('k')];
+    const [write, read] = [db.set('k', 'v').catch((error: unknown) => error), db.get('j')];
     await cluster.run(2 * ttlMs);
     expect(() => db.setHome('r9')).toThrow(/no node of r9 is known/);
     db.setHome('r2');
