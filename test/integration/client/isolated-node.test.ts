@@ -144,7 +144,7 @@ test.each(['calls', 'a local watch'])(
 
 test('a session that was renewed on the isolated node ends when another server logs it out', async () => {
   const { cluster, db, other, isolate } = await start();
-  type Done = (error: unknown, data?: object | null) => void;
+  type Done = (error: Error | null, data?: object | null) => void;
   interface Store {
     get(id: string, done: Done): void;
     set(id: string, data: object, done: Done): void;

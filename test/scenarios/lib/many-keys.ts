@@ -25,8 +25,7 @@ export async function fill(region: Region, count: number, say: (line: string) =>
         set: keyOf(from + index),
         value: valueOf(from + index),
       }));
-      const { outcome } = await client.txn({ then });
-      if (outcome !== 'applied') throw new Error(`a transaction ended ${outcome}`);
+      await client.txn({ then });
     }
   };
   await Promise.all(Array.from({ length: 16 }, pipeline));

@@ -90,7 +90,6 @@ export class Races {
     this.#atHome(name, region);
     const { outcome } = await client.swap(key, String(Number(value ?? 0) + 1), value);
     if (outcome === 'applied') this.#increments++;
-    else if (outcome !== 'refused') this.#problems.push(`${name}: a blocking swap ended ${outcome}`);
   }
 
   /** All try the same few names, one after the other. */

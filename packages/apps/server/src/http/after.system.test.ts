@@ -1,3 +1,4 @@
+import { replicaId } from '@skerry/base';
 import { lossQuery, partitionOf } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -7,7 +8,7 @@ const keyIn = (partition: number): string =>
   Array.from({ length: 20 }, (_, at) => `k${at}`).find((name) => partitionOf(name, 4) === partition) ?? '';
 const [key, other] = [keyIn(2), keyIn(1)];
 const headers = { 'skerry-session': '2:a-8:' };
-const partitions = [{ partition: 2, positions: [{ origin: 10, sequence: 8 }], dots: [] }];
+const partitions = [{ partition: 2, positions: [{ origin: replicaId(10), sequence: 8 }], dots: [] }];
 const after = { partitions, waitMs: 1_000, once: true };
 const old: KeyAnswer = {
   kind: 'key',
