@@ -7,7 +7,7 @@ import { Program } from '../../support/harness/program.ts';
 import { hasAge } from '../../support/encryption.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { repository } from '../packages/project.ts';
-import { patternOf, stepsOf, withoutRegionWarnings } from './tutorial-steps.ts';
+import { patternOf, stepsOf, withoutDelayNotices } from './tutorial-steps.ts';
 
 /** Returns a directory in the state that `npm install` leaves, with the bundle of this checkout as the command. */
 function installedDirectory(): string {
@@ -38,7 +38,7 @@ async function enter(root: string, script: string): Promise<{ code: number | str
     trap '{ export -p; echo "cd \\"$PWD\\""; } > "$HOME/shell-state"' EXIT
 ${script}`,
   ).ended;
-  return { code, printed: withoutRegionWarnings(readFileSync(join(root, 'printed'), 'utf8')) };
+  return { code, printed: withoutDelayNotices(readFileSync(join(root, 'printed'), 'utf8')) };
 }
 
 const timeouts = 'cat ../web-[123]/app.json';

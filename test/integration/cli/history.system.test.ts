@@ -269,7 +269,7 @@ describe('the HTTP API', () => {
     expect((await rollBack(now)).status).toBe(412);
     expect((await region.call('POST /v1/purge/h')).status).toBe(200);
     const entries = await entriesAt('/v1/history/h');
-    expect(entries.map(({ value }) => value)).toEqual(['1', null, null]);
+    expect(entries.map(({ value }) => value)).toEqual(['1', undefined, undefined]);
     expect((await region.call(`GET /v1/kv/h?revision=${entries[1]?.revision}`)).status).toBe(410);
   });
 

@@ -20,9 +20,9 @@ export function stepsOf(page: string): Step[] {
   );
 }
 
-/** A write warns of regions that count as down, which any region does for a moment if its process stalls. */
-export function withoutRegionWarnings(printed: string): string {
-  return printed.replaceAll(/^Warning: .* unreachable from here, and gets? this change only .*\n/gm, '');
+/** On a busy machine, a region counts as down for a moment, of which a write warns, and a slow command says what it waits for. */
+export function withoutDelayNotices(printed: string): string {
+  return printed.replaceAll(/^(Warning: .* unreachable from here, and gets? this change only|Waiting:) .*\n/gm, '');
 }
 
 /** Matches sample output regardless of spacing. `…` matches any text. */

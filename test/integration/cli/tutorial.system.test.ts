@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { writeSkerryScript } from '../../support/harness/cli.ts';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
-import { patternOf, stepsOf, type Step, withoutRegionWarnings } from './tutorial-steps.ts';
+import { patternOf, stepsOf, type Step, withoutDelayNotices } from './tutorial-steps.ts';
 import { repository } from '../packages/project.ts';
 
 /** Runs the commands of docs/tutorial.md and checks their output, in three regions with mutual TLS and access rules. */
@@ -60,7 +60,7 @@ test(
       for (const line of linesOf(script)) {
         const result = await shell(line);
         expect({ line, ...result }).toMatchObject({ line, code });
-        printed += result.out + withoutRegionWarnings(result.err);
+        printed += result.out + withoutDelayNotices(result.err);
       }
       if (output !== undefined) expect(printed).toMatch(patternOf(output));
       transcript += printed;

@@ -84,7 +84,7 @@ test('a rollback rejects a time before the history, an empty prefix and unknown 
   expect(await admin.rollback('', { ...everything, all: true })).toMatchObject({ valid: true });
   for (const call of ['rollback', 'diff', 'history', 'purge'] as const)
     await expect((db[call] as Client['diff'])('app/guard/k', { dry_run: true } as object)).rejects.toThrow(
-      'dry_run: unknown option',
+      'has no option "dry_run"',
     );
   await expect(db.rollback('app/guard/k', { prefix: 'no' } as object)).rejects.toThrow('prefix: expected a boolean');
   expect((await db.history('app/guard/k')).entries).toMatchObject([{ value: '2' }, { value: '1' }]);

@@ -27,6 +27,12 @@ const fixtures = [
   { fixture: 'release-0.8-regions', hasRoles: true },
 ];
 
+/** Before 0.9, a purged entry of the history had the value null, which now means a delete. */
+function withoutPurgedValues(listing: object): object {
+  const { history } = listing as { history: { purged: boolean; value?: unknown }[] };
+  return { ...listing, history: history.map(({ value, ...entry }) => (entry.purged ? entry : { ...entry, value })) };
+}
+
 describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
   const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const options = linkedRegions(hasRoles);
@@ -40,7 +46,7 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
       region.nodes[0]!.start();
       await region.ready();
       await expectClusterVersion(region.nodes, floor);
-      expect(await listingsOf((args) => outputIn(region, args))).toMatchObject(listings[index]!);
+      expect(await listingsOf((args) => outputIn(region, args))).toMatchObject(withoutPurgedValues(listings[index]!));
     }
     const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
     // All regions have other ports than when they were recorded.

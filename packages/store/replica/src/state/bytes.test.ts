@@ -111,8 +111,18 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   swap: [
     { kind: 'swap', id, key: 'k', newValue: text('v'), oldValue: null, lease: 'l' },
     { kind: 'swap', id, key: 'k', newValue: null, oldValue: text('v'), lease: null },
+    {
+      kind: 'swap',
+      id,
+      key: 'k',
+      newValue: text('n'),
+      oldValue: text('v'),
+      lease: null,
+      added: { keepsDeadline: true },
+    },
   ],
   txn: [
+    { kind: 'txn', id, compares: [], then: [], otherwise: [], added: { keepsDeadline: true } },
     {
       kind: 'txn',
       id,

@@ -128,6 +128,13 @@ describe('the header of an applied state', () => {
     expect(encodeHeader(decoded)).toEqual(bytes);
   });
 
+  it('keeps the bytes of the count of tombstones for absent keys', () => {
+    const blindTombstones = { count: 300, origin: replicaId(12), sequence: 7 };
+    const bytes = encodeHeader({ ...finalized, clusterVersion: { release: 9, isOrdered: true }, blindTombstones });
+    expect(Buffer.from(bytes).toString('hex')).toMatch(/18..ac0200000000000c07$/);
+    expect(decodeHeader(bytes).blindTombstones).toEqual(blindTombstones);
+  });
+
   it.each(reseedingStages)('preserves the re-seeding stage: %s', (stage) => {
     const { reseeding } = decodeHeader(encodeHeader({ ...full, reseeding: { ...full.reseeding!, stage } }));
     expect(reseeding).toEqual({ ...full.reseeding, stage });
