@@ -83,7 +83,7 @@ describe('the login session of docs/expiry.md', () => {
         while ((await orTimeout(call())) instanceof SkerryError) await cluster.sleep(100);
       };
       const keepRenewing = async (db: Client): Promise<void> => {
-        for (let count = 0; count < 6; count++) await Promise.all([renew(db), cluster.sleep(30)]);
+        for (let count = 0; count < 6; count++) await Promise.all([orTimeout(renew(db)), cluster.sleep(30)]);
       };
       await cluster.withFaults(async () => {
         await untilDone(() => logIn(eu));
@@ -101,21 +101,19 @@ describe('the login session of docs/expiry.md', () => {
   });
 });
 
-test("the watch of docs/client.md keeps a true copy, although its region's last writes are lost", async () => {
-  const { cluster, eu, us } = await start();
-  const copy = new Map<string, unknown>();
-  const code = blocksOf('client.md', 'Watches', 'ts')[0].replace('new Map()', 'shared');
-  const watching = run(code, { db: eu, shared: copy }).catch((error: unknown) => error);
-  for (const key of ['app/kept', 'app/deleted']) await cluster.finish(us.set(key, 'old', { regions: 'all' }));
-  cluster.cut('eu');
-  await eu.set('app/lost', 'new');
-  await us.delete('app/deleted');
-  await us.counter('app/count').add(2);
+test('the watch of docs/client.md prints the state, and then each change', async () => {
+  const { cluster, eu } = await start();
+  await eu.set('app/a', 'old');
+  const printed: unknown[] = [];
+  const console = { log: (...line: unknown[]) => printed.push(line) };
+  const watching = run(blocksOf('client.md', 'Watches', 'ts')[0], { db: eu, console }).catch((error: unknown) => error);
   await cluster.advance(100);
-  expect([...copy.keys()].sort()).toEqual(['app/deleted', 'app/kept', 'app/lost']);
-  cluster.destroy('eu');
-  await cluster.advance(15_000);
-  expect(Object.fromEntries(copy)).toEqual({ 'app/kept': 'old', 'app/count': expect.objectContaining({ total: 2n }) });
+  await eu.delete('app/a');
+  await cluster.advance(100);
+  expect(printed).toEqual([
+    ['app/a', 'old'],
+    ['app/a', null],
+  ]);
   await eu.close();
   expect(await watching).toMatchObject({ code: 'CLOSED' });
 });

@@ -42,7 +42,9 @@ export class SlowLineNode {
   /** Both endpoints lead to this node, so a client that doubts its connection dials again. */
   connect(): Promise<Client> {
     const openSocket = (_: string, listener: SocketListener): Socket => this.#open(listener);
-    return this.run(connectWith({ ...this.#host, openSocket }, { endpoints: ['ws://a', 'ws://b'], discover: false }));
+    // Some transfers take minutes on this line.
+    const options = { endpoints: ['ws://a', 'ws://b'], discover: false, timeoutMs: Infinity };
+    return this.run(connectWith({ ...this.#host, openSocket }, options));
   }
 
   /** Advances the clock until `work` has settled. */

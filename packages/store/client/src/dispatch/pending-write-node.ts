@@ -32,7 +32,7 @@ export class PendingWriteNode {
   readonly #node: LocalWatchNode;
   /** The quorum-less writes that may still be pending, oldest first. */
   #writes: Write[] = [];
-  #pruneAtLength = 64;
+  #pruneAtLength = 8;
   /** The keys that have pending writes at the former node, and the dots of those writes. Both are empty without a connection. */
   readonly #keys: Map<string, Change> = new Map();
   readonly #dots: Set<string> = new Set();
@@ -71,7 +71,7 @@ export class PendingWriteNode {
     if (route !== this.#main) return route === this.route ? this.#hold(write) : undefined;
     if (this.#writes.push(write) < this.#pruneAtLength) return;
     this.#writes = this.#writes.filter((one) => isPendingAt(one, route.views.node)).slice(-writesMax);
-    this.#pruneAtLength = 64 + 2 * this.#writes.length;
+    this.#pruneAtLength = 8 + 2 * this.#writes.length;
   }
 
   /** The main connection leaves the node `last`. Returns true if this class takes over the link, which it may if that `isFree`. */

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startVirtualCluster } from './virtual-cluster.ts';
 
 const cluster = await startVirtualCluster();
-const db = await cluster.connect('local', { onWarning: () => {} });
+const db = await cluster.connect('local');
 
 const guarded = (condition: unknown) =>
   db.txn({ if: [condition as TxnCompare], then: [{ set: 'fenced', value: 'v' }] });
@@ -11,8 +11,8 @@ const guarded = (condition: unknown) =>
 test.for<[unknown, string]>([
   [{ key: 'lock' }, 'the condition on "lock" has no value or version'],
   [{ key: 'lock', version: undefined }, 'has no value or version'],
-  [{ key: 'lock', exists: true }, "add relation: '>' for an existing one"],
-  [{ key: 'lock', relation: '>' }, 'has no value or version'],
+  [{ key: 'lock', exists: true }, 'has no option "exists"'],
+  [{ key: 'lock', relation: '>' }, "add relation: '>' for an existing one"],
   [{ key: 'lock', value: undefined }, 'value: expected a string, a Uint8Array or null'],
   [{ key: 'lock', value: null, relation: '>' }, 'has a relation but no version'],
   [{ key: 'lock', version: 0 }, 'version: expected a string, or null for a missing key, got a number (0)'],

@@ -26,13 +26,12 @@ function sell(db: Client, order: number, amount: number) {
 }
 
 describe('in one region', () => {
-  const warnings: string[] = [];
   let cluster: VirtualCluster;
   let db: Client;
 
   beforeAll(async () => {
     cluster = await startVirtualCluster({ partitions: 3 });
-    db = await cluster.connect(undefined, { onWarning: (message) => warnings.push(message) });
+    db = await cluster.connect();
     return () => cluster.close();
   });
 
@@ -130,9 +129,8 @@ describe('in one region', () => {
     expect((await db.counter('untouched').get()).value).toBeNull();
   });
 
-  test('an unknown field of a step gets a warning', async () => {
-    await db.txn({ then: [{ counter: 'warned', add: 1, ttlMs: 5 }] });
-    expect(warnings.at(-1)).toMatch(/step of a transaction .*"ttlMs".*"expiresInMs"/);
+  test('an unknown field of a step is refused', async () => {
+    await expect(db.txn({ then: [{ counter: 'c', add: 1, ttlMs: 5 }] })).rejects.toThrow(/"ttlMs".*"expiresInMs"/);
   });
 
   test('a transaction without typed steps has only the types and the response of registers', async () => {
