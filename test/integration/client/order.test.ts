@@ -103,13 +103,16 @@ describe('close', () => {
 });
 
 describe('after a failover to a region that lacks a write of this client', () => {
-  async function failedOver(write: (db: Client) => Promise<unknown>) {
+  async function failedOver(write: (db: Client, other: Client) => Promise<unknown>) {
     const { cluster, db } = await start({ regions: { eu: 1, us: 1 } });
     await db.txn({ then: ['k', 'other'].map((set) => ({ set, value: 'old' })) });
     await db.setOf('s').add('admin');
+    const other = await cluster.connect('eu');
+    await other.set('unseen', 'old');
     await cluster.converged();
     cluster.cut('eu');
-    await cluster.finish(write(db));
+    await cluster.finish(write(db, other));
+    await other.close();
     cluster.stop('eu');
     cluster.heal();
     await cluster.advance(10_000);
@@ -131,6 +134,31 @@ describe('after a failover to a region that lacks a write of this client', () =>
     expect(await cluster.finish(db.get('k', { consistent: false }))).toMatchObject({ value: 'old', behind: true });
     await cluster.finish(db.set('k', 'again'));
     expect((await cluster.finish(db.get('k'))).value).toBe('again');
+  });
+
+  test.for<[string, (db: Client) => Promise<unknown>]>([
+    ['delete', (db) => db.delete('unseen')],
+    ['deletePrefix', (db) => db.deletePrefix('unseen')],
+    ['swap', (db) => db.swap('unseen', null, 'old')],
+    ['txn', (db) => db.txn({ then: [{ delete: 'unseen' }] })],
+  ])(
+    'so does a key that the client had never read before its %s, until another client writes it',
+    async ([, remove]) => {
+      const { cluster, db } = await failedOver(remove);
+      await expect(cluster.finish(db.get('unseen'))).rejects.toMatchObject({ code: 'BEHIND' });
+      await (await cluster.connect('us')).set('unseen', 'new');
+      expect((await cluster.finish(db.get('unseen'))).value).toBe('new');
+    },
+  );
+
+  test('so does a key that the client has seen disappear, and one that it has only renewed since', async () => {
+    const { cluster, db } = await failedOver(async (its, other) => {
+      await Promise.all([other.delete('other'), its.delete('k')]);
+      await its.get('other');
+    });
+    await cluster.finish(db.expire('k', 60_000));
+    for (const key of ['other', 'k'])
+      await expect(cluster.finish(db.get(key))).rejects.toMatchObject({ code: 'BEHIND' });
   });
 
   test('so does a read of a created key, and of a set that has lost an element', async () => {

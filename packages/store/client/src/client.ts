@@ -148,7 +148,7 @@ export class Client extends TypedValues {
     this.#host = host;
     this.#regions = regions;
     this.#defaults = defaults;
-    this.#calls = new CallRunner(regions, defaults);
+    this.#calls = new CallRunner(regions, defaults, host);
     this.#restores = new Restores(this.#calls);
     this.#leases = new Leases(host, this.#calls);
     this.#editors = new DocumentEditors(host.random);

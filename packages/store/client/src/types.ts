@@ -74,13 +74,12 @@ export type WriteResponse = Response<never>;
 export interface CallOptions {
   /**
    * If true, the call waits for a definite outcome, however long that takes. If false, it returns `timeout: true` after
-   * about `timeoutMs`. Without this option, the call rejects with `TIMEOUT` if the client was connected with `timeoutMs`,
-   * and otherwise waits as with true.
+   * about `timeoutMs`. Without this option, the call rejects with `TIMEOUT` after that time.
    */
   readonly blocking?: boolean | undefined;
   /**
-   * How long the call may take, in milliseconds. It overrides the `timeoutMs` of `connect()`. With `blocking: false`, the
-   * default is 1000. It has no effect on a call that waits indefinitely.
+   * How long the call may take, in milliseconds. The default is the `timeoutMs` of `connect()`, or else 30,000. With
+   * `blocking: false`, it is 1,000. `blocking: true` excludes this option.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -209,7 +208,7 @@ export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions, 
 
 /**
  * Gives a value a deadline, from which it is absent in every region. Use one of the two options; null means never. Without
- * either, `set` and `swap` remove the key's deadline, and an update of another type keeps it.
+ * either, `set` removes the key's deadline, while `swap` and an update of another type keep it.
  */
 export interface ExpiryOptions {
   /** The value expires this many milliseconds after a node receives the write. The maximum is 100 years. */

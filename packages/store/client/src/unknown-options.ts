@@ -40,7 +40,7 @@ function adviceFor(name: string, known: OptionNames): string {
   if (meant === 'expiresInMs' || meant === 'expiresAtMs')
     return `To let a value expire, pass "${meant}", in milliseconds, to the call or the transaction step that writes it.`;
   if (meant === 'swap') return 'For a conditional write, call swap(). It creates a key if the old value is null.';
-  if (getNames.has(name) || setNames.has(name))
+  if (known.has('endpoints') && (getNames.has(name) || setNames.has(name)))
     return `Pass it to each call that supports it, such as ${getNames.has(name) ? 'get()' : 'set()'}.`;
   const advice = adviceOnOption(name, known);
   return advice.endsWith('"expiresInMs"?') ? suggestion('expiresInMs') : advice;

@@ -106,11 +106,14 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
   return response;
 }
 
-/** Converts a view to the requested form. One value that is not UTF-8 does not fail a whole listing: see {@link notText}. */
-export function toView<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
+/**
+ * Converts a view to the requested form. One value that is not UTF-8 does not fail a whole listing: see {@link notText}.
+ * `key` is given for a current value, which a caller may edit and save.
+ */
+export function toView<F extends Form>(view: ValueView, form: F, key?: string): View<ValueOf<F>> {
   let shown: object;
   try {
-    shown = contentOf(view, form);
+    shown = contentOf(view, form, key);
   } catch (error) {
     if (!(error instanceof SkerryError) || error.code !== 'VALUE_NOT_TEXT') throw error;
     const name = view.type === 'register' ? 'value' : view.type === 'set' ? 'elements' : 'values';
@@ -121,7 +124,7 @@ export function toView<F extends Form>(view: ValueView, form: F): View<ValueOf<F
   return Object.defineProperty(shown, 'valueType', { value: view.type }) as View<ValueOf<F>>;
 }
 
-function contentOf<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
+function contentOf<F extends Form>(view: ValueView, form: F, key: string | undefined): View<ValueOf<F>> {
   const valueOf = (bytes: Uint8Array): ValueOf<F> => fromBytes(bytes, form) as ValueOf<F>;
   switch (view.type) {
     case 'register':
@@ -143,7 +146,7 @@ function contentOf<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
     case 'document': {
       const { operations } = view;
       const chunks = view.chunks.map((chunk) => chunk.slice());
-      return { type: 'document', chunks, operations, read: () => readDocument({ chunks }) };
+      return { type: 'document', chunks, operations, read: () => readDocument({ chunks }, key) };
     }
   }
 }
@@ -168,6 +171,7 @@ export function notText(view: View | null | undefined): View<Uint8Array> | null 
 
 /** A key as a node sends it. Its `value` is null for every type but a register. */
 interface RawEntry {
+  readonly key?: string;
   readonly value: Uint8Array | null;
   readonly view?: ValueView;
 }
@@ -179,7 +183,7 @@ type Converted<E, F extends Form, Missing = never> = Omit<E, 'value' | 'view'> &
 
 /** Converts an entry of a listing to the requested form. A listed key exists, so its `value` is never null. */
 export function toEntry<F extends Form, E extends RawEntry>({ value, view, ...entry }: E, form: F): Converted<E, F> {
-  if (value === null) return view === undefined ? entry : Object.assign(entry, { view: toView(view, form) });
+  if (value === null) return view === undefined ? entry : Object.assign(entry, { view: toView(view, form, entry.key) });
   const shown = (form === 'bytes' ? value.slice() : utf8Decode(value)) as ValueOf<F> | null;
   return Object.assign(entry, shown === null ? { view: toView({ type: 'register', value }, form) } : { value: shown });
 }

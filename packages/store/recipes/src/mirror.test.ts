@@ -51,6 +51,15 @@ describe('a mirror', () => {
     expect([keys.get('k/a'), keys.invalid.size]).toEqual([3, 0]);
   });
 
+  test('reports a parse that returns a promise, and leaves no rejection unhandled', async () => {
+    const { cluster, db } = await start();
+    await db.set('k/a', '{');
+    const keys = await cluster.finish(
+      mirror(db, 'k/', { parse: (text) => Promise.reject(new Error(text)), onProblem: () => {} }),
+    );
+    expect([keys.size, keys.invalid.get('k/a')?.message]).toEqual([0, expect.stringContaining('must be synchronous')]);
+  });
+
   test('hides a value at its deadline, also while it is disconnected', async () => {
     const { cluster, db } = await start();
     for (const key of ['k/a', 'k/extended']) await db.set(key, 'v', { expiresInMs: 2_000 });

@@ -270,7 +270,10 @@ class LiveMirror<T> implements Mirror<T> {
     const bytes = raw.kind === 'register' ? raw.bytes : utf8Encode(JSON.stringify(raw.value));
     // The copy compares its bytes with later states, so the application must not be able to change them.
     const value = as === 'bytes' ? bytes.slice() : textOf(bytes);
-    return parse === undefined ? (value as T) : parse(value as never);
+    const parsed = parse === undefined ? (value as T) : parse(value as never);
+    if (!(parsed instanceof Promise)) return parsed;
+    parsed.catch(() => {});
+    throw new TypeError('parse: returned a promise, but it must be synchronous');
   }
 
   /** The listener runs after the batch, so that it sees a whole copy, and cannot end the watch by throwing. */

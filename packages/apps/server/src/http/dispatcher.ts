@@ -44,7 +44,7 @@ import { callerOf } from './callers.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 import { carrierTransaction, idempotencyOf, textFingerprintOf } from './idempotency.ts';
-import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
+import { hasDefaultTimeout, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
 import { HttpError } from './problem.ts';
 
@@ -200,9 +200,9 @@ export class HttpDispatcher {
   async readKey(reply: FastifyReply, target: KeyTarget, parameters: Parameters): Promise<KeyAnswer> {
     const { key } = target;
     const { consistent = true, r } = parameters;
-    const { timeoutMs, isDefault } = readTimeoutOf(parameters);
+    const timeoutMs = timeoutMsOf(parameters);
     const { after } = this.sessionPositions(reply, key);
-    const usesTimeout = after !== undefined && !isDefault && timeoutMs !== null;
+    const usesTimeout = after !== undefined && !hasDefaultTimeout(parameters) && timeoutMs !== null;
     const given = await this.#ask(reply, {
       operation: { ...target, consistent, ...(r === undefined ? {} : { r }) },
       timeoutMs,

@@ -16,7 +16,7 @@ import { expectAnswer, expiryFields, problemOf, requireInTime, textOf, textsOf }
 import { requireNoBody } from './json.ts';
 import { sendLongList, type WithLongList } from './long-list.ts';
 import { MultiStepRequest } from './multi-step.ts';
-import { pathRest, readTimeoutOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { bulkCountdown, pathRest, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
 import { preconditionOf } from './preconditions.ts';
 import { HttpError } from './problem.ts';
 import { sendWritten } from './replies.ts';
@@ -73,7 +73,7 @@ async function listChanges(
     ...(since !== undefined && { sinceMs: since }),
     ...(before !== undefined && { before }),
   } as const;
-  const answer = expectAnswer(await dispatcher.list(reply, operation, readTimeoutOf(parameters).timeoutMs), 'history');
+  const answer = expectAnswer(await dispatcher.list(reply, operation, timeoutMsOf(parameters)), 'history');
   requireInTime(answer);
   const { entries, next, conflicts, behind } = answer;
   return { entries: entries.map(changeBody), next, conflicts, ...(behind && { behind }), region: dispatcher.region };
@@ -119,7 +119,7 @@ export async function readAtRevision(
     consistent,
     changedOnly: false,
   } as const;
-  const answer = expectAnswer(await dispatcher.list(reply, operation, readTimeoutOf(parameters).timeoutMs), 'range');
+  const answer = expectAnswer(await dispatcher.list(reply, operation, timeoutMsOf(parameters)), 'range');
   requireInTime(answer);
   const { value = null, version = null, purged = false } = answer.entries[0] ?? {};
   if (purged) throw new HttpError('HISTORY_TRIMMED', `the value at revision ${revision} was purged`);
@@ -163,7 +163,7 @@ async function rollBack(
 ): Promise<RollbackBody> {
   requireNoBody(reply.request);
   const { revision, time, dryRun = false, atomic = true, message } = parameters;
-  const leftMs = countdown(timeoutMsOf(parameters));
+  const leftMs = bulkCountdown(parameters);
   const steps = dryRun ? null : new MultiStepRequest(dispatcher, reply, { scope, leftMs });
   const earlier = (await steps?.lookup()) ?? null;
   if (earlier !== null) {

@@ -171,8 +171,7 @@ async function getReceipt(dispatcher: HttpDispatcher, request: FastifyRequest, r
   const receipt = pathRest(request.url, '/v1/receipts/');
   requireOwnRegion('RECEIPT_UNKNOWN', parseReceipt(receipt), dispatcher);
   const { wait = false, timeout } = dispatcher.parameters(reply, ['wait', 'timeout']);
-  const timeoutMs = timeoutMsOf({ timeout });
-  const answer = await dispatcher.read(reply, { kind: 'receipt', receipt, wait }, timeoutMs);
+  const answer = await dispatcher.read(reply, { kind: 'receipt', receipt, wait }, timeout ?? null);
   return receiptBody(expectAnswer(answer, 'receipt'), dispatcher.region);
 }
 

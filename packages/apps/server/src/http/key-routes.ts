@@ -11,7 +11,7 @@ import { expiryNames, expiryOf } from './expiry.ts';
 import { readAtRevision } from './history-routes.ts';
 import { bytesOf, isUtf8, readContentType, readWriteJson, requireNoBody } from './json.ts';
 import { writeWithLease } from './lease-routes.ts';
-import { pathRest, readTimeoutOf, timeoutMsOf, type Parameters } from './parameters.ts';
+import { pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
 import {
   conditionOf,
   satisfiesPrecondition,
@@ -263,7 +263,7 @@ async function listKeys(dispatcher: HttpDispatcher, request: FastifyRequest, rep
   ]);
   const { prefix: under = '', after = '', limit = 100, keysOnly = false, consistent = true } = parameters;
   const operation = { kind: 'list', prefix: under, after, limit, keysOnly, consistent } as const;
-  const answer = expectAnswer(await dispatcher.list(reply, operation, readTimeoutOf(parameters).timeoutMs), 'list');
+  const answer = expectAnswer(await dispatcher.list(reply, operation, timeoutMsOf(parameters)), 'list');
   requireInTime(answer);
   requireFresh(reply, answer, parameters);
   reply.type('application/json; charset=utf-8');

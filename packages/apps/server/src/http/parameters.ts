@@ -1,3 +1,4 @@
+import { countdown } from '@skerry/node';
 import { durationMsOf, isName } from '@skerry/base';
 import { localTimestampOf, timestampOf } from '@skerry/processes';
 import {
@@ -197,7 +198,9 @@ export function readQuery(url: string): Record<string, string> {
   return query;
 }
 
-export const timeoutMsDefault = 1_000;
+/** Without it, proxies and callers would wait forever while the region has no quorum. */
+export const timeoutMsDefault = 30_000;
+const nonBlockingTimeoutMsDefault = 1_000;
 
 /**
  * Returns the request's timeout, or null if it blocks. A `timeout` implies `blocking=false`, and cannot be combined
@@ -206,28 +209,17 @@ export const timeoutMsDefault = 1_000;
 export function timeoutMsOf({ blocking, timeout }: Parameters): number | null {
   if (blocking === true && timeout !== undefined)
     throw new HttpError('BAD_REQUEST', 'timeout: cannot be combined with blocking=true');
-  if (blocking === false || timeout !== undefined) return timeout ?? timeoutMsDefault;
-  return null;
+  if (blocking === true) return null;
+  return timeout ?? (blocking === false ? nonBlockingTimeoutMsDefault : timeoutMsDefault);
 }
 
-/** The timeout of a read. */
-export interface ReadTimeout {
-  /** Null means no timeout. */
-  readonly timeoutMs: number | null;
-  /**
-   * True if the caller set neither `timeout` nor `blocking`. Intermediate waits, such as for the session, then use
-   * their own limits.
-   */
-  readonly isDefault: boolean;
+export function hasDefaultTimeout({ blocking, timeout }: Parameters): boolean {
+  return blocking === undefined && timeout === undefined;
 }
 
-/** The default timeout of a read. Without it, proxies and callers would wait forever while the region has no quorum. */
-export const readTimeoutMsDefault = 30_000;
-
-export function readTimeoutOf(parameters: Parameters): ReadTimeout {
-  const timeoutMs = timeoutMsOf(parameters);
-  const isDefault = timeoutMs === null && parameters.blocking === undefined;
-  return { timeoutMs: isDefault ? readTimeoutMsDefault : timeoutMs, isDefault };
+/** The time for the next step of a bulk request. By default, each step gets the full time, so that progress never fails. */
+export function bulkCountdown(parameters: Parameters): () => number | null {
+  return hasDefaultTimeout(parameters) ? () => timeoutMsDefault : countdown(timeoutMsOf(parameters));
 }
 
 /**

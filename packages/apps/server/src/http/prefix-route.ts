@@ -2,11 +2,10 @@ import { isRuleRefusal } from '@skerry/delivery-records';
 import { arrivalWaitMsMax, type HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { countdown } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { MultiStepRequest } from './multi-step.ts';
-import { timeoutMsOf } from './parameters.ts';
+import { bulkCountdown } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
 /**
@@ -24,7 +23,7 @@ interface Step {
 
 interface Deletion {
   readonly prefix: string;
-  readonly timeoutMs: number | null;
+  readonly leftMs: () => number | null;
   readonly waitsForRegions: boolean;
   /** The request names no regions, so it waits briefly for the keys that are on their way. */
   readonly awaitsArrivals: boolean;
@@ -48,7 +47,7 @@ export async function deletePrefix(
   return {
     deleted: await deleteSteps(dispatcher, reply, {
       prefix,
-      timeoutMs: timeoutMsOf(parameters),
+      leftMs: bulkCountdown(parameters),
       waitsForRegions: (parameters.regions ?? 1) !== 1,
       awaitsArrivals: parameters.regions === undefined && dispatcher.hasOtherRegions,
       hasBypass: parameters.bypass !== undefined,
@@ -62,8 +61,7 @@ export async function deletePrefix(
  * since the first pass (I19).
  */
 async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, deletion: Deletion): Promise<number> {
-  const { prefix, timeoutMs, waitsForRegions, awaitsArrivals, hasBypass } = deletion;
-  const leftMs = countdown(timeoutMs);
+  const { prefix, leftMs, waitsForRegions, awaitsArrivals, hasBypass } = deletion;
   const steps = new MultiStepRequest(dispatcher, reply, {
     scope: { key: prefix, prefix: true },
     leftMs,

@@ -202,7 +202,8 @@ function lacksEdits(saved: SavedContent, { from, to }: { readonly from: Json; re
   return !isEqualContent(rebaseContent(from, saved, to), saved.content);
 }
 
-function remember(value: Json, origin: Origin): void {
+/** Records from which version an object that the client returns was made. */
+export function remember(value: Json, origin: Origin): void {
   for (const one of [value, ...membersOf(value).slice(0, membersMax)]) origins.set(one, origin);
 }
 

@@ -1,3 +1,4 @@
+import { remember } from './document-bases.ts';
 import { loadDocumentEngine, type DocumentEngine, type LoadedDocument } from '@skerry/crdt';
 import { SkerryError } from '../errors.ts';
 
@@ -26,11 +27,16 @@ export function loadChunks(engine: DocumentEngine, chunks: readonly Uint8Array[]
   }
 }
 
-/** The document as plain JSON. */
-export async function readDocument({ chunks }: { readonly chunks: readonly Uint8Array[] }): Promise<unknown> {
+/** The document as plain JSON. With its `key`, a save of the result writes only the differences from this version. */
+export async function readDocument(
+  { chunks }: { readonly chunks: readonly Uint8Array[] },
+  key?: string,
+): Promise<unknown> {
   const document = loadChunks(await documentEngine(), chunks);
   try {
-    return document.read();
+    const value = document.read() as Record<string, unknown>;
+    if (key !== undefined) remember(value, { key, heads: document.heads, isRead: true });
+    return value;
   } finally {
     document.free();
   }

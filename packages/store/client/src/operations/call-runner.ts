@@ -17,6 +17,7 @@ import { SkerryError } from '../errors.ts';
 import { isOfHome } from '../failover/of-home.ts';
 import type { CallRequest, CallResult, WriteInSteps } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
+import type { Host } from '../host.ts';
 import { SeenVersions, type Versioned } from '../session/seen.ts';
 import { isAdminChange, isLocal, isQuorumless, keysOfCall, traitsOf } from '../dispatch/traits.ts';
 import type {
@@ -88,7 +89,7 @@ function withBypass(operation: Operation | ControlOperation, reason: string): Op
 /** What a call had waited for when its node reported the timeout. */
 function nodeWaitOf({ operation, regions, isGlobal }: CallRequest, region: string | null): string {
   if (isGlobal === true) return 'a majority of the regions';
-  if (regions !== undefined && regions !== 1) return `a quorum of ${region}, and for other regions`;
+  if (regions !== undefined && regions !== 1) return `other regions, or for a quorum of ${region}`;
   return isLocal(operation) ? `the nodes of ${region}` : `a quorum of ${region}`;
 }
 
@@ -134,11 +135,11 @@ export class CallRunner {
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount | undefined;
 
-  constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts }: CallDefaults) {
+  constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts }: CallDefaults, host: Host) {
     this.timeouts = timeouts;
     this.#regionCount = regionCount;
     this.#regions = regions;
-    this.#seen = new SeenVersions(seenKeysMax);
+    this.#seen = new SeenVersions(seenKeysMax, () => host.stampMs?.() ?? host.wallMs?.() ?? Date.now());
     regions.token.onLoss.add(() => this.#seen.clear());
   }
 
@@ -306,13 +307,16 @@ export class CallRunner {
     const answer: { -readonly [Name in keyof KeyResult]: KeyResult[Name] } = given as KeyResult & typeof given;
     answer.region = region;
     if (behind && !given.timeout) answer.behind = true;
-    if (operation.kind !== 'get' && operation.kind !== 'read') {
+    // A new deadline keeps the value, so an outdated one stays outdated.
+    const isOutdated = operation.kind === 'expire' && this.#seen.contradicts(operation.key, answer.version);
+    if (operation.kind !== 'get' && operation.kind !== 'read' && !isOutdated) {
       const isDelete = operation.kind === 'delete' || (operation.kind === 'swap' && operation.newValue === null);
       if (answer.outcome === 'applied' && answer.receipt === undefined) this.wrote(operation.key, answer, isDelete);
       else {
         if (answer.version !== null)
           this.#seen.note(operation.key, answer, answer.receipt === undefined && answer.behind !== true);
-        if (isDelete && answer.valid) this.#seen.noteDelete(operation.key, null);
+        if (isDelete && answer.valid && answer.outcome !== 'refused')
+          this.#seen.noteOwnDelete(operation.key, { version: null, region });
       }
     }
     if (!isQuorumless(operation)) {
@@ -388,7 +392,7 @@ export class CallRunner {
   wrote(key: string, result: Versioned, isDelete: boolean): void {
     this.#seen.wroteIn(key, result.region);
     if (result.version !== null) this.#seen.note(key, result, true);
-    if (isDelete) this.#seen.noteDelete(key, result.version);
+    if (isDelete) this.#seen.noteOwnDelete(key, result);
   }
 
   #requestOf(

@@ -1,6 +1,8 @@
+import { checkOptions } from '@skerry/base';
 import {
   changeRuleKey,
   changeRuleNameProblem,
+  changeRuleNouns,
   changeRuleProblem,
   changeRulesIn,
   changeRulesPrefix,
@@ -19,13 +21,15 @@ import { listKeys } from './pages.ts';
 /** The result of `db.setChangeRule()` and `db.deleteChangeRule()`. With `regions`, `replicatedTo` names the regions that have the change. */
 export type ChangeRuleResponse = WriteResponse;
 
+const fieldsOfKind = { protection: ['minRolloutMs', 'stages', 'minBakeMs'], global: [], freeze: ['fromMs', 'untilMs'] };
+
 /** Implements `Client.changeRules`. */
 export async function listChangeRules(calls: CallRunner, given: ConsistencyOptions): Promise<ChangeRule[]> {
   const options = calls.timeouts.start(given);
   const rules: ChangeRule[] = [];
   for (let after: string | null = ''; after !== null;) {
     const query = { ...options, after, as: 'bytes' } as const;
-    const page: Page<Uint8Array> = await listKeys(calls, changeRulesPrefix, query);
+    const page: Page<Uint8Array> = await listKeys(calls, changeRulesPrefix, calls.timeouts.returning(query));
     if (page.timeout) throw new SkerryError({ code: 'TIMEOUT', detail: 'while listing the protections and freezes' });
     rules.push(...changeRulesIn(page.entries.map(({ key, value = null }) => ({ key, value }))));
     after = page.next;
@@ -40,6 +44,14 @@ export async function setChangeRule(
   options: CallOptions,
 ): Promise<ChangeRuleResponse> {
   requireValid(rule, changeRuleProblem);
+  checkOptions(`A ${changeRuleNouns[rule.kind]}`, rule, [
+    'kind',
+    'name',
+    'keys',
+    'except',
+    'message',
+    ...fieldsOfKind[rule.kind],
+  ]);
   return write(
     calls,
     { kind: 'set', key: changeRuleKey(rule), value: encodeChangeRule(rule), consistent: true },

@@ -170,7 +170,8 @@ function afterSome(error: SkerryError, { deleted, isExact, isDone }: Progress): 
   const counted = `${deleted} keys were deleted before the error`;
   const done = isExact ? counted : `at least ${counted}, and deletes in flight may have taken effect too`;
   const definite = error.definite && deleted === 0 && isExact;
-  const { detail } = error;
+  // The request that timed out may be a listing, but the caller has made a write.
+  const detail = error.detail.replace(/^the read of /, 'the delete of ');
   // The outcome of a timeout describes one request, and not the whole call.
   const outcome = isDone ? 'applied' : definite ? 'notApplied' : 'undecided';
   return new SkerryError({

@@ -90,8 +90,12 @@ function changeOf(step: Fields, verb: string): ValueChange {
 }
 
 /** Converts a view to the value that the type's handle returns. If that would not be text, `view` holds it for `notText()`. */
-export function typedValueOf(view: ValueView, region: string | null): Partial<Pick<TxnResult, 'value' | 'view'>> {
-  const shown = toView(view, 'text');
+export function typedValueOf(
+  key: string,
+  view: ValueView,
+  region: string | null,
+): Partial<Pick<TxnResult, 'value' | 'view'>> {
+  const shown = toView(view, 'text', key);
   if (notText(shown) !== null) return { view: shown };
   switch (shown.type) {
     case 'map':

@@ -161,7 +161,8 @@ function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnR
   const answer = expect(settlement.answer, 'txn');
   const { timeout, outcome, succeeded } = answer;
   const results = answer.results.map(({ view, ...result }) => {
-    const shown = view === undefined ? toChange(result, 'text') : { ...result, ...typedValueOf(view, region) };
+    const shown =
+      view === undefined ? toChange(result, 'text') : { ...result, ...typedValueOf(result.key, view, region) };
     return (shown.view === undefined ? shown : refuseText(shown, 'value')) as TxnResponse<unknown>['results'][number];
   });
   const its = answer.ticket ?? ticket;

@@ -1,6 +1,8 @@
 import { compareText } from '@skerry/base';
+import { stampFromText } from '@skerry/crdt';
 
 interface Seen {
+  /** Empty if the client knows only that the key was deleted. */
   version: string;
   /** True if a quorum had this version. Otherwise, a node that reports "no such key" may not have received it yet. */
   committed: boolean;
@@ -10,6 +12,8 @@ interface Seen {
   isGone: boolean;
   /** True if that version, or a later one, is a delete. Unlike an expired value, it cannot return. */
   isDeleted: boolean;
+  /** The time up to which a delete has removed the key's versions, or 0. The response to a delete has no version. */
+  deletedUpToMs: number;
   /** The region that first reported that version. */
   region: string | null | undefined;
 }
@@ -28,11 +32,13 @@ export interface Versioned {
 export class SeenVersions {
   /** The maximum size of one generation, and so the minimum number of recent keys that are remembered. */
   readonly #countMax: number;
+  readonly #wallMs: () => number;
   #younger: Map<string, Seen> = new Map();
   #older: Map<string, Seen> = new Map();
 
-  constructor(countMax: number) {
+  constructor(countMax: number, wallMs: () => number) {
     this.#countMax = countMax;
+    this.#wallMs = wallMs;
   }
 
   /**
@@ -43,11 +49,21 @@ export class SeenVersions {
     const young = this.#younger.get(key);
     const known = young ?? this.#older.get(key);
     if (version === null) {
-      if (committed && known?.committed === true && !known.isDeleted) this.#forget(key);
+      if (!committed || known?.committed !== true || known.isDeleted) return;
+      if (known.expiresAtMs === undefined) this.#remember(key, deleted(wallMsOf(known.version), region));
+      else this.#forget(key);
       return;
     }
     if (known === undefined) {
-      this.#remember(key, { version, committed, expiresAtMs, isGone: false, isDeleted: false, region });
+      this.#remember(key, {
+        version,
+        committed,
+        expiresAtMs,
+        isGone: false,
+        isDeleted: false,
+        deletedUpToMs: 0,
+        region,
+      });
       return;
     }
     // Most reads return the known version, and need no allocation.
@@ -58,6 +74,7 @@ export class SeenVersions {
       known.committed = committed;
       known.isGone = known.isDeleted = false;
       known.region = region;
+      if (committed) known.deletedUpToMs = 0;
     }
     if (known.expiresAtMs !== expiresAtMs && known.version === version) {
       known.expiresAtMs = expiresAtMs;
@@ -77,6 +94,7 @@ export class SeenVersions {
   contradicts(key: string, version: string | null): boolean {
     const known = this.#find(key);
     if (known === undefined) return false;
+    if (version !== null && wallMsOf(version) <= known.deletedUpToMs) return true;
     return known.version === version ? known.isDeleted : this.isBehind(key, version);
   }
 
@@ -84,6 +102,14 @@ export class SeenVersions {
   wroteIn(key: string, region: string | null | undefined): void {
     const known = this.#find(key);
     if (known !== undefined && known.region !== region) this.#forget(key);
+  }
+
+  /** Records a delete of this client, which also removed the versions that it has never seen. */
+  noteOwnDelete(key: string, { version, region }: Versioned): void {
+    const known = this.#find(key);
+    if (known === undefined) this.#remember(key, deleted(this.#wallMs(), region));
+    else known.deletedUpToMs = this.#wallMs();
+    this.noteDelete(key, version);
   }
 
   /** Records a delete with this version, or one of this client if that is null. An older delete says nothing. */
@@ -125,4 +151,12 @@ export class SeenVersions {
     }
     this.#younger.set(key, seen);
   }
+}
+
+function deleted(deletedUpToMs: number, region: Seen['region']): Seen {
+  return { version: '', committed: true, expiresAtMs: undefined, isGone: true, isDeleted: true, deletedUpToMs, region };
+}
+
+function wallMsOf(version: string): number {
+  return stampFromText(version)?.wallMs ?? Number.POSITIVE_INFINITY;
 }

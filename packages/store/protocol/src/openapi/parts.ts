@@ -37,7 +37,7 @@ export const blocking: JsonObject = query(
 export const timeout: JsonObject = query(
   'timeout',
   { type: 'integer', minimum: 0, maximum: integerMax },
-  'The maximum time to wait, in milliseconds. With blocking=false, the default is 1000.',
+  'The maximum time to wait, in milliseconds. The default is 30000, or 1000 with blocking=false.',
 );
 export const regions: JsonObject = query(
   'regions',

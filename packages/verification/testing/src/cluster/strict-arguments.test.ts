@@ -134,3 +134,12 @@ test('the calls of the cluster refuse an unknown option', async () => {
   await expect(cluster.converged({ timeout: 5 } as object)).rejects.toThrow('converged() has no option "timeout"');
   await expect(cluster.connect('local', { endpoints: [] } as object)).rejects.toThrow('has no option "endpoints"');
 });
+
+test.for([{ dryRun: true }, { startMs: 1 }, { minBakeMs: 1 }])(
+  'a freeze with %j throws, and freezes nothing',
+  async (field) => {
+    const freeze = { kind: 'freeze', name: 'f', keys: ['**'], untilMs: 4_000_000_000_000, ...field } as const;
+    await expect(db.setChangeRule(freeze)).rejects.toThrow(/^A freeze has no option/);
+    expect(await db.changeRules()).toEqual([]);
+  },
+);

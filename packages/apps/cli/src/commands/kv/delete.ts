@@ -85,6 +85,8 @@ async function deletePrefix(invocation: Invocation, flags: DeleteFlags, prefix: 
   }
   const options = {
     ...writeOptions(flags, invocation),
+    // All steps share this timeout, so there is none by default.
+    ...callOptions(flags, terminal),
     all: true,
     onProgress: (deleted: number) => spinner.show(`Deleted ${deleted} keys`),
   };

@@ -23,7 +23,7 @@ import {
   type WriteFlags,
 } from '../../shared/invocation/call-flags.ts';
 import {
-  callOptions,
+  keyCallOptions,
   onInvocation,
   parseCount,
   withConnection,
@@ -207,7 +207,7 @@ Examples:
       const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
       const result = invocation.checkOrigin(
         await invocation.db.swap(key, newValue, oldValue, {
-          ...callOptions(flags, invocation.terminal),
+          ...keyCallOptions(flags, invocation.terminal),
           ...messageOption(flags),
           ...schemaOption(flags),
           ...bypassOption(flags),

@@ -10,7 +10,7 @@ import { firstOf, jsonParts, printListing, tableParts } from '../../shared/outpu
 import { shownJsonOrError, shownOf, shownText } from '../../shared/output/shown.ts';
 import { isLocal, withLocal, type LocalFlags } from '../../shared/invocation/call-flags.ts';
 import {
-  callOptions,
+  keyCallOptions,
   onLongInvocation,
   parseCount,
   withConnection,
@@ -59,7 +59,7 @@ Examples:
     if (flags.null === true && (!keysOnly || output === 'json'))
       throw new CliError('--null requires --keys-only and cannot be used with -o json');
     const limit = flags.limit ?? Infinity;
-    const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly };
+    const options = { ...keyCallOptions(flags, terminal), consistent: !isLocal(flags), keysOnly };
     const found = pages(invocation, prefix, { ...options, limit: Math.min(pageLimit, limit) });
     const entries = firstOf(entriesOf(found), limit);
     let parts: AsyncIterable<string>;

@@ -16,7 +16,7 @@ import {
   type SchemaFlags,
 } from '../../shared/invocation/call-flags.ts';
 import {
-  callOptions,
+  keyCallOptions,
   onInvocation,
   withConnection,
   withDeadline,
@@ -55,7 +55,7 @@ Examples:
       if (flags.allowExpired !== true) await refuseIfExpired(invocation, deadlines);
       const response = invocation.checkOrigin(
         await invocation.db.txn(txn, {
-          ...callOptions(flags, terminal),
+          ...keyCallOptions(flags, terminal),
           ...(message !== undefined && { message }),
           ...messageOption(flags),
           ...schemaOption(flags),

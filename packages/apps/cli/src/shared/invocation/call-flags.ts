@@ -3,7 +3,7 @@ import { bypassProblem } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '@skerry/processes';
 import type { ReadOptions, Regions, WriteOptions } from '../cluster/call-options.ts';
-import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Invocation } from './command.ts';
+import { keyCallOptions, parseCount, withWaitRegions, type DeadlineFlags, type Invocation } from './command.ts';
 import { expiryOptions, type ExpiryFlags } from './expiry-flags.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import type { ConnectionFlags } from './settings.ts';
@@ -105,7 +105,7 @@ export function readOptions<R extends Regions = RegionCount>(
 ): ReadOptions<NoInfer<R>> {
   requireLocal(flags.views !== undefined, '--views', flags);
   return {
-    ...callOptions(flags, terminal),
+    ...keyCallOptions(flags, terminal),
     consistent: !isLocal(flags),
     ...(flags.views === undefined ? {} : { r: flags.views }),
   };
@@ -127,7 +127,7 @@ export function writeOptions<R extends Regions = RegionCount>(
 ): WriteOptions<NoInfer<R>> {
   requireLocal(flags.copies !== undefined, '--copies', flags);
   return {
-    ...callOptions(flags, terminal),
+    ...keyCallOptions(flags, terminal),
     consistent: !isLocal(flags),
     ...(flags.copies === undefined ? {} : { w: flags.copies }),
     ...messageOption(flags),

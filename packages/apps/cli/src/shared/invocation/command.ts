@@ -124,11 +124,10 @@ export function withOutput(command: Command): Command {
   );
 }
 
-/** Deadline flags: commands block until the outcome is known unless one of these is given. */
 export function withDeadline(command: Command): Command {
   return inGroup(command, sharedGroups.consistency, () =>
     command
-      .option('--no-wait', 'time out after one second instead of waiting indefinitely (blocking=false)')
+      .option('--no-wait', 'time out after one second (blocking=false)')
       .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 5s', parseDuration),
   );
 }
@@ -176,6 +175,14 @@ export function callOptions<R extends Regions = RegionCount>(
   const regions = flags.waitRegions === undefined ? {} : { regions: flags.waitRegions };
   if (flags.timeout !== undefined) return { blocking: false, timeoutMs: flags.timeout, signal, ...regions };
   return { ...(flags.wait ? unlimitedWait : { blocking: false }), signal, ...regions };
+}
+
+/** Like {@link callOptions}, for one read or write of keys, which has the client's default timeout (I39). */
+export function keyCallOptions<R extends Regions = RegionCount>(
+  flags: DeadlineFlags<R>,
+  terminal: Terminal,
+): CallOptions<NoInfer<R>> {
+  return callOptions(flags.wait ? { timeout: 30_000, ...flags } : flags, terminal);
 }
 
 /** Like {@link callOptions}, for the calls that never wait for other regions. */

@@ -23,7 +23,7 @@ import { countdown } from '@skerry/node';
 import { expectAnswer, requireInTime } from '../../../http/bodies.ts';
 import type { HttpDispatcher } from '../../../http/dispatcher.ts';
 import { readJson } from '../../../http/json.ts';
-import { nameIn, readTimeoutOf, timeoutMsOf } from '../../../http/parameters.ts';
+import { nameIn, timeoutMsOf } from '../../../http/parameters.ts';
 import { HttpError } from '../../../http/problem.ts';
 import { sendWritten } from '../../../http/replies.ts';
 import { unmatchedPatternWarnings } from './unmatched-patterns.ts';
@@ -87,7 +87,7 @@ async function writeRule(
 async function listRules(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<HttpRulesResponse> {
   const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout']);
   const { consistent = true } = parameters;
-  const leftMs = countdown(readTimeoutOf(parameters).timeoutMs);
+  const leftMs = countdown(timeoutMsOf(parameters));
   return { rules: await readRules(dispatcher, reply, { consistent, leftMs }) };
 }
 

@@ -6,7 +6,7 @@ import type { ValidationOptions, CheckOptions, Schemas } from '@skerry/node/deli
 import { senderOf } from '../../../http/callers.ts';
 import type { HttpDispatcher } from '../../../http/dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime } from '../../../http/bodies.ts';
-import { readTimeoutMsDefault } from '../../../http/parameters.ts';
+import { timeoutMsDefault } from '../../../http/parameters.ts';
 
 export interface StoredQuery {
   readonly dispatcher: HttpDispatcher;
@@ -46,7 +46,7 @@ async function listPage(
   for (const prefix of left) {
     const start = after.startsWith(prefix) ? after : '';
     const operation = { kind: 'list', prefix, after: start, limit: keysPerPage, keysOnly: false, consistent } as const;
-    const page = expectAnswer(await dispatcher.list(reply, operation, readTimeoutMsDefault), 'list');
+    const page = expectAnswer(await dispatcher.list(reply, operation, timeoutMsDefault), 'list');
     requireInTime(page);
     const last = page.next ?? page.entries.at(-1)?.key;
     if (last === undefined) continue;
