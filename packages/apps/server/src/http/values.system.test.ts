@@ -314,3 +314,12 @@ describe('the endpoints for conflicts and regions', () => {
     expect(harness.requests).toEqual([{ operation: { kind: 'regions' }, timeoutMs: 50 }]);
   });
 });
+
+test.each([
+  ['', 30_000],
+  ['?blocking=true', null],
+  ['?blocking=false', 1_000],
+])('a write with the query "%s" has the timeout %s', async (query, timeoutMs) => {
+  await harness.call('PUT', `/v1/kv/k${query}`, { body: 'v' });
+  expect(harness.requests).toMatchObject([{ timeoutMs }]);
+});
