@@ -131,6 +131,21 @@ export const clientBugs: readonly PlantedBug[] = [
     ),
   },
   {
+    name: 'prefix-delete-passes-own-write',
+    what: 'After a failover, deletePrefix removes a write that its client made after it.',
+    edits: [
+      {
+        file: 'packages/store/client/src/operations/delete-prefix.ts',
+        find: "if (later.get(entry.key) === entry.version) return 'kept';",
+        replace: '',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'a deletePrefix that fails over spares the writes that its client made after it',
+    ),
+  },
+  {
     name: 'read-passes-own-write',
     what: 'A consistent read does not wait for the earlier writes of its client.',
     edits: [

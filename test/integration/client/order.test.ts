@@ -174,3 +174,17 @@ describe('after a failover to a region that lacks a write of this client', () =>
     expect((await cluster.finish(db.get('new'))).value).toBeNull();
   });
 });
+
+test('a deletePrefix that fails over spares the writes that its client made after it', async () => {
+  const { cluster, db } = await start({ regions: { eu: 1, us: 1, ap: 1 } });
+  await db.set('k/old', 'v');
+  await cluster.converged();
+  // The wait for this region keeps the call open.
+  cluster.stop('ap');
+  const deleting = db.deletePrefix('k/');
+  await cluster.finish(db.set('k/new', 'v', { regions: 2 }));
+  cluster.stop('eu');
+  await cluster.restart('ap');
+  expect(await cluster.finish(deleting)).toMatchObject({ deleted: 1, region: expect.not.stringMatching('eu') });
+  expect((await cluster.finish(db.list('k/'))).entries).toMatchObject([{ key: 'k/new' }]);
+});

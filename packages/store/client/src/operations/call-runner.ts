@@ -131,6 +131,8 @@ export function itself<T>(value: T): T {
  */
 export class CallRunner {
   readonly timeouts: Timeouts;
+  /** These learn of each plain value that this client has committed. */
+  readonly onSet: Set<(key: string, version: string | null) => void> = new Set();
   readonly #regions: Regions;
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount | undefined;
@@ -311,7 +313,8 @@ export class CallRunner {
     const isOutdated = operation.kind === 'expire' && this.#seen.contradicts(operation.key, answer.version);
     if (operation.kind !== 'get' && operation.kind !== 'read' && !isOutdated) {
       const isDelete = operation.kind === 'delete' || (operation.kind === 'swap' && operation.newValue === null);
-      if (answer.outcome === 'applied' && answer.receipt === undefined) this.wrote(operation.key, answer, isDelete);
+      if (answer.outcome === 'applied' && answer.receipt === undefined)
+        this.wrote(operation.key, answer, isDelete ? 'delete' : operation.kind);
       else {
         if (answer.version !== null)
           this.#seen.note(operation.key, answer, answer.receipt === undefined && answer.behind !== true);
@@ -389,10 +392,11 @@ export class CallRunner {
   }
 
   /** Records a committed write of this client. */
-  wrote(key: string, result: Versioned, isDelete: boolean): void {
+  wrote(key: string, result: Versioned, kind: string): void {
     this.#seen.wroteIn(key, result.region);
     if (result.version !== null) this.#seen.note(key, result, true);
-    if (isDelete) this.#seen.noteOwnDelete(key, result);
+    if (kind === 'delete') this.#seen.noteOwnDelete(key, result);
+    else if (kind === 'set' || kind === 'swap') for (const listener of this.onSet) listener(key, result.version);
   }
 
   #requestOf(

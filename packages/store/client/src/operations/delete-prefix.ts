@@ -77,16 +77,22 @@ async function deleteAll(
     }
     return true;
   };
-  const removeRemote = (entry: Entry): Promise<End> =>
-    deleteRemoteWrites(calls, entry, local).catch((error: unknown) => {
+  // After a failover or a recovery, a node would take the client's later writes for those of another region.
+  const later = new Map<string, string | null>();
+  const noteLater = (key: string, version: string | null): unknown => key.startsWith(prefix) && later.set(key, version);
+  const removeRemote = async (entry: Entry): Promise<End> => {
+    if (later.get(entry.key) === entry.version) return 'kept';
+    return deleteRemoteWrites(calls, entry, local).catch((error: unknown) => {
       // Even a definite error may come from the check that follows the delete.
       isExact = false;
       throw error;
     });
+  };
   let isDone = false;
   try {
     const isDoneHere = await pass(local, (entry) => deleteOne(calls, entry, local));
     // The client's later calls never wait for other regions, and the second pass spares their writes.
+    calls.onSet.add(noteLater);
     options[stepOf]?.turn?.end();
     const awaitsArrivals = isDoneHere && calls.awaitsArrivals(options);
     if (awaitsArrivals) await awaitArrivals(calls, prefix, options);
@@ -96,6 +102,8 @@ async function deleteAll(
     return { deleted, timeout, region };
   } catch (error) {
     throw error instanceof SkerryError ? afterSome(error, { deleted, isExact, isDone }) : error;
+  } finally {
+    calls.onSet.delete(noteLater);
   }
 }
 

@@ -125,7 +125,7 @@ function noteResults(
   if (behind === true && steps.every(isRead)) calls.requireCurrent(results, region);
   for (const [at, result] of results.entries()) {
     const step = steps[at] as TxnOperation;
-    if (!isRead(step)) calls.wrote(result.key, { ...result, region }, step.kind === 'delete');
+    if (!isRead(step)) calls.wrote(result.key, { ...result, region }, step.kind);
     else if (behind !== true) calls.saw(result.key, { ...result, region });
   }
 }
