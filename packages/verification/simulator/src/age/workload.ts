@@ -95,7 +95,7 @@ export class Workload {
   /** Deletes the keys that the users never write again, so that the live data stays the same from burst to burst. */
   deleteUniqueKeys(): void {
     const [{ db }] = this.residents as [Resident];
-    this.#spawn('the deletion of a prefix', db.deletePrefix('order-'));
+    for (const prefix of ['order-', 'burst-']) this.#spawn('the deletion of a prefix', db.deletePrefix(prefix));
   }
 
   #startResident(resident: Resident, cycle: Cycle): void {
