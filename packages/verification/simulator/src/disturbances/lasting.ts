@@ -98,6 +98,8 @@ async function play({ system, faults, random }: Run): Promise<RunViolation[]> {
   const world = assertPresent(system.worlds[0], 'a region');
   if (plan.faults.size > 0) await sleep(system, plan.safetyMs);
   const resume = faults.suspend(world);
+  // A node refuses writes until it has noticed that the disks have room again.
+  if (plan.faults.has('diskFull')) await sleep(system, noticeMs);
   const isReady = (): boolean =>
     !faults.isChangingMembers(world) &&
     hasAllVoters(world) &&
