@@ -93,7 +93,10 @@ export class SessionsRun implements Workload {
   async #continueIn(world: World, kind: (typeof readKinds)[number], token: string): Promise<void> {
     const process = this.#processIn(world);
     const timing = { catchUpMs: randomPick(this.#random, [1, 20, 200]) };
-    const db = await process.connect({ token, failover: false, timing });
+    // The guarantee ends when the client reports its writes as lost, which only an eviction can justify.
+    let isLost = false;
+    const onWarning = (): void => void (isLost = this.#system.plan.link.faults.has('regionEvict'));
+    const db = await process.connect({ token, failover: false, timing, onWarning });
     for (let currentCount = 0; currentCount < keys.length && this.violations.length === 0;) {
       const isHeldBack = [...world.machines.values()].some(({ core }) =>
         core?.replicasForTests.some(({ state, hasState }) => hasState && !state.regions.arrivals.isEmpty),
@@ -102,7 +105,7 @@ export class SessionsRun implements Workload {
       this.callCount++;
       const { values, isCurrent } = await read(db, kind, randomPick(this.#random, keys));
       currentCount = isCurrent && !isHeldBack ? currentCount + 1 : 0;
-      for (const [key, value] of isCurrent ? values : []) {
+      for (const [key, value] of isCurrent && !isLost ? values : []) {
         const last = this.#written.get(key) ?? null;
         const message = `a session wrote ${key}=${last}, and its ${kind} in ${world.region} then showed ${value} without behind`;
         if (value !== last) this.violations.push({ invariant: 'I13', message });

@@ -20,6 +20,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import { hasRule } from '../legacy/replay-rules.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from '../offline/promotion.ts';
@@ -40,7 +41,10 @@ export type LateWriteContext = Pick<StateHeader, 'collected' | 'context'>;
 export function finalStamp(
   { op, base, baseDeleted }: Promotion,
   clamped: Stamp,
-  { current, known }: { readonly current: KeyRecord | null; readonly known: LateWriteContext },
+  {
+    current,
+    known,
+  }: { readonly current: KeyRecord | null; readonly known: LateWriteContext & Pick<StateHeader, 'clusterVersion'> },
 ): Stamp | null {
   if (current === null) {
     if (compareStamps(clamped, known.collected) > 0) return clamped;
@@ -57,7 +61,11 @@ export function finalStamp(
   // A write that saw the current value must sort after it, even if a leader has reversed the order of their timestamps.
   const sawCurrent =
     base !== null && (equalStamps(base, currentStamp) || (current.given !== null && equalStamps(base, current.given)));
-  return sawCurrent || replacesRegister(op, current.value) ? stampAfter(currentStamp, 0, clamped.replica) : clamped;
+  // A leader's own pending write can get the timestamp of a write that it has proposed, but two values must not share a version.
+  const isTie = isRegister(op) && equalStamps(clamped, currentStamp) && isAtLeast(known.clusterVersion, 9);
+  return sawCurrent || isTie || replacesRegister(op, current.value)
+    ? stampAfter(currentStamp, 0, clamped.replica)
+    : clamped;
 }
 
 /**
