@@ -33,6 +33,7 @@ const responseBytesMax = 2 * 1_024 * 1_024;
 const responseOverheadBytes = 8 * 1_024;
 /** A distant deadline is checked at this interval for whether its request is still open. */
 const deadlineCheckMs = 10_000;
+const distantCountMin = 64;
 /** Bounds the search for the next deadline. By default, it exceeds the longest time for which a quiet node is idle. */
 const lookAheadTicksMax = 100;
 
@@ -128,6 +129,10 @@ export class NodeContext {
   #durableBatch = 0;
   /** The callbacks of {@link at}, by *slot*: the monotonic time in units of `timing.tickMs`. */
   readonly #deadlines: Map<number, (() => void)[]> = new Map();
+  /** The deadlines beyond `deadlineCheckMs`, which share one timer. */
+  #distant: { readonly atMs: number; readonly isOpen: () => boolean; readonly run: () => void }[] = [];
+  #pruneAtLength = distantCountMin;
+  #isCheckDue = false;
   /** The last slot whose callbacks have run. */
   #deadlineSlot: number;
 
@@ -228,8 +233,17 @@ export class NodeContext {
   atDeadline(atMs: number, isOpen: () => boolean, run: () => void): void {
     const checkMs = this.now.monoMs + deadlineCheckMs;
     if (atMs <= checkMs) return this.at(atMs, run);
+    // Nearly every request has such a deadline and ends at once. Dropping it early keeps it out of the old generation of the heap.
+    if (this.#distant.length >= this.#pruneAtLength) {
+      this.#distant = this.#distant.filter((one) => one.isOpen());
+      this.#pruneAtLength = distantCountMin + 2 * this.#distant.length;
+    }
+    this.#distant.push({ atMs, isOpen, run });
+    if (this.#isCheckDue) return;
+    this.#isCheckDue = true;
     this.at(checkMs, () => {
-      if (isOpen()) this.atDeadline(atMs, isOpen, run);
+      this.#isCheckDue = false;
+      for (const one of this.#distant.splice(0)) if (one.isOpen()) this.atDeadline(one.atMs, one.isOpen, one.run);
     });
   }
 
