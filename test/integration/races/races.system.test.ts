@@ -7,10 +7,12 @@ import { expectNoRaces, expectRacesFound } from './search.ts';
 
 const cwd = join(repository, 'test', 'integration', 'races');
 const search = (...args: string[]) => outputOf(new Program([process.execPath, 'search.mjs', ...args], { cwd }));
+/** A search runs in virtual time, and takes up to two minutes of CPU time on a slow machine. */
+const timeout = 600_000;
 
-test('simulate finds each known race, and a new process replays it', () => expectRacesFound(search, [1]));
+test('simulate finds each known race, and a new process replays it', { timeout }, () => expectRacesFound(search, [1]));
 
-test('simulate finds no race in the right recipes', () => expectNoRaces(search, 30));
+test('simulate finds no race in the right recipes', { timeout }, () => expectNoRaces(search, 30));
 
 test("the manual's example finds its race", async () => {
   const [example] = blocksOf('js', 'docs/testing.md');

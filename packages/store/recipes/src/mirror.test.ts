@@ -57,7 +57,7 @@ describe('a mirror', () => {
     const keys = await cluster.finish(
       mirror(db, 'k/', { parse: (text) => Promise.reject(new Error(text)), onProblem: () => {} }),
     );
-    expect([keys.size, keys.invalid.get('k/a')?.message]).toEqual([0, expect.stringContaining('must be synchronous')]);
+    expect([keys.size, String(keys.invalid.get('k/a'))]).toEqual([0, expect.stringContaining('must be synchronous')]);
   });
 
   test('hides a value at its deadline, also while it is disconnected', async () => {

@@ -9,7 +9,7 @@ import {
 } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { keysNamedBy, countdown } from '@skerry/node';
+import { keysNamedBy } from '@skerry/node';
 import { rollbackBytesMax } from '../runtime/heap.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, expiryFields, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';

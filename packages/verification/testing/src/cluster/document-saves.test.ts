@@ -135,7 +135,7 @@ test('edits of one list, item and text merge, and repeating the save changes not
 
 test.for<[string, () => Promise<unknown>]>([
   ['a listing', async () => (await db.list(key)).entries[0]?.view],
-  ['a transaction', async () => (await db.txn({ then: [{ read: key, type: 'document' }] })).results[0].value],
+  ['a transaction', async () => (await db.txn({ then: [{ read: key, type: 'document' }] })).results[0]?.value],
 ])("a save of a document from %s keeps another client's edit", async ([, viewOf]) => {
   const value = await ((await viewOf()) as { read(): Promise<Json> }).read();
   await edit({ state: 'closed' });
