@@ -29,7 +29,7 @@ export async function listChangeRules(calls: CallRunner, given: ConsistencyOptio
   const rules: ChangeRule[] = [];
   for (let after: string | null = ''; after !== null;) {
     const query = { ...options, after, as: 'bytes' } as const;
-    const page: Page<Uint8Array> = await listKeys(calls, changeRulesPrefix, calls.timeouts.returning(query));
+    const page: Page<Uint8Array> = await listKeys(calls, changeRulesPrefix, query);
     if (page.timeout) throw new SkerryError({ code: 'TIMEOUT', detail: 'while listing the protections and freezes' });
     rules.push(...changeRulesIn(page.entries.map(({ key, value = null }) => ({ key, value }))));
     after = page.next;

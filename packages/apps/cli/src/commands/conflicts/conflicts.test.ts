@@ -217,7 +217,7 @@ describe('conflicts restore', () => {
     );
     expect((await skerry(cli, 'restore', 'k')).printed()).toBe('restored\tk\tnewer\n');
     expect(cli.calls.argumentsOf('set').map((call) => call[2])).toEqual([
-      { consistent: true, blocking: false as const, timeoutMs: Infinity },
+      { consistent: true, blocking: false as const, timeoutMs: 30_000 },
     ]);
   });
 
@@ -233,7 +233,7 @@ describe('conflicts restore', () => {
     expect(cli.calls.argumentsOf('setOf.add').at(-1)?.at(-1)).toEqual({
       consistent: false,
       blocking: false as const,
-      timeoutMs: Infinity,
+      timeoutMs: 30_000,
     });
   });
 

@@ -54,7 +54,7 @@ describe('kv get', () => {
     await skerry(cli, ['get', 'a', '--local', '--views', '2', '--no-wait']);
     await skerry(cli, ['get', 'a', '--timeout', '250']);
     expect(cli.calls.argumentsOf('get').map(([, options]) => options)).toEqual([
-      { as: 'bytes', consistent: true, blocking: false as const, timeoutMs: Infinity },
+      { as: 'bytes', consistent: true, blocking: false as const, timeoutMs: 30_000 },
       { as: 'bytes', consistent: false, blocking: false, r: 2 },
       { as: 'bytes', consistent: true, blocking: false, timeoutMs: 250 },
     ]);
@@ -73,7 +73,7 @@ describe('kv set, swap and del', () => {
     const cli = await startCli({ nodes: [2] });
     expect((await skerry(cli, ['set', 'a', '1', '--local', '--copies', '2'])).printed()).toMatch(accepted);
     expect(cli.calls.argumentsOf('set')).toEqual([
-      ['a', Buffer.from('1'), { consistent: false, blocking: false as const, timeoutMs: Infinity, w: 2 }],
+      ['a', Buffer.from('1'), { consistent: false, blocking: false as const, timeoutMs: 30_000, w: 2 }],
     ]);
   });
 

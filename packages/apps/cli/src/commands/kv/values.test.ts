@@ -46,7 +46,7 @@ describe('counter', () => {
       ]);
       expect(cli.calls.argumentsOf('counter.add').at(-1)).toEqual([
         2n,
-        { consistent: false, blocking: false as const, timeoutMs: Infinity, w: 2 },
+        { consistent: false, blocking: false as const, timeoutMs: 30_000, w: 2 },
       ]);
       await cli.cluster.converged();
     }
