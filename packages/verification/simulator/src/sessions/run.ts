@@ -94,8 +94,10 @@ export class SessionsRun implements Workload {
     const process = this.#processIn(world);
     const timing = { catchUpMs: randomPick(this.#random, [1, 20, 200]) };
     // The guarantee ends when the client reports its writes as lost, which only an eviction can justify.
+    const { link, returns, topologies } = this.#system.plan;
+    const mayEvict = link.faults.has('regionEvict') || (returns ?? topologies) !== undefined;
     let isLost = false;
-    const onWarning = (): void => void (isLost = this.#system.plan.link.faults.has('regionEvict'));
+    const onWarning = (): void => void (isLost = mayEvict);
     const db = await process.connect({ token, failover: false, timing, onWarning });
     for (let currentCount = 0; currentCount < keys.length && this.violations.length === 0;) {
       const isHeldBack = [...world.machines.values()].some(({ core }) =>
