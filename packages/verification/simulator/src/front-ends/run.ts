@@ -129,7 +129,12 @@ export class FrontEndsRun implements Workload {
   async #problem(): Promise<RunViolation | null> {
     let agreed: readonly LockRegionRule[] | null = null;
     for (const clients of this.#regions) {
-      const { region } = clients.world;
+      const { region, members, machines } = clients.world;
+      // A node with an older disk is emptied, and has no revisions until the operator has added it again.
+      const empty = [...members].find(
+        (node) => machines.get(node)?.core?.replicasForTests[0]?.regionState.history.isEnabled === false,
+      );
+      if (empty !== undefined) return { invariant: 'liveness', message: `${empty} has no history` };
       const answer = await clients.ask({ operation: { kind: 'lockRegions' }, timeoutMs: 400 });
       if (answer?.kind !== 'lockRegions') return { invariant: 'liveness', message: `${region} lists no rules` };
       agreed ??= answer.rules;

@@ -93,11 +93,11 @@ export class SessionsRun implements Workload {
   async #continueIn(world: World, kind: (typeof readKinds)[number], token: string): Promise<void> {
     const process = this.#processIn(world);
     const timing = { catchUpMs: randomPick(this.#random, [1, 20, 200]) };
-    // The guarantee ends when the client reports its writes as lost, which only an eviction can justify.
-    const { link, returns, topologies } = this.#system.plan;
-    const mayEvict = link.faults.has('regionEvict') || (returns ?? topologies) !== undefined;
+    // The guarantee ends when the client reports its writes as lost, which only an eviction or a rebuild can justify.
+    const { evicted, worlds } = this.#system;
     let isLost = false;
-    const onWarning = (): void => void (isLost = mayEvict);
+    const onWarning = (): void =>
+      void (isLost = evicted.size > 0 || worlds.some(({ firstLife }) => firstLife !== null));
     const db = await process.connect({ token, failover: false, timing, onWarning });
     for (let currentCount = 0; currentCount < keys.length && this.violations.length === 0;) {
       const isHeldBack = [...world.machines.values()].some(({ core }) =>
