@@ -41,6 +41,21 @@ export const clientBugs: readonly PlantedBug[] = [
     ),
   },
   {
+    name: 'client-trusts-former-life',
+    what: 'A client takes a rebuilt region to have what it had before, and so never asks whether that is lost.',
+    edits: [
+      {
+        file: 'packages/store/client/src/session/token.ts',
+        find: 'if (life !== this.#life) this.#positions.clear();',
+        replace: '',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/lost-writes.test.ts',
+      'a client that stays in its region reports the loss once that region is rebuilt, and continues',
+    ),
+  },
+  {
     name: 'client-flaps-without-quorum',
     what: 'A client leaves a node without a leader for another one without a leader.',
     edits: [

@@ -34,6 +34,17 @@ async function stopEurope(cluster: VirtualCluster): Promise<void> {
   await cluster.advance(6_000);
 }
 
+async function rebuildEurope(cluster: VirtualCluster): Promise<void> {
+  await stopEurope(cluster);
+  for (const machine of assertPresent(cluster.regions[0], 'a region').machines.values()) {
+    const { bootstrap } = machine;
+    machine.wipe();
+    machine.bootstrap = bootstrap;
+  }
+  await cluster.restart('eu');
+  await cluster.advance(5_000);
+}
+
 async function isBehind(cluster: VirtualCluster, db: Client): Promise<boolean> {
   return (await cluster.finish(db.list('', local))).behind === true;
 }
@@ -88,20 +99,26 @@ test.each([
   await db.set('a', 'lost', options);
   const token = db.token();
   await db.close();
-  await stopEurope(cluster);
-  for (const machine of assertPresent(cluster.regions[0], 'a region').machines.values()) {
-    const { bootstrap } = machine;
-    machine.wipe();
-    machine.bootstrap = bootstrap;
-  }
-  await cluster.restart('eu');
-  await cluster.advance(5_000);
+  await rebuildEurope(cluster);
   for (const region of ['eu', 'us']) {
     const next = await cluster.connect(region, { token, onWarning });
     await expect(cluster.finish(next.replicated({ regions: 1 }))).rejects.toMatchObject({ code: 'WRITES_LOST' });
     expect(await isBehind(cluster, await cluster.connect(region, { token: next.token() }))).toBe(false);
   }
   expect(warnings).toHaveLength(2);
+});
+
+test('a client that stays in its region reports the loss once that region is rebuilt, and continues', async () => {
+  const { cluster, warnings, onWarning } = await start({ eu: 1, us: 1 });
+  const db = await cluster.connect('eu', { failover: false, onWarning });
+  await db.set('a', 'lost');
+  await rebuildEurope(cluster);
+  expect(await isBehind(cluster, db)).toBe(true);
+  // A node gives a log that it has never heard of 4 s to appear.
+  await cluster.advance(5_000);
+  expect([await isBehind(cluster, db), await isBehind(cluster, db)]).toEqual([true, false]);
+  expect(await cluster.finish(db.get('a'))).toMatchObject({ value: 'old' });
+  expect(warnings).toEqual([expect.stringContaining('lost')]);
 });
 
 test('a node learns of a loss from the replicas of the partitions that it does not host, also after a split', async () => {

@@ -536,7 +536,7 @@ export class Dispatcher {
     this.#region = welcome.region;
     this.welcome = welcome;
     link.setAwaiting(false);
-    this.#routes.main.views.connected();
+    this.#routes.main.views.connected(link.life);
     this.#routes.main.credit.reset();
     this.#writeIds.welcomed();
     this.#leaderSearch.setLeaders(welcome.leaders, this.#host.nowMs());

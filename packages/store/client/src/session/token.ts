@@ -117,6 +117,13 @@ export class NodeSeen {
  */
 export class RegionSeen {
   readonly #positions = new Map<number, Map<ReplicaId, number>>();
+  #life = 0;
+
+  /** A region that was rebuilt or restored has a new life, and may lack what its former nodes reported. */
+  connected(life: number): void {
+    if (life !== this.#life) this.#positions.clear();
+    this.#life = life;
+  }
 
   take({ partitions }: SeenMessage): void {
     for (const { partition, positions } of partitions) {

@@ -19,8 +19,9 @@ export class Views {
   }
 
   /** Resets the node's state after the client connects to another node or reconnects to the same one. */
-  connected(): void {
+  connected(life: number): void {
     this.node = new NodeSeen();
+    this.region.connected(life);
   }
 
   take(message: SeenMessage): void {
