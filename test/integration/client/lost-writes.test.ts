@@ -113,11 +113,12 @@ test('a client that stays in its region reports the loss once that region is reb
   const db = await cluster.connect('eu', { failover: false, onWarning });
   await db.set('a', 'lost');
   await rebuildEurope(cluster);
-  expect(await isBehind(cluster, db)).toBe(true);
+  // Unlike a local read, a consistent one stays in eu. A node of us would report the loss in any case.
+  await expect(cluster.finish(db.get('a'))).rejects.toMatchObject({ code: 'BEHIND', region: 'eu' });
   // A node gives a log that it has never heard of 4 s to appear.
   await cluster.advance(5_000);
-  expect([await isBehind(cluster, db), await isBehind(cluster, db)]).toEqual([true, false]);
-  expect(await cluster.finish(db.get('a'))).toMatchObject({ value: 'old' });
+  await cluster.finish(db.list('other/'));
+  expect(await cluster.finish(db.get('a'))).toMatchObject({ value: 'old', region: 'eu' });
   expect(warnings).toEqual([expect.stringContaining('lost')]);
 });
 
