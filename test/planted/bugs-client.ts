@@ -151,7 +151,7 @@ export const clientBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/client/src/operations/delete-prefix.ts',
-        find: "if (later.get(entry.key) === entry.version) return 'kept';",
+        find: "if (later.has(`${entry.version} ${entry.key}`)) return 'kept';",
         replace: '',
       },
     ],

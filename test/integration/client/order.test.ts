@@ -176,15 +176,17 @@ describe('after a failover to a region that lacks a write of this client', () =>
 });
 
 test('a deletePrefix that fails over spares the writes that its client made after it', async () => {
-  const { cluster, db } = await start({ regions: { eu: 1, us: 1, ap: 1 } });
+  const { cluster, db } = await start({ regions: { eu: 1, us: 1, ap: 1 }, partitions: 1 });
   await db.set('k/old', 'v');
   await cluster.converged();
   // The wait for this region keeps the call open.
   cluster.stop('ap');
   const deleting = db.deletePrefix('k/');
-  await cluster.finish(db.set('k/new', 'v', { regions: 2 }));
+  // The client handles the response to the set before that to the transaction.
+  const writes = [db.txn({ then: [{ set: 'k/twice', value: 'first' }] }), db.set('k/twice', 'second')];
+  await cluster.finish(Promise.all([...writes, db.set('k/new', 'v', { regions: 2 })]));
   cluster.stop('eu');
   await cluster.restart('ap');
   expect(await cluster.finish(deleting)).toMatchObject({ deleted: 1, region: expect.not.stringMatching('eu') });
-  expect((await cluster.finish(db.list('k/'))).entries).toMatchObject([{ key: 'k/new' }]);
+  expect((await cluster.finish(db.list('k/'))).entries).toMatchObject([{ key: 'k/new' }, { value: 'second' }]);
 });

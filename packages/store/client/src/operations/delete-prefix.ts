@@ -78,10 +78,12 @@ async function deleteAll(
     return true;
   };
   // After a failover or a recovery, a node would take the client's later writes for those of another region.
-  const later = new Map<string, string | null>();
-  const noteLater = (key: string, version: string | null): unknown => key.startsWith(prefix) && later.set(key, version);
+  // All their versions are kept, because responses can be handled in another order than that of the writes.
+  const later = new Set<string>();
+  const noteLater = (key: string, version: string | null): unknown =>
+    key.startsWith(prefix) && later.add(`${version} ${key}`);
   const removeRemote = async (entry: Entry): Promise<End> => {
-    if (later.get(entry.key) === entry.version) return 'kept';
+    if (later.has(`${entry.version} ${entry.key}`)) return 'kept';
     return deleteRemoteWrites(calls, entry, local).catch((error: unknown) => {
       // Even a definite error may come from the check that follows the delete.
       isExact = false;

@@ -178,8 +178,10 @@ describe('if the other region does not respond', () => {
 
   test('a client deletes its own keys after a failover', async () => {
     const { cluster, eu, us } = await start();
+    cluster.cut('eu');
     await createAll(eu);
     cluster.stop('eu');
+    cluster.heal();
     await cluster.advance(1_500);
     for (const response of await cluster.finish(Promise.all(types.map((key) => eu.delete(key)))))
       expect(response).toMatchObject({ valid: true, region: 'us' });
