@@ -130,7 +130,7 @@ describe('a mirror', () => {
   test('throws after its timeout if it gets no state, and leaves nothing open', async () => {
     const { cluster, db } = await start();
     cluster.disconnect(db);
-    await expect(cluster.finish(mirror(db, 'k/', { timeoutMs: 500 }))).rejects.toMatchObject({ code: 'TIMEOUT' });
+    await expect(cluster.finish(mirror(db, 'k/', { timeoutMs: 500 }), 600)).rejects.toMatchObject({ code: 'TIMEOUT' });
     await expect(mirror(db, 'k/', { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
     await expect(mirror(db, 'k/', { parser: JSON.parse } as object)).rejects.toThrow('has no option "parser"');
     expect(db.openCount).toBe(0);
