@@ -76,8 +76,8 @@ export class Backup {
     const isAllReplicated = world.ownWrites?.isAllWithin((partition, origin) => this.#heldByOthers(partition, origin));
     const isTold =
       world.plan.returns?.restore?.mayBeUntold !== true || isAllReplicated !== true || randomChance(random, 0.3);
-    world.ownWrites?.putBack(({ partition, origin }) =>
-      Math.max(this.#keptOf(partition, origin), this.#heldByOthers(partition, origin)),
+    world.ownWrites?.putBack(({ partition, origin, key }) =>
+      Math.max(this.#keptOf(partition, origin), this.#heldByOthers(partition, origin, key)),
     );
     for (const entry of journal.entries) entry.forsaken ||= entry.region === world.index && entry.receipt === null;
     this.#forsakeUpdates(isTold);
@@ -127,13 +127,15 @@ export class Backup {
     return this.#kept.get(`${partition}/${origin}`) ?? 0;
   }
 
-  /** Returns how many entries of a log other regions have applied. Those entries survive the restore. */
-  #heldByOthers(partition: number, origin: ReplicaId): number {
+  /**
+   * Returns how many entries of a log other regions have applied. Those entries survive the restore. Each half of a split
+   * partition applies a log by itself, so a write of `key` survives only in the half that owns it.
+   */
+  #heldByOthers(partition: number, origin: ReplicaId, key?: string): number {
     const machines = this.#system.machines.filter((machine) => !this.#disks.has(machine));
-    return Math.max(
-      0,
-      ...machines.map(({ core }) => core?.replicasForTests[partition]?.state.regions.applied(origin) ?? 0),
-    );
+    const states = machines.flatMap(({ core }) => core?.replicasForTests[partition]?.state ?? []);
+    const owners = states.filter((state) => key === undefined || state.owns(key));
+    return Math.max(0, ...owners.map(({ regions }) => regions.applied(origin)));
   }
 
   #openWhenLevel(): void {
