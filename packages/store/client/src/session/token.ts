@@ -117,10 +117,10 @@ export class NodeSeen {
  */
 export class RegionSeen {
   readonly #positions = new Map<number, Map<ReplicaId, number>>();
-  #life = 0;
+  #life: number | null = null;
 
   /** A region that was rebuilt or restored has a new life, and may lack what its former nodes reported. */
-  connected(life: number): void {
+  connected(life: number | null): void {
     if (life !== this.#life) this.#positions.clear();
     this.#life = life;
   }

@@ -19,7 +19,7 @@ export class Views {
   }
 
   /** Resets the node's state after the client connects to another node or reconnects to the same one. */
-  connected(life: number): void {
+  connected(life: number | null): void {
     this.node = new NodeSeen();
     this.region.connected(life);
   }
