@@ -1,4 +1,4 @@
-import type { CallOptions, Response, TxnCompare, TxnResponse } from '@skerry/client';
+import { inCurrentRegion, type CallOptions, type Response, type TxnCompare, type TxnResponse } from '@skerry/client';
 import { withBypassFallback } from './bypass-fallback.ts';
 import {
   changeSetOf,
@@ -109,7 +109,7 @@ async function writeParts(
   for (const part of parts) {
     const txn = transactionOf({ ...part, recordVersion });
     const response = await db
-      .txn({ ...txn, if: [noRollout, ...(txn.if ?? [])] }, call)
+      .txn({ ...txn, if: [noRollout, ...(txn.if ?? [])] }, { ...call, ...inCurrentRegion })
       .catch((error: unknown) => explainForbidden(error, 'write', plan.prefix));
     const { timeout, succeeded, ticket, replicatedTo } = response;
     const outcome = response.outcome === 'applied' && !succeeded ? 'refused' : response.outcome;

@@ -22,10 +22,12 @@ export interface ErrorDetails {
   readonly message?: string;
   /** `FROZEN`: the end of the freeze, in milliseconds since the Unix epoch. */
   readonly untilMs?: number;
-  /** `PROTECTED`: `direct`, `not-a-promotion`, `too-early`, `failed`, `evidence`, `stages`, `skipped-stage` or `not-global`. */
+  /** `PROTECTED`: `direct`, `not-a-promotion`, `too-early`, `failed`, `evidence`, `stages`, `skipped-stage` or `not-global`. `UPGRADE_FIRST` of a lock: `no-voters`. */
   readonly reason?: string;
   /** With the reason `too-early`: how much longer the rollout must last. */
   readonly remainingMs?: number;
+  /** `SESSION_EXPIRED` of a global write: the time of a majority of the regions, with which its new ID must begin. */
+  readonly timeMs?: number;
 }
 
 /** The type of each field. A reader skips the fields that it does not know, so adding one needs no new feature of the protocol. */
@@ -43,4 +45,5 @@ export const errorDetailTypes: Readonly<Record<keyof ErrorDetails, 'string' | 'n
   untilMs: 'number',
   reason: 'string',
   remainingMs: 'number',
+  timeMs: 'number',
 };

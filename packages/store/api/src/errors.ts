@@ -88,6 +88,30 @@ const replicaErrors = {
     definite: false,
     retry: 'no',
   },
+  SCOPE_REQUIRED: {
+    text: 'This condition cannot have one winner in a cluster of several regions, so it needs an explicit scope.',
+    httpStatus: 400,
+    definite: true,
+    retry: 'no',
+  },
+  NO_MAJORITY: {
+    text: 'The call depends on a majority of the voting regions, which this region cannot reach.',
+    httpStatus: 503,
+    definite: true,
+    retry: 'later',
+  },
+  DEADLINE_PASSED: {
+    text: 'The deadline of the value had passed when the global write was evaluated.',
+    httpStatus: 409,
+    definite: true,
+    retry: 'no',
+  },
+  OUTCOMES_FULL: {
+    text: 'The stored outcomes of global writes, or of writes with an idempotency key, have reached their limit.',
+    httpStatus: 507,
+    definite: true,
+    retry: 'no',
+  },
   RECEIPT_UNKNOWN: {
     text: 'The receipt has expired or belongs to another region.',
     httpStatus: 404,
@@ -139,7 +163,7 @@ const replicaErrors = {
   STOPPING: { text: 'The node is starting or stopping.', httpStatus: 503, definite: false, retry: 'otherNode' },
 } as const;
 
-export type ReplicaErrorCode = keyof typeof replicaErrors | 'NOT_FOUND' | 'WRITES_LOST';
+export type ReplicaErrorCode = keyof typeof replicaErrors | 'NOT_FOUND' | 'WRITES_LOST' | 'BEHIND';
 
 const otherErrors = {
   // Errors with which a connection is rejected or closed. Requests on it may already have been executed, so the errors

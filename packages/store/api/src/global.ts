@@ -1,22 +1,45 @@
 import { fromHex, isClientId, toHex, utf8Decode, utf8Encode, type ClientId } from '@skerry/base';
-import type { ClientRequest, Operation, WriteId } from './operations.ts';
+import type { ClientRequest, Operation, WriteId, Compare, TxnOperation } from './operations.ts';
+import { bareVersionOf } from './content-version.ts';
 
-/* Global calls: a get, set, delete or swap with `regions: 'global'`, which is linearizable across all regions (I37). */
+/* Global calls: a get, set, delete, swap or small transaction with `regions: 'global'`, which is linearizable across all regions (I37). */
 
-export type GlobalWrite = Extract<Operation, { readonly kind: 'set' | 'delete' | 'swap' }>;
+export type GlobalWrite = Extract<Operation, { readonly kind: 'set' | 'delete' | 'swap' | 'txn' }>;
 
 /** Why any other call refuses `regions: 'global'`. */
-export const notAGlobalCall = "regions: 'global' applies only to get, set, delete and swap of one plain value";
+export const notAGlobalCall =
+  "regions: 'global' applies only to get, set, delete and swap of one plain value, and to a transaction that is such a swap";
 
 /** Says why the operation cannot be a global call, or returns null if it can. */
 export function globalCallProblem(operation: ClientRequest['operation']): string | null {
   const { kind } = operation;
+  if (kind === 'txn') return isSwapOfOneKey(operation) ? null : notAGlobalCall;
   if (kind !== 'get' && kind !== 'set' && kind !== 'delete' && kind !== 'swap') return notAGlobalCall;
   if (kind !== 'swap' && !operation.consistent) return "regions: 'global' cannot be combined with consistent: false";
   if ('lease' in operation && operation.lease !== undefined)
     return "regions: 'global' cannot be combined with a lease, which exists in only one region; use a deadline instead";
   if (kind === 'delete' && operation.remoteOnly === true) return "regions: 'global' cannot be combined with remoteOnly";
   return null;
+}
+
+/** True for a transaction with conditions on one key, which sets or deletes that plain value, and otherwise at most reads it. */
+function isSwapOfOneKey({ compares, then, otherwise }: Extract<Operation, { readonly kind: 'txn' }>): boolean {
+  const [write] = then;
+  if (write === undefined || then.length > 1 || otherwise.length > 1 || compares.length === 0) return false;
+  const isPlainSet = write.kind === 'set' && write.lease === undefined && (write.flags ?? '0') === '0';
+  const isOfContent = (one: Compare): boolean =>
+    one.kind === 'version' && one.version !== null && one.version !== bareVersionOf(one.version);
+  return (
+    (isPlainSet || write.kind === 'delete') &&
+    !compares.some(isOfContent) &&
+    otherwise.every(({ kind }) => kind === 'get') &&
+    [...compares, ...otherwise].every(({ key }) => key === write.key)
+  );
+}
+
+/** The write must have no {@link globalCallProblem}. */
+export function keyOfGlobalWrite(write: GlobalWrite): string {
+  return write.kind === 'txn' ? (write.then[0] as TxnOperation).key : write.key;
 }
 
 /**

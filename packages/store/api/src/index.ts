@@ -19,6 +19,7 @@ export * from './lost-writes.ts';
 export * from './whole-watch.ts';
 export type * from './front-end.ts';
 export * from './global.ts';
+export * from './conditions.ts';
 export * from './history.ts';
 export * from './leases.ts';
 export { isFlags } from './flags.ts';
@@ -47,7 +48,7 @@ export {
   type ValueType,
   type ValueView,
 } from './value-types.ts';
-export { parentPartition, partitionOf } from './partition.ts';
+export { parentPartition, partitionOf, placementHashOf } from './partition.ts';
 export { leasesPerRequestMax } from './limits.ts';
 export { arrivalWaitMsMax, fromCurrentCaller, hasRemoval, isRemovalStep } from './removals.ts';
 export { isRenewal } from './renewals.ts';

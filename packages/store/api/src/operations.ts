@@ -116,6 +116,9 @@ export type WriteOperation =
       readonly message?: string;
       readonly skipSchema?: true;
       readonly bypass?: string;
+      readonly oneWinner?: OneWinner;
+      /** Makes a global swap the step of a lock with this TTL; see `lockStepOf`. */
+      readonly lockTtlMs?: number;
     }
   | {
       readonly kind: 'txn';
@@ -125,6 +128,7 @@ export type WriteOperation =
       readonly message?: string;
       readonly skipSchema?: true;
       readonly bypass?: string;
+      readonly oneWinner?: OneWinner;
     }
   /** Erases the key's past values from the history of every region. The server erases them from the rollout records too. */
   | { readonly kind: 'purge'; readonly key: string }
@@ -233,9 +237,13 @@ export interface ClientRequest {
   /**
    * The request comes over HTTP or from a client of 0.9 or later. A removal without `regions` then also covers the writes that are on
    * their way from other regions. With `regions`, a transaction without a condition waits like a write, and a read reports only what
-   * those regions have. Only the server sets it.
+   * those regions have. The first attempt of a global write learns the time for its ID. Only the server sets it.
    */
   readonly isCurrentCaller?: true;
+  /** The caller can repeat this global call in another region, so it gets `NO_MAJORITY` without a wait. Only the server sets it. */
+  readonly mayMove?: true;
+  /** The request can be a step of the global lock of a client of 0.8. Only the server sets it. */
+  readonly mayVoteForLock?: true;
   /**
    * Unless it names a deadline or a lease, a swap or the one conditional `set` of this request keeps the deadline of the value that
    * it replaces. Only the server sets it, and not for clients of 0.8.
@@ -259,6 +267,23 @@ export interface ClientRequest {
   readonly needsTicket?: boolean;
   /** Marks a read for the node's metrics, which must not wake a quiet partition. Only the server sets it. */
   readonly isMonitoring?: true;
+}
+
+/**
+ * Marks a conditional write that must have one winner in the whole cluster (I38). Unless its request is global, a region that has
+ * other regions refuses it with `SCOPE_REQUIRED`.
+ */
+export interface OneWinner {
+  /** The regions that a global write waits for, in addition to its decision. With `'global'`, a majority has its commit. */
+  readonly waitsFor: RegionCount | 'global';
+  readonly known?: KnownState;
+}
+
+/** The newest state of a key that the caller has written or read. A region that lacks it refuses a global write with `BEHIND`. */
+export interface KnownState {
+  readonly version: string;
+  /** True if the versions up to this one are deleted. */
+  readonly isDeleted: boolean;
 }
 
 /** A null version stands for a missing key, so `'>'` with null requires that the key exists. */

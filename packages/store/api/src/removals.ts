@@ -22,6 +22,6 @@ export function hasRemoval(operation: Operation): boolean {
 /** Sets {@link ClientRequest.isCurrentCaller} where it makes a difference, so that no other request pays for a copy. */
 export function fromCurrentCaller<R extends ClientRequest>(request: R): R {
   const { regions, operation } = request;
-  const matters = regions === undefined ? hasRemoval(operation) : regions !== 'global';
+  const matters = regions !== undefined || hasRemoval(operation);
   return matters ? { ...request, isCurrentCaller: true } : request;
 }

@@ -7,3 +7,10 @@ export const purgeMarkerPrefix: string = `${systemPrefix}purge/`;
 export function isSystemKey(key: string): boolean {
   return key.startsWith(systemPrefix);
 }
+
+/** The record of a global lock is stored under this prefix and the lock's key. */
+export const lockRecordPrefix: string = `${systemPrefix}lock/`;
+
+export function isLockRecordKey(key: string): boolean {
+  return key.charCodeAt(0) === 0 && key.startsWith(lockRecordPrefix);
+}

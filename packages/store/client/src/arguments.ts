@@ -88,6 +88,10 @@ const regionCount: Kind = {
     value === 'reachable' ||
     (Number.isSafeInteger(value) && (value as number) >= 1),
 };
+const scope: Kind = {
+  expected: "'region' or 'global'",
+  test: (value) => value === 'region' || value === 'global' || value === 'current',
+};
 const form: Kind = { expected: "'text' or 'bytes'", test: (value) => value === 'text' || value === 'bytes' };
 const abortSignal: Kind = {
   expected: 'an AbortSignal',
@@ -147,6 +151,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     r: orNull(number),
     w: orNull(number),
     regions: orNull(regionCount),
+    scope: orNull(scope),
     limit: number,
     bufferBytesMax: number,
     after: textOrNull,

@@ -16,6 +16,7 @@ import {
   type NodeStatus,
   type Operation,
   type RegionStatus,
+  type Scope,
   type Validation,
   type ValueChange,
 } from '@skerry/protocol';
@@ -141,6 +142,7 @@ export class Client extends TypedValues {
   readonly #restores: Restores;
   readonly #editors: DocumentEditors;
   readonly #regionClients = new Map<RegionId, Client>();
+  readonly #closeListeners = new Set<() => void>();
   protected override readonly typed: TypedCalls;
 
   constructor(host: Host, regions: Regions, defaults: CallDefaults) {
@@ -246,8 +248,8 @@ export class Client extends TypedValues {
   /**
    * Writes `newValue` if the current value equals `oldValue`, as a linearizable compare-and-swap. Pass null as
    * `oldValue` to create the key only if it does not exist, or as `newValue` to delete it. On a mismatch, `valid` is
-   * false, `outcome` is `refused`, and `value` is the current value. It is atomic only in its region, unless it has
-   * `regions: 'global'`. The value keeps its deadline, unless the options name a deadline, `null` or a lease.
+   * false, `outcome` is `refused`, and `value` is the current value. It has one winner in the whole cluster, unless it has
+   * `scope: 'region'`. The value keeps its deadline, unless the options name a deadline, `null` or a lease.
    */
   swap<V extends string | Uint8Array | null, W extends string | Uint8Array | null, B extends Blocking = undefined>(
     key: string,
@@ -262,8 +264,8 @@ export class Client extends TypedValues {
     options: WithGlobal<SwapOptions> = {},
   ): Promise<Response<ValueOf<FormOf<V | W>>>> {
     return promised(() => {
-      checkOptions('swap()', options, names.swapNames);
-      const { lease } = options;
+      const { lease, lockTtlMs } = options ?? {};
+      checkOptions('swap()', options, lockTtlMs === undefined ? names.swapNames : names.lockStepNames);
       const expiry =
         newValue === null || oldValue === null ? registerExpiryOf(options) : swapExpiryOf(checkKey(key), options);
       const bytes = {
@@ -278,6 +280,7 @@ export class Client extends TypedValues {
           ...bytes,
           ...(lease === undefined ? {} : { lease }),
           ...(expiry && { expiry }),
+          ...(lockTtlMs !== undefined && { lockTtlMs }),
         },
         options,
         responseIn(form),
@@ -401,7 +404,10 @@ export class Client extends TypedValues {
     txn: TypedTxn<Then, Else> & WithTypedStep<Then[number] | Else[number]>,
     options?: WithBlocking<TxnOptions, B>,
   ): Promise<Committed<TypedTxnResponse<Then, Else, B>, B>>;
-  /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
+  /**
+   * Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. In a cluster of several regions, a condition
+   * needs `scope: 'region'`, unless the transaction only sets or deletes the one plain value that it tests.
+   */
   txn<B extends Blocking = undefined>(
     txn: Txn,
     options?: WithBlocking<TxnOptions, B>,
@@ -414,7 +420,7 @@ export class Client extends TypedValues {
 
   #txn(txn: TypedTxn, options: TxnOptions): Promise<TxnResponse<unknown>> {
     return promised(() => {
-      checkOptions('txn()', options, names.writeNames);
+      checkOptions('txn()', options, names.txnNames);
       checkTxnNames(txn);
       return runTxn(this.#calls, txn, options);
     });
@@ -769,6 +775,14 @@ export class Client extends TypedValues {
     return this.#regions.failover;
   }
 
+  /**
+   * Where this client's conditions without a `scope` are decided. It is `'region'` if `connect()` was given that scope, in a cluster of one
+   * region, and until an upgrade from 0.8 is finalized.
+   */
+  get scope(): Scope {
+    return this.#calls.scope;
+  }
+
   /** The option `timeoutMs` of `connect()`, or null if it was not given. */
   get timeoutMs(): number | null {
     return this.#defaults.timeouts.clientMs;
@@ -845,6 +859,12 @@ export class Client extends TypedValues {
     return listenForWrongCluster(this.#regions, listener);
   }
 
+  /** @internal Calls `listener` when the client closes. Returns a function that removes the listener. */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners.add(listener);
+    return () => void this.#closeListeners.delete(listener);
+  }
+
   /** The limits of the connected node, or null while there is none. */
   get limits(): ClientLimits | null {
     return this.#calls.limits;
@@ -868,6 +888,7 @@ export class Client extends TypedValues {
     if (finishing.length > 0) await Promise.all(finishing);
     for (const client of clients) {
       client.#leases.stopAll();
+      for (const listener of client.#closeListeners) listener();
       client.#editors.loaded.clear();
       client.#regions.close();
     }

@@ -1,6 +1,6 @@
 import { tlsPolicyOf, withLongDelays, withoutCredentials, type Random, type RegionId } from '@skerry/base';
 import { socketOpener } from '#socket';
-import type { ErrorCode } from '@skerry/protocol';
+import type { ErrorCode, Scope } from '@skerry/protocol';
 import { cleanToken, openerWithTokenFrom, type AccessTokenSource } from './connection/access-token.ts';
 import { checkKinds } from './arguments.ts';
 import { Client } from './client.ts';
@@ -34,6 +34,11 @@ export interface ConnectOptions {
   readonly failover?: boolean | undefined;
   /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. */
   readonly regions?: RegionCount | undefined;
+  /**
+   * With `'region'`, the home region decides this client's swaps, conditional transactions and locks by itself, also while it is cut off.
+   * Each other region can then have a winner too. By default, they have one winner in the whole cluster.
+   */
+  readonly scope?: Scope | undefined;
   /**
    * How long a call may take, in milliseconds, before it rejects with `TIMEOUT`. The default is 30000, and `Infinity` removes the limit.
    * A call's own `timeoutMs` overrides the time, and a call with `blocking` ignores this option. Watches, leases and the libraries that
@@ -231,6 +236,7 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
   return new Client(host, regions, {
     seenKeysMax: options.seenKeysMax ?? 10_000,
     regions: options.regions ?? undefined,
+    scope: options.scope ?? undefined,
     timeouts: new Timeouts(options.timeoutMs ?? null, () => host.nowMs()),
   });
 }

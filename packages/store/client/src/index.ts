@@ -49,6 +49,7 @@ export type {
   ValueOf,
   View,
   Voters,
+  ScopeOptions,
   WatchBatch,
   WatchedChange,
   WatchOptions,
@@ -73,6 +74,7 @@ export type {
   ErrorDetails,
   HistoryStatus,
   LockRegionRule,
+  Scope,
   SkippedKey,
   Validation,
   ValueChange,
@@ -81,3 +83,4 @@ export type {
 export type { AccessTokenSource } from './connection/access-token.ts';
 export type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
 export type { KnownRegion, OpenCall } from './connection-types.ts';
+export { inCurrentRegion } from './operations/scopes.ts';

@@ -14,6 +14,7 @@ export const connectNames: OptionNames = new Set([
   'endpoints',
   'region',
   'failover',
+  'scope',
   'regions',
   'timeoutMs',
   'token',
@@ -35,7 +36,9 @@ export const callNames: OptionNames = new Set(call);
 export const getNames: OptionNames = new Set([...localRead, 'r', 'as', 'revision', 'time']);
 export const listNames: OptionNames = new Set([...localRead, 'as', 'limit', 'after', 'keysOnly', 'withExpired']);
 export const setNames: OptionNames = new Set([...localWrite, ...deadline, 'lease']);
-export const swapNames: OptionNames = new Set([...write, ...deadline, 'lease']);
+export const swapNames: OptionNames = new Set([...write, ...deadline, 'lease', 'scope']);
+export const lockStepNames: OptionNames = new Set([...swapNames, 'lockTtlMs']);
+export const txnNames: OptionNames = new Set([...write, 'scope']);
 export const restoreNames: OptionNames = new Set([...write, ...deadline, 'mode']);
 export const deleteNames: OptionNames = new Set(localWrite);
 export const deletePrefixNames: OptionNames = new Set([...localWrite, 'all', 'onProgress']);

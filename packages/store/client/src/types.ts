@@ -1,5 +1,13 @@
 import type { Stamp } from '@skerry/crdt';
-import type { ConflictEntry, JsonFields, Outcome, ReceiptState, ValueType, VotersAnswer } from '@skerry/protocol';
+import type {
+  ConflictEntry,
+  JsonFields,
+  Outcome,
+  ReceiptState,
+  ValueType,
+  VotersAnswer,
+  Scope,
+} from '@skerry/protocol';
 
 /**
  * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters
@@ -10,8 +18,8 @@ export type RegionCount = number | 'majority' | 'all' | 'reachable';
 /** The options `O` of `get`, `set`, `delete` or `swap`, which can be global calls. */
 export type WithGlobal<O extends CallOptions> = Omit<O, 'regions'> & {
   /**
-   * See {@link CallOptions.regions}. `'global'` makes the call linearizable across all regions, so that only one region
-   * can win a swap. Such a call always fails over, and excludes `lease` and `consistent: false`.
+   * See {@link CallOptions.regions}. `'global'` makes the call linearizable across all regions. Such a call always
+   * leaves a region that is lost, and excludes `lease` and `consistent: false`.
    */
   readonly regions?: RegionCount | 'global' | undefined;
 };
@@ -89,8 +97,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * If true, a consistent call fails over to another region while the home region is unreachable. If false, it waits
-   * for the home region or times out. The default is the value given to `connect()`. Local reads, quorum-less writes
-   * and global calls always fail over.
+   * for the home region or times out. The default is the value given to `connect()`. Local reads and quorum-less writes
+   * always fail over, and a regional condition never does. A global call also leaves a region that lacks a majority.
    */
   readonly failover?: boolean | undefined;
   /**
@@ -203,8 +211,18 @@ export interface BypassOptions {
   readonly bypass?: string | undefined;
 }
 
+/** Says where a conditional write is decided. */
+export interface ScopeOptions {
+  /**
+   * By default, a condition has one winner in the whole cluster, so with several regions it needs a majority of them. A condition that
+   * only a region can decide, such as one on several keys, then rejects with `SCOPE_REQUIRED`. With `'region'`, the home region decides by
+   * itself, also while it is cut off, and each other region can have a winner too. The default is the value given to `connect()`.
+   */
+  readonly scope?: Scope | undefined;
+}
+
 /** Options for `db.txn()`. */
-export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions {}
+export interface TxnOptions extends CallOptions, ScopeOptions, MessageOptions, SchemaOptions, BypassOptions {}
 
 /**
  * Gives a value a deadline, from which it is absent in every region. Use one of the two options; null means never. Without
@@ -233,7 +251,10 @@ export interface SetOptions extends UpdateOptions, MessageOptions, SchemaOptions
 }
 
 /** Options for `db.swap()`. */
-export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions, ExpiryOptions {
+export interface SwapOptions
+  extends CallOptions, ScopeOptions, MessageOptions, SchemaOptions, BypassOptions, ExpiryOptions {
+  /** @internal Makes a global swap a step of `lock()`. */
+  readonly lockTtlMs?: number | undefined;
   /** The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. */
   readonly lease?: string | undefined;
 }

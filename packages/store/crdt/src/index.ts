@@ -24,6 +24,7 @@ export {
   decodeStamp,
   encodeStamp,
   equalStamps,
+  shiftStamp,
   stampAfter,
   stampBytes,
   stampCounterMax,

@@ -36,6 +36,8 @@ export {
 } from './wire/messages.ts';
 export {
   clientFeatures,
+  conditionsFeature,
+  globalConditionsFeature,
   globalFeature,
   isOutdatedClient,
   knowsAddedFields,

@@ -1,7 +1,5 @@
 import { checkOptions, interruptible } from '@skerry/base';
-import { acquire } from './global/acquire.ts';
-import { globalLock } from './global/global-lock.ts';
-import { observeLeader, readLeader } from './global/observe.ts';
+import { SkerryError, type Client } from '@skerry/client';
 import {
   checkScope,
   holdOptionNames,
@@ -11,7 +9,8 @@ import {
   type Leader,
   type Scope,
 } from './hold.ts';
-import { atHome, take, waitingAtHome } from './regional.ts';
+import { atHome, waitingAtHome } from './regional.ts';
+import { isGlobal, take, untilChanged, wholeClient } from './global.ts';
 
 /** A leader election, created by {@link election}. */
 export interface Election {
@@ -30,62 +29,71 @@ export interface Election {
 
 /** Options for {@link election}. */
 export interface ElectionOptions {
-  /** Among which clients there is one leader. The default is `'region'`. */
+  /** Among which clients there is one leader. The default is the `scope` of `connect()`, or else `'global'`. */
   readonly scope?: Scope | undefined;
 }
 
 /**
  * Returns a handle to the leader election `name`, in which this process runs as `candidate`. One candidate leads at a
- * time, until it resigns or its lease expires. Without `scope: 'global'`, this holds only among clients with the same
- * home region. The election's keys start with `skerry/election/NAME`.
+ * time, until it resigns or its hold expires. With `scope: 'region'`, this holds only among clients with the same
+ * home region. The election's key is `skerry/election/NAME`.
  */
 // oxlint-disable-next-line max-params -- The first three parameters are public API, so the options come fourth.
 export function election(db: HoldDb, name: string, candidate: string, options: ElectionOptions = {}): Election {
-  const electionOf = checkScope(options) === 'global' ? globalElection : regionalElection;
+  const scope = checkScope(options);
   checkOptions('election()', options, ['scope']);
-  const { campaign, leader, observe } = electionOf(db, `skerry/election/${name}`, candidate);
+  const key = `skerry/election/${name}`;
+  const claim = {
+    key,
+    scope,
+    valueOf: (holder: string) => JSON.stringify({ candidate, holder }),
+    holderIn: candidateIn,
+    wait: true,
+  };
   return {
-    campaign: async (given) => {
+    campaign: async (given = {}) => {
       checkOptions('campaign()', given, holdOptionNames);
-      return campaign(given);
+      return (await take(db, claim, given)) as Hold;
     },
-    leader: async (given) => {
+    leader: async (given = {}) => {
       checkOptions('leader()', given, ['signal']);
-      return leader(given);
-    },
-    observe: (given) => {
-      checkOptions('observe()', given, ['signal']);
-      return observe(given);
-    },
-  };
-}
-
-function globalElection(db: HoldDb, key: string, candidate: string): Election {
-  return {
-    campaign: async (options = {}) =>
-      (await acquire(globalLock(db, key), { holder: candidate, wait: true }, options)) as Hold,
-    leader: async ({ signal } = {}) => readLeader(globalLock(db, key), signal),
-    observe: (options = {}) => {
-      const lock = globalLock(db, key);
-      return interruptible(options, ({ signal }) => observeLeader(lock, signal));
-    },
-  };
-}
-
-function regionalElection(db: HoldDb, key: string, candidate: string): Election {
-  return {
-    campaign: async (options = {}) =>
-      (await take(
-        db,
-        { key, valueOf: (holder) => JSON.stringify({ candidate, holder }), holderIn: candidateIn, wait: true },
-        options,
-      )) as Hold,
-    leader: async ({ signal } = {}) => {
-      const { value, version } = await db.get(key, { ...waitingAtHome, ...(signal === undefined ? {} : { signal }) });
+      const strength = isGlobal(db, scope) ? ({ regions: 'global', blocking: true } as const) : waitingAtHome;
+      const { value, version } = await db.get(key, { ...strength, ...given });
       return leaderOf(value, version);
     },
-    observe: (options = {}) => interruptible(options, ({ signal }) => observeRegionalLeader(db, key, signal)),
+    observe: (given = {}) => {
+      checkOptions('observe()', given, ['signal']);
+      return interruptible(given, ({ signal }) =>
+        isGlobal(db, scope)
+          ? observeGlobalLeader(wholeClient(db), key, signal)
+          : observeRegionalLeader(db, key, signal),
+      );
+    },
   };
+}
+
+/** An observer reads the leader at this interval, because a watch does not notice that its region has lost the majority. */
+const observeEveryMs = 1_000;
+const silenceMs = 3_000;
+
+async function* observeGlobalLeader(
+  db: Client,
+  key: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Leader | null, void, undefined> {
+  for (let last: Leader | null | undefined, lastValue: string | null | undefined; ;) {
+    const { value, version } = await db
+      .get(key, { regions: 'global', timeoutMs: silenceMs, signal })
+      .catch((error: unknown) => {
+        if (!(error instanceof SkerryError) || (error.code !== 'TIMEOUT' && error.code !== 'UPGRADE_FIRST'))
+          throw error;
+        return { value: null, version: null };
+      });
+    const leader = leaderOf(value, version);
+    if (last === undefined || last?.token !== leader?.token) yield (last = leader);
+    await untilChanged(db, key, { value: value === lastValue ? undefined : value, waitMs: observeEveryMs, signal });
+    lastValue = value;
+  }
 }
 
 async function* observeRegionalLeader(

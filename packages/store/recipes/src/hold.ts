@@ -3,17 +3,28 @@ import type { Waiting } from './waiting.ts';
 
 /** The client methods that locks and elections use. A test double for regional locks needs only the first four. */
 export type HoldDb = Pick<Client, 'get' | 'swap' | 'watch' | 'lease'> &
-  Partial<Pick<Client, 'home' | 'knownRegions' | 'inRegion' | 'runtime'>>;
+  Partial<Pick<Client, 'home' | 'scope' | 'regions' | 'voters' | 'resolve' | 'runtime'>>;
 
 /**
  * Which clients a lock or an election excludes.
  *
- * - `'region'`: only clients with the same home region. It is unavailable while that region is down. Clients with
- *   different home regions can each acquire it; when the regions merge, one holder wins and the other's `lost` aborts.
- * - `'global'`: clients in all regions. The holder has the votes of a majority of the voting regions, so the lock stays
- *   available while a minority is down. It is independent of the regional lock with the same name.
+ * - `'global'`, the default: clients in all regions. It needs a majority of the voting regions, so it stays available while a minority is down.
+ * - `'region'`: only clients with the same home region. It works while that region is cut off, and is unavailable while it is down.
+ *   Clients with different home regions can each acquire it; when the regions merge, one holder wins and the other's `lost` aborts.
  */
 export type Scope = 'region' | 'global';
+
+/** The key of a lock or an election, and the format of its value. */
+export interface Claim {
+  readonly key: string;
+  /** Without one, the client decides. */
+  readonly scope: Scope | undefined;
+  /** Makes the key's value from an ID that no other holder has, not even in this process. */
+  readonly valueOf: (id: string) => string;
+  /** Returns the name of the holder that wrote the value. */
+  readonly holderIn: (value: string) => string | null;
+  readonly wait: boolean;
+}
 
 /** A held lock or leadership. It has one holder within its {@link Scope}, until it is released or expires. */
 export interface Hold {
@@ -45,8 +56,7 @@ export interface Hold {
 /** Options for acquiring a lock or a leadership. */
 export interface HoldOptions {
   /**
-   * The lease's TTL in milliseconds, which is how long a crashed holder blocks others. The default is 10000. For a
-   * global lock, the maximum is the nodes' `timing.globalLockTtlMsMax` (15000).
+   * How long a crashed holder blocks others, in milliseconds. The default is 10000. Choose at least ten round trips between the regions.
    */
   readonly ttlMs?: number | undefined;
   /** Aborts the wait, which then rejects with `ABORTED`. */
@@ -87,17 +97,17 @@ export async function endLease(lease: Lease): Promise<void> {
   }
 }
 
-/** Validates the scope, so that a misspelled or misplaced one does not silently give a regional lock. */
+/** Validates the scope, so that a misspelled or misplaced one is not ignored. */
 export function checkScope({
   scope,
   regions,
 }: {
   readonly scope?: Scope | undefined;
   readonly regions?: unknown;
-}): Scope {
+}): Scope | undefined {
   if (regions === 'global')
     throw new TypeError("regions: 'global' does not apply to a lock or an election; use scope: 'global'");
-  if (scope == null || scope === 'region' || scope === 'global') return scope ?? 'region';
+  if (scope == null || scope === 'region' || scope === 'global') return scope ?? undefined;
   throw new TypeError(`scope: expected 'region' or 'global', got ${JSON.stringify(scope)}`);
 }
 

@@ -2,6 +2,8 @@ import { checkOptions } from '@skerry/base';
 import type { CallOptions, Client } from '@skerry/client';
 import { decodePosition, encodePosition, findPosition, HashedLog, positionAfter, positionStart } from './position.ts';
 
+type LastLogDb = Pick<Client, 'get' | 'swap'> & Partial<Pick<Client, 'scope'>>;
+
 /** Options for {@link getLastLog}. */
 export interface LastLogOptions {
   /** The prefix of the keys that store the log positions, one per server. The default is `skerry/last-log/`. */
@@ -20,12 +22,12 @@ export interface LastLogOptions {
  * rotation makes the position ambiguous: with long runs of identical records, or a copy more than 512 records out of
  * date. A new log that begins with the same records as the old one is treated as an older copy.
  *
- * The position is stored in the client's home region, so all callers must use the same home region. The call waits for
- * that region's quorum. If it is unknown whether the position advanced, the {@link SkerryError} carries a ticket. If
+ * The swap has the client's default scope, so the call waits for a majority of the regions, or with `scope: 'region'` for the
+ * home region's quorum. If it is unknown whether the position advanced, the {@link SkerryError} carries a ticket. If
  * that ticket resolves to `applied`, no other caller receives these records.
  */
 export async function getLastLog(
-  db: Pick<Client, 'get' | 'swap'>,
+  db: LastLogDb,
   server: string,
   rawLogs: string,
   options?: LastLogOptions,
@@ -35,13 +37,13 @@ export async function getLastLog(
  * as an array, in order, and has the same guarantees as the form that takes the log as a string.
  */
 export async function getLastLog(
-  db: Pick<Client, 'get' | 'swap'>,
+  db: LastLogDb,
   server: string,
   rawLogs: readonly string[],
   options?: LastLogOptions,
 ): Promise<string[]>;
 export async function getLastLog(
-  db: Pick<Client, 'get' | 'swap'>,
+  db: LastLogDb,
   server: string,
   rawLogs: string | readonly string[],
   given: LastLogOptions = {},
@@ -50,17 +52,16 @@ export async function getLastLog(
   const { prefix = 'skerry/last-log/', signal } = given;
   const records = typeof rawLogs === 'string' ? linesOf(rawLogs) : rawLogs;
   // A swap that times out could still advance the position, and so lose its records.
-  const options = { failover: false, blocking: true, ...(signal === undefined ? {} : { signal }) };
+  const options = {
+    ...(db.scope !== 'global' && { failover: false }),
+    blocking: true,
+    ...(signal === undefined ? {} : { signal }),
+  };
   const fresh = await claim(db, `${prefix}${server}`, records, options);
   return typeof rawLogs === 'string' ? fresh.join('') : fresh;
 }
 
-async function claim(
-  db: Pick<Client, 'get' | 'swap'>,
-  key: string,
-  records: readonly string[],
-  options: CallOptions,
-): Promise<string[]> {
+async function claim(db: LastLogDb, key: string, records: readonly string[], options: CallOptions): Promise<string[]> {
   const log = new HashedLog(records);
   let { value: stored } = await db.get(key, { as: 'bytes', ...options });
   for (;;) {

@@ -1,14 +1,12 @@
 import { checkOptions } from '@skerry/base';
-import { acquire } from './global/acquire.ts';
-import { globalLock } from './global/global-lock.ts';
 import { checkScope, holdOptionNames, type Hold, type HoldDb, type HoldOptions, type Scope } from './hold.ts';
-import { take } from './regional.ts';
+import { take } from './global.ts';
 
 /** Options for {@link lock}. */
 export interface LockOptions extends HoldOptions {
   /** If false, `lock()` returns null immediately when another client holds the lock. The default is true. */
   readonly wait?: boolean | undefined;
-  /** Which clients the lock excludes. The default is `'region'`. */
+  /** Which clients the lock excludes. The default is the `scope` of `connect()`, or else `'global'`. */
   readonly scope?: Scope | undefined;
   /** A name for this holder, such as its host name. Waiting clients receive it in `onWait`. */
   readonly holder?: string | undefined;
@@ -24,14 +22,11 @@ export async function lock(
   options: LockOptions & { readonly wait: false },
 ): Promise<Hold | null>;
 /**
- * Acquires the lock `name`, waiting until it is free. The client renews a lease while it holds the lock, so the lock of
- * a crashed holder is released after `ttlMs`. The lock's keys start with `skerry/lock/NAME`.
+ * Acquires the lock `name`, waiting until it is free. The client renews the lock while it holds it, so the lock of
+ * a crashed holder is released after `ttlMs`. The lock's key is `skerry/lock/NAME`.
  *
- * Without `scope: 'global'`, the lock excludes only clients with the same home region. A paused process can outlive its
- * lease, so protect the resource with the fencing token, {@link Hold.token}.
- *
- * A global lock does not protect Skerry's own keys: a write whose wait for other regions has failed outlives the lock,
- * and the next holder can miss it. Each name of a global lock leaves a permanent key.
+ * The lock has one holder in the whole cluster, unless its scope is `'region'`. A paused process can outlive its
+ * lock, so protect the resource with the fencing token, {@link Hold.token}.
  */
 export async function lock(
   db: HoldDb,
@@ -45,9 +40,9 @@ export async function lock(db: HoldDb, name: string, given: LockOptions = {}): P
   checkOptions('lock()', given, [...holdOptionNames, 'wait', 'scope', 'holder']);
   const { wait = true, scope: _, holder, ...options } = given;
   const key = `skerry/lock/${name}`;
-  if (scope === 'global') return acquire(globalLock(db, key), { holder: holder ?? null, wait }, options);
+
   const valueOf = (id: string): string => (holder === undefined ? id : `${id} ${holder}`);
-  return take(db, { key, valueOf, holderIn, wait }, options);
+  return take(db, { key, scope, valueOf, holderIn, wait }, options);
 }
 
 function holderIn(value: string): string | null {

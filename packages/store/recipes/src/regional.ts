@@ -1,34 +1,31 @@
 import { unlimitedWait } from '@skerry/base';
 import { SkerryError, type Lease } from '@skerry/client';
-import { endLease, holdOf, ttlMsDefault, type Hold, type HoldDb, type HoldOptions } from './hold.ts';
-import { unavailableAfterMs, WaitReporter } from './waiting.ts';
+import { endLease, holdOf, ttlMsDefault, type Claim, type Hold, type HoldDb, type HoldOptions } from './hold.ts';
+import { reportingSilence, WaitReporter } from './waiting.ts';
 
 /** A regional lock involves only the home region. Another region may have another holder. */
 export const atHome = { failover: false, regions: 1 } as const;
 /** The options of its reads and swaps, which wait for that region even if the client has a timeout. */
 export const waitingAtHome: typeof atHome & { readonly blocking: true } = { ...atHome, blocking: true };
 
-/** The key of a regional lock or election, and the format of its value. */
-interface Claim {
-  readonly key: string;
-  /** Makes the key's value from an ID that no other holder has, not even in this process. */
-  readonly valueOf: (id: string) => string;
-  /** Returns the name of the holder that wrote the value. */
-  readonly holderIn: (value: string) => string | null;
-  readonly wait: boolean;
-}
-
 /** Acquires a key in the home region. Without `wait`, it returns null if another client has the key. */
-export async function take(
+export async function takeInRegion(
   db: HoldDb,
-  { key, valueOf, holderIn, wait }: Claim,
+  { key, scope, valueOf, holderIn, wait }: Claim,
   { ttlMs = ttlMsDefault, signal, onWait }: HoldOptions,
 ): Promise<Hold | null> {
   const options = { ...atHome, ...(signal === undefined ? {} : { signal }) };
   const reporter = new WaitReporter(onWait);
   const reportHolder = (value: string): void => reporter.report({ reason: 'held', holder: holderIn(value) });
   const call = async <T>(pending: Promise<T>): Promise<T | null> =>
-    unlessOutdated(db, onWait === undefined ? pending : reportingSilence(db, reporter, pending));
+    unlessOutdated(
+      db,
+      onWait === undefined
+        ? pending
+        : reportingSilence(db.runtime, pending, () =>
+            reporter.report({ reason: 'unavailable', regions: [db.home ?? ''] }),
+          ),
+    );
   let lease: Lease | null = null;
   try {
     for (;;) {
@@ -38,7 +35,9 @@ export async function take(
         if (lease === null) continue;
       }
       const value = valueOf(lease.id);
-      const swapped = await call(db.swap(key, value, null, { lease: lease.id, ...options, ...unlimitedWait }));
+      const swapped = await call(
+        db.swap(key, value, null, { lease: lease.id, ...(scope && { scope }), ...options, ...unlimitedWait }),
+      );
       if (swapped === null || swapped.timeout) {
         void endLease(lease);
         lease = null;
@@ -70,7 +69,7 @@ export async function take(
  * Like `AbortSignal.any`, but only for the duration of `run`. In Node.js 20, `AbortSignal.any` leaks a record in each
  * source signal.
  */
-async function withAnySignal(
+export async function withAnySignal(
   sources: readonly AbortSignal[],
   run: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
@@ -94,24 +93,6 @@ async function unlessOutdated<T>(db: HoldDb, pending: Promise<T>): Promise<T | n
     if (!(error instanceof SkerryError)) throw error;
     if (error.code === 'LEASE_NOT_FOUND' || (error.code === 'TIMEOUT' && db.home !== home)) return null;
     throw error;
-  }
-}
-
-async function reportingSilence<T>(db: HoldDb, reporter: WaitReporter, pending: Promise<T>): Promise<T> {
-  let cancelTimer: (() => void) | undefined;
-  const silence = new Promise<void>((resolve) => {
-    cancelTimer = db.runtime?.setTimer(unavailableAfterMs, resolve);
-  });
-  try {
-    return await Promise.race([
-      pending,
-      silence.then(async () => {
-        reporter.report({ reason: 'unavailable', regions: [db.home ?? ''] });
-        return pending;
-      }),
-    ]);
-  } finally {
-    cancelTimer?.();
   }
 }
 

@@ -155,6 +155,7 @@ export class NodeCore {
       ...administered,
       splitPolicy: this.#splitPolicy,
       voters: () => this.#voters.view.announced,
+      hasGlobalConditions: () => this.#voters.view.hasGlobalConditions,
     });
     this.#upgrade = new Upgrade(nodeContext, { ...hosted, onChange: () => this.#regions.changed() });
     const parts = this.#routerParts(peerRequests);

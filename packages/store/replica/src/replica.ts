@@ -83,6 +83,8 @@ export class Replica implements OfflineContext {
   readonly removal: ReplicaRemoval;
   readonly split: PartitionSplit;
   readonly links: RegionLinks;
+  /** On the monotonic clock. */
+  readonly openedMs: number;
   readonly linkCounters: LinkCounters = new LinkCounters();
   readonly causality: CausalityWaits;
   readonly newerRemoteValues: NewerRemoteValues;
@@ -169,6 +171,7 @@ export class Replica implements OfflineContext {
     this.pending = new PendingWrites(id, nodeContext, (effect) => this.afterDisk(effect));
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
     this.#reads = new ReadIndexQueue(raft);
+    this.openedMs = this.nodeContext.now.monoMs;
     this.proposals = new Proposals(this);
     this.renewals = new Renewals(this);
     this.writes = new Writes(this, {

@@ -1,4 +1,4 @@
-import type { ClientRequest, OverLimit } from '@skerry/protocol';
+import { continuesLock, type ClientRequest, type OverLimit } from '@skerry/protocol';
 import { z } from 'zod';
 
 /** The rate limit of one caller on one node. An absent field means no limit. */
@@ -118,8 +118,9 @@ export class RateLimiter {
  * must never cost its caller a lock, a lease or a watch.
  */
 export function overLimitOf(operation: ClientRequest['operation']): OverLimit {
+  if (continuesLock(operation)) return 'serve';
   switch (operation.kind) {
-    // A late renewal is as bad as a refused one. The holder of a global lock reads the voters with each renewal.
+    // A late renewal is as bad as a refused one. The holder of a global lock of 0.8 reads the voters with each renewal.
     case 'leaseKeepAlive':
     case 'renewLeases':
     case 'leaseRevoke':

@@ -1,17 +1,18 @@
 import {
   decodeClientFrame,
+  fromCurrentCaller,
+  hasRemoval,
   isOutdatedClient,
   isPacingMessage,
   isRenewal,
-  fromCurrentCaller,
-  hasRemoval,
   knowsAddedFields,
-  removalsFeature,
   knowsLaterTypes,
+  lockVoteKey,
   PacedReceiver,
   pacingFeature,
   ProtocolError,
   protocolVersion,
+  removalsFeature,
   renewalField,
   smallPiecesFeature,
   type ClientMessage,
@@ -48,6 +49,14 @@ const closeMsMax = 1_000;
 /** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
 const renewalSlack = 2;
 const immediateOpenMax = 4;
+/** A client of 0.8 closes the connection on a code that it does not know. */
+const codesOfPreviousClient: Partial<Record<ErrorCode, ErrorCode>> = {
+  NO_MAJORITY: 'NO_LEADER',
+  DEADLINE_PASSED: 'BAD_REQUEST',
+  OUTCOMES_FULL: 'OVERLOADED',
+  SCOPE_REQUIRED: 'BAD_REQUEST',
+};
+
 const outdatedClient = 'this client is older than Skerry 0.8: upgrade the client library, CLI or agent';
 
 /** The part of the gateway that a connection uses. */
@@ -163,7 +172,9 @@ export class ClientConnection implements RequestOwner {
     this.#host.scheduleFlush(this);
   }
 
-  onAnswer(requestId: RequestId, answer: NodeAnswer): void {
+  onAnswer(requestId: RequestId, given: NodeAnswer): void {
+    const code = given.kind === 'error' && !this.#isCurrentClient ? codesOfPreviousClient[given.code] : undefined;
+    const answer = given.kind === 'error' && code !== undefined ? { ...given, code } : given;
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
     // Live events have no such flow control, so a client that falls too far behind is disconnected.
@@ -437,7 +448,7 @@ export class ClientConnection implements RequestOwner {
       else if (isRenewal(message.operation)) this.#renewals.add(requestId);
       requests.submit(
         this.#source,
-        this.#isCurrentClient ? ofCurrentClient(withSafeConditions(message)) : message,
+        this.#isCurrentClient ? ofCurrentClient(withSafeConditions(message)) : ofPreviousClient(message),
         nowMs,
       );
     }
@@ -517,9 +528,18 @@ function isUrgentMessage(message: ClientMessage | RefusedRequest): boolean {
 
 /** A removal with `regions: 1` is an ordinary call, whose response names no regions. */
 function ofCurrentClient(message: RequestMessage): RequestMessage {
+  if (message.regions === 'global' || message.operation.kind === 'resolve')
+    return Object.assign(fromCurrentCaller(message), { mayMove: true });
   if (message.regions !== 1 || !hasRemoval(message.operation)) return fromCurrentCaller(message);
   const { regions: _, ...ordinary } = message;
   return ordinary;
+}
+
+/** The global lock of 0.8 reads the voters and its votes, and must not be held beside a new one. */
+function ofPreviousClient(message: RequestMessage): RequestMessage {
+  const { operation } = message;
+  const mayVoteForLock = operation.kind === 'voters' || (operation.kind === 'get' && lockVoteKey.test(operation.key));
+  return mayVoteForLock ? Object.assign(message, { mayVoteForLock }) : message;
 }
 
 function withSafeConditions(message: RequestMessage): RequestMessage {

@@ -1,7 +1,8 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import {
-  nodeFeatures,
+  globalConditionsFeature,
   lifeField,
+  nodeFeatures,
   pacingFeature,
   regionRemovedFeature,
   votersField,
@@ -21,10 +22,12 @@ const fixedFeatures: readonly string[] = [...nodeFeatures.features, pacingFeatur
 export class MembersView {
   /** A new object whenever its content changes. */
   features: FeaturesMessage = { kind: 'features', features: fixedFeatures };
+
   readonly #region: RegionId;
   #voters: readonly string[] = [];
   #life: readonly string[] = [];
   #isRegionRemoved = false;
+  #hasGlobalConditions = false;
   #members: readonly Member[] = [];
   #leaders: readonly (NodeId | null)[];
   /** Null until the core has reported the regions. */
@@ -57,6 +60,7 @@ export class MembersView {
       ...fixedFeatures,
       ...this.#voters,
       ...this.#life,
+      ...(this.#hasGlobalConditions ? [globalConditionsFeature] : []),
       ...(this.#isRegionRemoved ? [regionRemovedFeature] : []),
     ];
     if (features.join() !== this.features.features.join()) this.features = { kind: 'features', features };
@@ -71,7 +75,8 @@ export class MembersView {
 
   /** Omits evicted regions, so that clients do not fail over to them. */
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
-    const voters = entries.find(({ self }) => self)?.voters;
+    const { voters, hasGlobalConditions = false } = entries.find(({ self }) => self) ?? {};
+    this.#hasGlobalConditions = hasGlobalConditions;
     if (voters !== undefined) this.#voters = [votersField(voters)];
     this.#updateFeatures();
     this.#regions = entries

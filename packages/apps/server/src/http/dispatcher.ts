@@ -5,17 +5,21 @@ import {
   bypassing,
   bypassProblem,
   fromCurrentCaller,
+  globalCallProblem,
   globalTicketOf,
   globalTicketText,
   globalWriteId,
-  notAGlobalCall,
+  isConditionalWrite,
   lossQuery,
+  missingMajorityText,
+  notAGlobalCall,
   partitionOf,
   skippingSchemas,
   ticketText,
   type After,
   type Idempotency,
   type RegionCount,
+  type Scope,
   type VersionCondition,
 } from '@skerry/protocol';
 import {
@@ -58,6 +62,8 @@ export interface HttpDispatcherOptions extends Pick<ClientIdPoolOptions, 'cluste
   /** Returns this node's applied positions. */
   readonly seen: () => Seen;
   readonly hasOtherRegions: () => boolean;
+  /** Returns true if a conditional write without a scope must be a global call. */
+  readonly hasGlobalConditions: () => boolean;
   /** Returns the minor number of the cluster version. */
   readonly clusterVersion: () => number;
   /** The life of this node's region, or 0 while it has none. */
@@ -71,7 +77,7 @@ export interface WriteOptions {
   readonly idempotency?: Idempotency | undefined;
   /** The author of a write that runs with the node's own privileges. */
   readonly author?: string | null | undefined;
-  /** Only a global write can have one. Any other conditional write is a transaction. */
+  /** Only a write with `regions=global` can have one. Any other conditional write is a transaction. */
   readonly precondition?: VersionCondition | undefined;
   /** See {@link ClientRequest.keepsDeadline}. */
   readonly keepsDeadline?: boolean;
@@ -104,6 +110,8 @@ export class HttpDispatcher {
   /** The session token of each HTTP request. It accumulates over all operations of that request. */
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
   readonly #regions = new WeakMap<FastifyReply, RegionCount | 'global'>();
+  /** Only the routes of the caller's own conditions have a scope. The conditions of all other routes are regional. */
+  readonly #scopes = new WeakMap<FastifyReply, Scope | 'default'>();
   readonly #skipsSchemas = new WeakSet<FastifyReply>();
   readonly #bypasses = new WeakMap<FastifyReply, string>();
 
@@ -147,12 +155,16 @@ export class HttpDispatcher {
     { mayBeGlobal = false }: { readonly mayBeGlobal?: boolean } = {},
   ): Parameters {
     const parameters = readParameters(reply.request.url, [...names, 'regions']);
+    const { scope = 'default' } = parameters;
+    if (scope === 'region' && parameters.regions === 'global')
+      throw new HttpError('BAD_REQUEST', 'scope=region cannot be combined with regions=global');
+    if (names.includes('scope')) this.#scopes.set(reply, scope);
     // The core would refuse these too, but only after the request's first calls, such as the grant of a lease.
     if (parameters.regions === 'global' && !mayBeGlobal) throw new HttpError('BAD_REQUEST', notAGlobalCall);
-    if (parameters.regions === 'global' && (parameters.ttl ?? parameters.lease) !== undefined)
+    if ((parameters.regions === 'global' || scope === 'global') && (parameters.ttl ?? parameters.lease) !== undefined)
       throw new HttpError(
         'BAD_REQUEST',
-        'regions=global cannot be combined with ttl or lease, because a lease exists in only one region; use expiresIn',
+        'a global call cannot be combined with ttl or lease, because a lease exists in only one region; use expiresIn',
       );
     if (parameters.regions !== undefined) this.#regions.set(reply, parameters.regions);
     if (parameters.skipSchema === true) this.#skipsSchemas.add(reply);
@@ -162,6 +174,12 @@ export class HttpDispatcher {
       this.#bypasses.set(reply, parameters.bypass);
     }
     return parameters;
+  }
+
+  /** True if the request's condition is to be decided by all regions. */
+  isConditionGlobal(reply: FastifyReply): boolean {
+    const scope = this.#scopes.get(reply);
+    return scope === 'global' || (scope === 'default' && this.#options.hasGlobalConditions());
   }
 
   /** Runs calls of the request that must not wait for other regions. No other call of the request may begin meanwhile. */
@@ -265,11 +283,35 @@ export class HttpDispatcher {
       ...(operation.kind === 'leaseKeepAlive' && { needsTicket: true }),
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
-    const answer = await (this.#regions.get(reply) === 'global'
-      ? this.#writeGlobally(reply, request, { key, idempotency })
-      : this.#writeWithPooledId(reply, request, { partition: this.partitionOf(key), idempotency }));
+    const answer = await this.#writeInScope(reply, request, { key, idempotency });
     this.#updateSessionToken(reply, { keys, answer });
     return answer;
+  }
+
+  async #writeInScope(
+    reply: FastifyReply,
+    given: ClientRequest,
+    write: Pick<WriteOptions, 'key' | 'idempotency'>,
+  ): Promise<Answer> {
+    const [scope = 'region', regions] = [this.#scopes.get(reply), this.#regions.get(reply)];
+    const { operation, timeoutMs } = given;
+    const hasOneWinner = scope !== 'region' && regions !== 'global' && isConditionalWrite(operation);
+    const request = hasOneWinner
+      ? { ...given, operation: { ...operation, oneWinner: { waitsFor: regions ?? 1 } } }
+      : given;
+    if (this.#isGlobal(reply, operation)) return this.#writeGlobally(reply, request, write);
+    const remainingMs = countdown(timeoutMs);
+    const answer = await this.#writeWithPooledId(reply, request, { ...write, partition: this.partitionOf(write.key) });
+    // A second region has joined since this node chose.
+    const isOutdated =
+      answer.kind === 'error' && answer.code === 'SCOPE_REQUIRED' && globalCallProblem(operation) === null;
+    return isOutdated ? this.#writeGlobally(reply, { ...request, timeoutMs: remainingMs() }, write) : answer;
+  }
+
+  /** A default condition that cannot be global is sent to the region, which says why it refuses. */
+  #isGlobal(reply: FastifyReply, operation: ClientRequest['operation']): boolean {
+    if (this.#regions.get(reply) === 'global' || this.#scopes.get(reply) === 'global') return true;
+    return isConditionalWrite(operation) && this.isConditionGlobal(reply) && globalCallProblem(operation) === null;
   }
 
   /** A request with the same idempotency key may have been applied before the node knew the schema or rule (I8). */
@@ -280,7 +322,7 @@ export class HttpDispatcher {
   ): Promise<Answer> {
     // A quorum-less attempt can be pending on any node, and its retry must not wait for a quorum.
     // A global write has no lookup, so its refusal has a ticket instead.
-    if (this.#regions.get(reply) !== 'global' && (!('consistent' in operation) || operation.consistent)) {
+    if (!this.#isGlobal(reply, operation) && (!('consistent' in operation) || operation.consistent)) {
       const lookup = { key, timeoutMs, idempotency: { ...idempotency, mode: 'lookup' } } as const;
       const earlier = await this.write(reply, carrierTransaction(key), lookup);
       if ('outcome' in earlier && !earlier.timeout) return earlier.outcome === 'refused' ? refusal : earlier;
@@ -299,14 +341,20 @@ export class HttpDispatcher {
     return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
   }
 
-  /** A global write needs no pooled client ID. Its ID takes the time of this node's clock. */
-  #writeGlobally(
+  /** A global write needs no pooled client ID. Its ID takes the time of this node's clock, unless a majority disagrees. */
+  async #writeGlobally(
     reply: FastifyReply,
     request: ClientRequest,
     { key, idempotency }: Pick<WriteOptions, 'key' | 'idempotency'>,
   ): Promise<Answer> {
-    const id = { ...globalWriteId(newClientId(systemRuntime, systemRuntime.wallMs()), false), idempotency };
-    return this.#ask(reply, { ...request, id }, { ticket: globalTicketText(globalTicketOf(key, id)) });
+    const remainingMs = countdown(request.timeoutMs);
+    const attempt = (timeMs: number): Promise<Answer> => {
+      const id = { ...globalWriteId(newClientId(systemRuntime, timeMs), false), idempotency };
+      const ticket = globalTicketText(globalTicketOf(key, id));
+      return this.#ask(reply, { ...request, id, regions: 'global', timeoutMs: remainingMs() }, { ticket });
+    };
+    const answer = await attempt(systemRuntime.wallMs());
+    return answer.kind === 'error' && answer.details?.timeMs !== undefined ? attempt(answer.details.timeMs) : answer;
   }
 
   async #writeWithPooledId(
@@ -364,7 +412,7 @@ export class HttpDispatcher {
     if (this.#isStopped) return stopping;
     // A lease exists only in its own region.
     const regions = request.operation.kind.startsWith('lease') ? undefined : this.#regions.get(reply);
-    const withRegions = regions === undefined ? request : { ...request, regions };
+    const withRegions = regions === undefined || request.regions === 'global' ? request : { ...request, regions };
     const { answer, cancel, end } = this.#options.requests.ask(
       fromCurrentCaller(withRegions),
       callerOf(reply.request.raw),
@@ -381,6 +429,20 @@ export class HttpDispatcher {
       reply.raw.off('close', onDisconnect);
       this.#pendingAborts.delete(stop);
     });
+    if (given.kind === 'error' && given.code === 'NO_MAJORITY' && withRegions.regions === 'global') {
+      const { detail, ticket } = given;
+      const outcome =
+        write === undefined
+          ? 'the call timed out'
+          : ticket === undefined
+            ? 'the write was not applied'
+            : 'the write may have been applied';
+      throw new HttpError(
+        'TIMEOUT',
+        `${outcome}; it waited for ${missingMajorityText(detail, { suggestsRegion: ticket === undefined && isConditionalWrite(request.operation) })}`,
+        { definite: true, ...(ticket !== undefined && { ticket }) },
+      );
+    }
     if ('behind' in given && request.after !== undefined) await this.#giveUpLostWrites(reply);
     return given;
   }

@@ -63,6 +63,7 @@ beforeEach(() => {
     life: () => 0,
     seen: () => ({ version: 0, partitions: [] }),
     hasOtherRegions: () => false,
+    hasGlobalConditions: () => false,
     clusterVersion: () => 9,
     log: silentLog(),
     countRequest: () => {},

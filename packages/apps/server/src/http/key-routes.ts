@@ -1,5 +1,5 @@
 import { utf8Decode } from '@skerry/base';
-import { contentVersionOf, httpSwapBodySchema } from '@skerry/protocol';
+import { contentVersionOf, httpSwapBodySchema, leasedConditionDetail } from '@skerry/protocol';
 import type { Answer, KeyAnswer, TxnOperation, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ClientLimits } from '@skerry/node';
@@ -99,7 +99,7 @@ async function writeKey(
   const setParameters = write.kind === 'set' ? (['ttl', 'lease', ...expiryNames, 'skipSchema'] as const) : [];
   const parameters = dispatcher.parameters(
     reply,
-    ['consistent', 'blocking', 'timeout', 'w', 'message', 'bypass', ...setParameters],
+    ['consistent', 'blocking', 'timeout', 'w', 'scope', 'message', 'bypass', ...setParameters],
     mayBeGlobal,
   );
   const { consistent = true, w } = parameters;
@@ -110,13 +110,14 @@ async function writeKey(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
+  if (compare !== null) refuseLeasedCondition(dispatcher, reply, parameters);
   const request = {
     key,
     parameters,
     content: write.kind === 'set' ? write.value : null,
     keepsDeadline: compare !== null,
   };
-  if (compare === null || parameters.regions === 'global') {
+  if (compare === null || needsPrecondition(dispatcher, parameters)) {
     const answer = await writeWithLease(dispatcher, reply, {
       ...request,
       precondition: conditionOf(compare),
@@ -124,9 +125,11 @@ async function writeKey(
     });
     return sendWritten(reply, keyAnswerOf(answer, { compare, region: dispatcher.region }), dispatcher.region);
   }
-  const guard = write.kind === 'delete' ? await withContent(dispatcher, reply, { compare, parameters }) : compare;
+  // The holder of a global call refuses a merging type by itself.
+  const isRegionalDelete = write.kind === 'delete' && !dispatcher.isConditionGlobal(reply);
+  const guard = isRegionalDelete ? await withContent(dispatcher, reply, { compare, parameters }) : compare;
   // `If-Match: *` fails for an expired value. A delete still removes it, or a late extension would bring it back.
-  const otherwise = write.kind === 'delete' && compare.relation === '>' ? [write] : [];
+  const otherwise = isRegionalDelete && compare.relation === '>' ? [write] : [];
   const answer = await writeWithLease(dispatcher, reply, {
     ...request,
     operation: (attached) => ({
@@ -139,8 +142,19 @@ async function writeKey(
   return sendWritten(reply, keyAnswerOf(answer, { compare, region: dispatcher.region }), dispatcher.region);
 }
 
+/** A global transaction needs cluster version 0.9, but a global write with a precondition does not. */
+function needsPrecondition(dispatcher: HttpDispatcher, { regions, scope }: Parameters): boolean {
+  return regions === 'global' || (scope === 'global' && !dispatcher.isFinalized);
+}
+
+/** The core would refuse the write too, but only after the grant of its lease. */
+function refuseLeasedCondition(dispatcher: HttpDispatcher, reply: FastifyReply, { ttl }: Parameters): void {
+  if (ttl !== undefined && dispatcher.isConditionGlobal(reply))
+    throw new HttpError('SCOPE_REQUIRED', leasedConditionDetail);
+}
+
 /**
- * A regional write with a precondition is a transaction, and a global one is not. A retry with an idempotency key gets the result
+ * A write with a precondition is a transaction, unless it {@link needsPrecondition}. A retry with an idempotency key gets the result
  * of its first attempt, so it can be of either kind. A failed precondition takes precedence over a swap's mismatch of the old value.
  */
 function keyAnswerOf(
@@ -217,7 +231,7 @@ async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: str
   const { request } = reply;
   const parameters = dispatcher.parameters(
     reply,
-    ['blocking', 'timeout', 'ttl', 'lease', ...expiryNames, 'message', 'skipSchema', 'bypass'],
+    ['blocking', 'timeout', 'scope', 'ttl', 'lease', ...expiryNames, 'message', 'skipSchema', 'bypass'],
     mayBeGlobal,
   );
   const body = readWriteJson(request.headers['content-type'], request.body, httpSwapBodySchema);
@@ -227,7 +241,8 @@ async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: str
   if (newValue === null && 'expiry' in expiry)
     throw new HttpError('BAD_REQUEST', 'a swap that deletes the key cannot have expiresIn or expiresAt');
   const compare = preconditionOf(request, key);
-  const isTxn = compare !== null && parameters.regions !== 'global';
+  refuseLeasedCondition(dispatcher, reply, parameters);
+  const isTxn = compare !== null && !needsPrecondition(dispatcher, parameters);
   const answer = await writeWithLease(dispatcher, reply, {
     key,
     parameters,

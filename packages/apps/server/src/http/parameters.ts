@@ -7,6 +7,7 @@ import {
   leaseTtlMsMax,
   type Expiry,
   type RegionCount,
+  type Scope,
 } from '@skerry/protocol';
 import { z } from 'zod';
 import { pathOf } from '../network/request-path.ts';
@@ -97,6 +98,7 @@ export interface Parameters {
   readonly r?: number | undefined;
   readonly w?: number | undefined;
   readonly regions?: RegionCount | 'global' | undefined;
+  readonly scope?: Scope | undefined;
   readonly ttl?: number | undefined;
   readonly expiresIn?: Expiry | undefined;
   readonly expiresAt?: Expiry | undefined;
@@ -136,6 +138,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   r: count,
   w: count,
   regions: regionCount,
+  scope: z.enum(['region', 'global'], { error: 'must be region or global' }).optional(),
   ttl,
   expiresIn,
   expiresAt,

@@ -31,7 +31,9 @@ export async function runTransaction(
   limits: TxnLimits,
 ): Promise<FastifyReply> {
   const { request } = reply;
-  const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout', 'skipSchema', 'bypass']));
+  const timeoutMs = timeoutMsOf(
+    dispatcher.parameters(reply, ['blocking', 'timeout', 'scope', 'skipSchema', 'bypass'], { mayBeGlobal: true }),
+  );
   rejectPreconditions(request);
   const body = readTransaction(request, limits);
   if ([...(body.then ?? []), ...(body.else ?? [])].some((step) => 'map' in step)) checkMapJson(request.body, 3);

@@ -122,6 +122,7 @@ export class NodeServer {
       valueBytesMax: config.limits.valueBytesMax,
       rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
       hasOtherRegions: () => (node.core?.status.regions().length ?? 1) > 1,
+      hasGlobalConditions: () => node.core?.status.hasGlobalConditions ?? false,
       life: () => node.life,
       seen: () => node.core?.status.seen() ?? { version: -1, partitions: [] },
       clusterVersion: () => node.core?.status.clusterVersion ?? 0,

@@ -61,6 +61,7 @@ export class HttpApiHarness {
       life: () => this.life,
       seen: () => this.seen,
       hasOtherRegions: () => false,
+      hasGlobalConditions: () => false,
       clusterVersion: () => this.clusterVersion,
       log: silentLog(),
       countRequest: () => {},

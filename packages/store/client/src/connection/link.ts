@@ -1,18 +1,20 @@
 import {
   clientFeatures,
+  conditionsFeature,
   decodeServerFrame,
   encodeFrame,
+  globalConditionsFeature,
   globalFeature,
   isPacingMessage,
   isRenewal,
   knowsAddedFields,
-  removalsFeature,
   knowsLaterTypes,
   lifeIn,
   pacingFeature,
   ProtocolError,
   protocolVersion,
   regionRemovedFeature,
+  removalsFeature,
   renewalTimeIn,
   smallPiecesFeature,
   votersIn,
@@ -28,7 +30,7 @@ import {
 } from '@skerry/protocol';
 import type { Host } from '../host.ts';
 import type { TokenSocket } from './access-token.ts';
-import { newestVoters } from './known-voters.ts';
+import { isAlone, newestVoters } from './known-voters.ts';
 import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
 import { Pacer } from './pacer.ts';
 import { TokenRenewal } from './token-renewal.ts';
@@ -36,9 +38,9 @@ import { TokenRenewal } from './token-renewal.ts';
 export interface LinkOptions extends KeepaliveOptions {
   /**
    * The state that all links of a client share. `name` comes from the caller, or else from the first handshake.
-   * `voters` is the newest voter set that any node has reported.
+   * `voters` is the newest voter set that any node has reported. `hasGlobalConditions` is true if a condition without a scope is a global call.
    */
-  readonly cluster: { name: string | null; voters?: AnnouncedVoters | undefined };
+  readonly cluster: { name: string | null; voters?: AnnouncedVoters | undefined; hasGlobalConditions?: boolean };
   /**
    * If true, the link at first sends each request in its own frame, followed by a ping. This identifies the request
    * that a node cannot decode.
@@ -123,6 +125,9 @@ export class Link {
   #hasSentFeatures = false;
   /** True once the node has announced the features of 0.8, the oldest release that this client supports. */
   #isSupported = false;
+  /** False for a node of 0.8, which decides every condition without `regions: 'global'` by itself. */
+  knowsConditions = false;
+  #hasGlobalConditions: boolean | null = null;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
   #queue: ClientMessage[] = [];
@@ -397,6 +402,8 @@ export class Link {
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
+      this.knowsConditions = message.features.includes(conditionsFeature);
+      this.#hasGlobalConditions = message.features.includes(globalConditionsFeature);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
@@ -410,7 +417,13 @@ export class Link {
       else rest.push(message);
     }
     const { cluster } = this.#options;
-    if (this.#welcome !== null) cluster.voters = newestVoters(cluster.voters, this.voters);
+    if (this.#welcome !== null) {
+      cluster.voters = newestVoters(cluster.voters, this.voters);
+      if (this.#hasGlobalConditions !== null)
+        cluster.hasGlobalConditions =
+          this.#hasGlobalConditions || (cluster.hasGlobalConditions === true && !isAlone(this.voters, cluster.voters));
+      this.#hasGlobalConditions = null;
+    }
     if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);
     if (this.#goodbye !== null) this.#end(this.#goodbye.detail);
   }

@@ -43,6 +43,8 @@ export interface CallRequest extends Traits {
   readonly regions?: RegionCount | 'global' | undefined;
   /** True for a global call, and for the resolution of its ticket. Every region recognizes the retry of such a write. */
   readonly isGlobal?: boolean;
+  /** True if a global call may leave a region that lacks a majority. */
+  readonly mayMove?: boolean;
   /** The node's admission queue whose credit the call uses; null if it needs none. */
   readonly queue: number | null;
   /** How long a read waits for the node to catch up with the session. Null selects the default (see `afterOf`). */
@@ -92,6 +94,8 @@ export interface StreamRequest {
   readonly node: NodeSeen;
 }
 
+export type ErrorAnswer = Extract<Answer, { readonly kind: 'error' }>;
+
 type Settle = (result: CallResult<Settlement>) => void;
 
 interface Attempt {
@@ -123,6 +127,9 @@ export class CallEntry implements Linked<CallEntry> {
   id: { readonly session: Session; readonly sequence: number } | null = null;
   /** A global write belongs to no session, and has this client ID of its own instead of `id`. */
   globalClient: ClientId | null = null;
+  /** How often a region could not serve this global call, the first one's error, and whether each lacked more than a majority. */
+  regionRefusals: { readonly count: number; readonly first: ErrorAnswer; readonly areAllLasting: boolean } | null =
+    null;
   requestId: number | null = null;
   /** Since when the node is expected to work on the last attempt. */
   sentMs = 0;

@@ -10,7 +10,7 @@ import type { RetryBudget } from './retry-budget.ts';
  * client without a response. From then on, only a node's response to a retry of this write makes the outcome definite again.
  */
 export class Call {
-  readonly #options: CallOptions;
+  #options: CallOptions;
   readonly #deadlineMs: number;
   #phase: 'waiting' | 'inFlight' | 'settled' = 'waiting';
   /** The earliest time for the next attempt. */
@@ -96,6 +96,20 @@ export class Call {
   turnedAway(nowMs: number): CallAction {
     if (this.#phase === 'inFlight') this.#phase = 'waiting';
     return this.tick(nowMs);
+  }
+
+  /** The region has refused every attempt of a regional condition for good, and the call starts again as a global one. */
+  becomeGlobal(): void {
+    this.#options = { ...this.#options, isGlobal: true };
+    this.#phase = 'waiting';
+    this.#mayBeApplied = false;
+  }
+
+  /** A region cannot serve this global call. With a ticket, it may have logged the write before. */
+  postponed({ ticket }: { readonly ticket?: string }, nowMs: number, backsOff: boolean): CallAction {
+    this.#phase = 'waiting';
+    this.#mayBeApplied ||= this.#options.write && ticket !== undefined;
+    return backsOff ? this.#backOff(nowMs) : this.tick(nowMs);
   }
 
   /** The connection ended, and the attempt may or may not have arrived. */
@@ -264,6 +278,8 @@ const ofEveryAttempt: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'LEASE_NOT_FOUND',
   'LEASE_EXISTS',
   'WRONG_TYPE',
+  'SCOPE_REQUIRED',
+  'DEADLINE_PASSED',
   'CROSS_PARTITION',
   'KEY_EMPTY',
   'KEY_NOT_UTF8',

@@ -20,13 +20,28 @@ import { LocalWatchNode } from './local-watch-node.ts';
 import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
-import { earlierWrite, type CallEntry, type CallRequest, type Stream, type StreamEntry } from './call-entry.ts';
+import {
+  earlierWrite,
+  type CallEntry,
+  type CallRequest,
+  type ErrorAnswer,
+  type Stream,
+  type StreamEntry,
+} from './call-entry.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
 import { countAwaited, type Route } from './route.ts';
 import { Routes } from './routes.ts';
 import { commutes, isLocal } from './traits.ts';
 import { WriteIds } from './write-ids.ts';
+import {
+  asGlobalCall,
+  countRefusal,
+  isOfRegion,
+  missingMajorityOf,
+  needsConditions,
+  withoutOneWinner,
+} from './global-refusals.ts';
 
 /** How long a write waits for a failover from a removed region, before it fails with the reason. */
 const failoverMsMax = 5_000;
@@ -440,6 +455,14 @@ export class Dispatcher {
     if (route.views.token.hasUnreportedLoss && coversSession(request)) return this.#reportLoss(entry);
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
+    if (!link.knowsConditions && needsConditions(request))
+      return this.#apply(
+        entry,
+        entry.call.refuse(
+          'UPGRADE_FIRST',
+          'a global lock or transaction needs cluster version 0.9; upgrade the nodes, and run skerry upgrade finalize',
+        ),
+      );
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
     // The outcome of a global write reaches every life.
@@ -449,7 +472,8 @@ export class Dispatcher {
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;
     const attempt = { timeoutMs: action.timeoutMs, retry: action.retry, after };
-    const message = this.#pendingNode.adapt(entry, entry.message(requestId, attempt));
+    const current = this.#pendingNode.adapt(entry, entry.message(requestId, attempt));
+    const message = link.knowsConditions ? current : withoutOneWinner(current);
     if (entry.awaited?.some((one) => route.views.regionMayLack(one)) === true) this.#alarm.at(this.#askForLoss(nowMs));
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
@@ -500,7 +524,10 @@ export class Dispatcher {
 
   #settle(entry: CallEntry, settlement: Settlement): void {
     const { views } = entry.route ?? this.#routes.main;
-    const waitedFor = settlement.kind === 'expired' ? this.#obstacleOf(entry) : undefined;
+    const waitedFor =
+      settlement.kind === 'expired'
+        ? (missingMajorityOf(entry, settlement.outcome === 'notApplied') ?? this.#obstacleOf(entry))
+        : undefined;
     this.#cancel(entry);
     this.#open.dequeue(entry);
     this.#calls.remove(entry);
@@ -714,6 +741,7 @@ export class Dispatcher {
     }
     const route = entry.route as Route;
     this.#open.remove(entry);
+    if (answer.kind === 'error' && this.#continueGlobally(entry, answer, nowMs)) return;
     if (answer.kind === 'error' && isAboutAttempt(answer.code)) {
       entry.refusal = answer.code;
       entry.turn?.refused();
@@ -728,6 +756,34 @@ export class Dispatcher {
     }
     if (answer.kind !== 'error') this.#health.responded(entry, answer, nowMs);
     this.#apply(entry, entry.call.answered(final, nowMs));
+  }
+
+  /** Returns true if the error only means that the call must be sent again: as a global call, with another ID, or to another region. */
+  #continueGlobally(entry: CallEntry, answer: ErrorAnswer, nowMs: number): boolean {
+    const global = asGlobalCall(entry.request, answer);
+    const majorityMs = answer.code === 'SESSION_EXPIRED' ? answer.details?.timeMs : undefined;
+    if (global !== null || majorityMs !== undefined) {
+      if (global !== null) this.#options.cluster.hasGlobalConditions = true;
+      entry.request = global ?? entry.request;
+      entry.call.becomeGlobal();
+      entry.turn?.end();
+      this.#writeIds.restart(entry, majorityMs);
+      this.#advance(entry, nowMs);
+      return true;
+    }
+    if (!isOfRegion(entry.request, answer)) return false;
+    const lanes = entry.request.mayMove === true ? this.#listener.lanes() : [() => this];
+    const final = countRefusal(entry, answer, lanes.length);
+    const at = (entry.regionRefusals?.count ?? 0) % lanes.length;
+    const action = final === null ? entry.call.postponed(answer, nowMs, at === 0) : entry.call.answered(final, nowMs);
+    const next = action.kind === 'settle' ? this : (lanes[at]?.() ?? this);
+    if (next === this && action.kind !== 'settle') this.#advance(entry, nowMs);
+    else if (next === this) this.#apply(entry, action);
+    else {
+      this.#calls.remove(entry);
+      next.take(entry, nowMs);
+    }
+    return true;
   }
 
   /** Withdraws a request that has been sent. */

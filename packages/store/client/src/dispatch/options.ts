@@ -30,5 +30,7 @@ export interface DispatcherListener<D> {
   readonly onMembers: (of: D, members: MembersMessage) => void;
   readonly onFailure: (of: D, end: LinkEnd, url: string) => void;
   readonly onForeign: (url: string, region: RegionId) => void;
+  /** Opens the dispatcher of each region that a global call can use, beginning with the current one. */
+  readonly lanes: () => readonly (() => D)[];
   readonly onTrouble: () => void;
 }

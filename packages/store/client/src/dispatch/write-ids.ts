@@ -5,6 +5,7 @@ import {
   globalTicketText,
   globalWriteId,
   isLargeResult,
+  keyOfGlobalWrite,
   ticketText,
   type GlobalWrite,
 } from '@skerry/protocol';
@@ -30,6 +31,8 @@ export class WriteIds {
    * a new session.
    */
   #isDoubtful = false;
+  /** How far the time of a majority of the regions is ahead of the client's clock, once a node has found the two apart. */
+  #clockOffsetMs = 0;
 
   constructor(host: Host) {
     this.#host = host;
@@ -38,8 +41,7 @@ export class WriteIds {
   /** Gives a write its ID, unless it has one. A new session takes the region's time from the handshake of `main`. */
   assign(entry: CallEntry, region: RegionId, main: Link): void {
     if (entry.request.isGlobal === true) {
-      const stampMs = this.#host.stampMs?.() ?? this.#host.wallMs?.() ?? Date.now();
-      entry.globalClient ??= newClientId(Math.floor(stampMs), this.#host.random);
+      entry.globalClient ??= newClientId(Math.floor(this.#wallMs() + this.#clockOffsetMs), this.#host.random);
       return;
     }
     const nowMs = this.#host.nowMs();
@@ -49,6 +51,17 @@ export class WriteIds {
     }
     const session = this.#session;
     entry.id ??= { session, sequence: session.allocate(entry.request.partition ?? 0) };
+  }
+
+  /** Discards the ID of a write that has had no effect. `majorityMs` is the time for its global ID, if a node has reported one. */
+  restart(entry: CallEntry, majorityMs: number | undefined): void {
+    if (majorityMs !== undefined) this.#clockOffsetMs = majorityMs - this.#wallMs();
+    entry.globalClient = null;
+    this.#drop(entry);
+  }
+
+  #wallMs(): number {
+    return this.#host.stampMs?.() ?? this.#host.wallMs?.() ?? Date.now();
   }
 
   /** Drops an ID from an ended session, if the write certainly had no effect under that ID. */
@@ -73,7 +86,7 @@ export class WriteIds {
   finish({ id, globalClient, request }: CallEntry, settlement: Settlement): string | null {
     if (globalClient !== null && !isDecided(settlement))
       return globalTicketText(
-        globalTicketOf((request.operation as GlobalWrite).key, globalWriteId(globalClient, true)),
+        globalTicketOf(keyOfGlobalWrite(request.operation as GlobalWrite), globalWriteId(globalClient, true)),
       );
     if (id === null) return null;
     const { session, sequence } = id;

@@ -21,9 +21,10 @@ export class OpenWrites {
   turnOf(request: CallRequest, isSplit: boolean): Turn | null {
     const { operation, stepOf, write, others } = request;
     if (stepOf !== undefined) return stepOf.turn?.isHeld === true ? follower(stepOf.turn) : null;
-    const keys = request.isGlobal === true || isLocal(operation) ? null : keysOfCall(operation);
+    const keys = isLocal(operation) ? null : keysOfCall(operation);
     if (keys === null) return null;
-    if (!write || isReadingTxn(operation)) return this.#order.read(keys);
+    // A global write follows the client's earlier writes, but delays no later call, because it waits for other regions.
+    if (!write || request.isGlobal === true || isReadingTxn(operation)) return this.#order.read(keys);
     return this.#order.write(keys, others !== null || (isSplit && new Set(keys).size > 1));
   }
 

@@ -1,5 +1,5 @@
 import type { RegionId, TlsPolicy } from '@skerry/base';
-import { isRenewal, type MembersMessage, type WelcomeMessage } from '@skerry/protocol';
+import { continuesLock, isRenewal, type MembersMessage, type WelcomeMessage } from '@skerry/protocol';
 import { Call, type Settlement } from '../dispatch/call.ts';
 import { Directory, RegionDirectory, type Endpoints, type Told } from '../connection/directory.ts';
 import { Dispatcher } from '../dispatch/dispatcher.ts';
@@ -164,6 +164,10 @@ export class Regions {
 
   get failover(): boolean {
     return this.#options.failover;
+  }
+
+  get hasGlobalConditions(): boolean {
+    return this.#options.cluster.hasGlobalConditions === true;
   }
 
   /** The known regions, in order of preference. */
@@ -331,7 +335,7 @@ export class Regions {
     const tooLarge = refusalOfSize(request, this.welcome?.limits ?? null, inFlightBytesMax);
     if (tooLarge !== null) return new SkerryError(tooLarge);
     const isFull = this.#callCount >= inFlightMax || this.#bytes + bytes > inFlightBytesMax;
-    if (isFull && !isRenewal(request.operation)) {
+    if (isFull && !isRenewal(request.operation) && !continuesLock(request.operation)) {
       const open = `this client has ${this.#callCount} open calls with ${this.#bytes} bytes`;
       const detail = `${open}; to allow more, raise inFlightMax (${inFlightMax}) or inFlightBytesMax (${inFlightBytesMax})`;
       return new SkerryError({ code: 'OVERLOADED', detail });
@@ -453,6 +457,12 @@ export class Regions {
         },
         onTrouble: () => {
           this.#selector.decide();
+        },
+        lanes: () => {
+          // A region that does not respond must give the call back.
+          this.#selector.decide();
+          const others = this.#selector.ranked().filter((one) => one !== this.#current.region && !this.#isUnknown(one));
+          return [() => this.#current, ...others.map((one) => () => this.#laneOf(one))];
         },
       },
     });

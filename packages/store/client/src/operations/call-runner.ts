@@ -3,13 +3,19 @@ import {
   bypassing,
   bypassProblem,
   checkOperation,
+  isConditionalWrite,
+  keyOfGlobalWrite,
+  notAGlobalCall,
   parseGlobalTicket,
   ProtocolError,
   queueOf,
   skippingSchemas,
   type ClientLimits,
+  type ConditionalWrite,
   type ControlOperation,
+  type KnownState,
   type Operation,
+  type Scope,
 } from '@skerry/protocol';
 import { answerOf, expect } from '../answers.ts';
 import { checkKinds } from '../arguments.ts';
@@ -30,6 +36,7 @@ import type {
   SchemaOptions,
   UpdateOptions,
   WithGlobal,
+  ScopeOptions,
 } from '../types.ts';
 import { requireFresh } from './staleness.ts';
 import { regionCountOf } from './region-count.ts';
@@ -43,12 +50,14 @@ import {
   type Timeouts,
 } from './timeouts.ts';
 import type { KeyResult } from '../values.ts';
+import { scopedWrite, type ScopeChoice, type ScopedWrite } from './scopes.ts';
 
 export type ReadOfKey = Extract<Operation, { readonly kind: 'get' | 'read' }>;
 type OperationOnKey = Extract<Operation, { readonly key: string }>;
 
 export interface CallDefaults {
   readonly seenKeysMax: number;
+  readonly scope: Scope | undefined;
   readonly regions: RegionCount | undefined;
   readonly timeouts: Timeouts;
 }
@@ -136,8 +145,10 @@ export class CallRunner {
   readonly #regions: Regions;
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount | undefined;
+  readonly #scope: Scope | undefined;
 
-  constructor(regions: Regions, { seenKeysMax, regions: regionCount, timeouts }: CallDefaults, host: Host) {
+  constructor(regions: Regions, { seenKeysMax, scope, regions: regionCount, timeouts }: CallDefaults, host: Host) {
+    this.#scope = scope;
     this.timeouts = timeouts;
     this.#regionCount = regionCount;
     this.#regions = regions;
@@ -157,6 +168,11 @@ export class CallRunner {
   /** The number of partitions of the current region, or 1 until a node has reported it. */
   get partitionCount(): number {
     return this.#regions.welcome?.partitionCount ?? 1;
+  }
+
+  /** Where a condition without a scope is decided, as far as the client knows. */
+  get scope(): Scope {
+    return this.#scope !== 'region' && this.#regions.hasGlobalConditions ? 'global' : 'region';
   }
 
   /** Reads a key. The result is never older than a version that this client has seen, unless it is marked `behind`. */
@@ -260,6 +276,7 @@ export class CallRunner {
     return this.#regions.call(request, (result) => {
       // A write that was applied counts as seen, even if it then timed out.
       const answer = this.#keyResult(operation, result);
+      if (request.isGlobal === true && answer.outcome === 'applied') this.#seen.noteStrength(operation.key, true);
       checkInTime(request, result, this.timeouts.throws(options));
       return shape(answer);
     });
@@ -334,7 +351,7 @@ export class CallRunner {
    */
   ask(
     operation: Operation | ControlOperation,
-    options: WithGlobal<CallOptions> & CatchUpOptions,
+    options: WithGlobal<CallOptions> & CatchUpOptions & ScopeOptions,
     region: RegionId | null = null,
   ): Promise<CallResult> {
     const request = this.#requestOf(operation, options, region);
@@ -395,13 +412,26 @@ export class CallRunner {
   wrote(key: string, result: Versioned, kind: string): void {
     this.#seen.wroteIn(key, result.region);
     if (result.version !== null) this.#seen.note(key, result, true);
+    this.#seen.noteStrength(key, false);
     if (kind === 'delete') this.#seen.noteOwnDelete(key, result);
     else if (kind === 'set' || kind === 'swap') for (const listener of this.onSet) listener(key, result.version);
   }
 
+  #scoped(write: ConditionalWrite, scope: Scope | undefined, regions: ScopeChoice['regions']): ScopedWrite {
+    const { hasGlobalConditions } = this.#regions;
+    const known = (): KnownState | null => this.#seen.knownState(keyOfGlobalWrite(write));
+    return scopedWrite(write, { scope, clientScope: this.#scope, regions, hasGlobalConditions, known });
+  }
+
   #requestOf(
     given: Operation | ControlOperation,
-    options: WithGlobal<CallOptions> & CatchUpOptions & MessageOptions & SchemaOptions & BypassOptions & Limited,
+    options: WithGlobal<CallOptions> &
+      CatchUpOptions &
+      MessageOptions &
+      SchemaOptions &
+      BypassOptions &
+      ScopeOptions &
+      Limited,
     region: RegionId | null,
   ): CallRequest {
     // `regionCountOf` decides whether this operation can be global.
@@ -409,16 +439,25 @@ export class CallRunner {
     const { catchUpMs, signal, failover, message, bypass } = options;
     const noted = message == null ? given : withMessage(given, message);
     const exempt = bypass == null ? noted : withBypass(noted, bypass);
-    const operation = options.skipSchema === true ? skippingSchemas(exempt) : exempt;
+    const unscoped = options.skipSchema === true ? skippingSchemas(exempt) : exempt;
+    const count = regionCountOf(unscoped, options.regions, this.#regionCount);
+    const scoped = isConditionalWrite(unscoped) ? this.#scoped(unscoped, options.scope ?? undefined, count) : null;
+    if (scoped === null && options.scope === 'global')
+      throw new SkerryError({ code: 'BAD_REQUEST', detail: notAGlobalCall });
+    const operation = scoped?.operation ?? unscoped;
+    const regions = scoped === null ? count : scoped.regions;
     const traits = traitsOf(operation, this.partitionCount);
     const { partition, others, write, resolvable, repeatable, patient, shows, byLeader, bytes } = traits;
-    const regions = regionCountOf(operation, options.regions, this.#regionCount);
+
     const isGlobal = operation.kind === 'resolve' ? parseGlobalTicket(operation.ticket) !== null : regions === 'global';
-    const staysHome = !isGlobal && isOfHome(operation, failover ?? this.#regions.failover);
+    const placement = scoped?.placement ?? (isGlobal ? 'any' : 'usual');
+    const mayMove = failover ?? this.#regions.failover;
+    const staysHome = placement === 'home' || (placement === 'usual' && isOfHome(operation, mayMove));
     return {
       operation,
       regions,
       isGlobal,
+      mayMove,
       timeoutMs: this.timeouts.remainingMs(options),
       outlastsOverload: this.timeouts.outlastsOverload(options),
       stepOf: options[stepOf],

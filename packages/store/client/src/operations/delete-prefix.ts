@@ -7,6 +7,7 @@ import { stepOf, type Limited } from './timeouts.ts';
 import { runTxn } from './txn.ts';
 import type { CallOptions, DeleteOptions, DeletePrefixOptions, DeletePrefixResponse, Entry, Page } from '../types.ts';
 import { checkPrefix } from '../values.ts';
+import { inCurrentRegion } from './scopes.ts';
 
 /** The number of keys that are listed in one page and then deleted concurrently. */
 const stepKeys = 500;
@@ -152,7 +153,7 @@ async function deleteOne(
   }
   // An expired value meets the condition, so both branches delete.
   const txn = { if: [{ key, version: null }], then: [{ delete: key }], else: [{ delete: key }] };
-  const { valid, succeeded } = await runTxn(calls, txn, options satisfies CallOptions);
+  const { valid, succeeded } = await runTxn(calls, txn, { ...(options satisfies CallOptions), ...inCurrentRegion });
   if (!valid) return 'timeout';
   return succeeded ? 'gone' : 'deleted';
 }

@@ -28,6 +28,7 @@ import type {
   RollbackResponse,
 } from './history-types.ts';
 import { timeoutError, type Subject } from './timeouts.ts';
+import { inCurrentRegion } from './scopes.ts';
 
 const pageLimitDefault = 256;
 const callNames = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions'];
@@ -232,7 +233,7 @@ async function readStatus(calls: CallRunner, options: CallOptions, prefix = ''):
 /** Returns the function through which the diff and rollback algorithms of `@skerry/protocol` send their requests. */
 function requester(calls: CallRunner, options: CallOptions & MessageOptions): AskOperation {
   return async (operation): Promise<Answer> => {
-    const { settlement, ticket } = await calls.ask(operation, { ...options, failover: false });
+    const { settlement, ticket } = await calls.ask(operation, { ...options, ...inCurrentRegion, failover: false });
     if (settlement.kind !== 'expired') return settlement.answer;
     if (operation.kind !== 'txn') throw new SkerryError({ code: 'TIMEOUT' });
     const outcome = settlement.outcome ?? 'undecided';

@@ -1,5 +1,6 @@
 import { compareText } from '@skerry/base';
-import { stampFromText } from '@skerry/crdt';
+import { stampFromText, stampToText, stampZero } from '@skerry/crdt';
+import type { KnownState } from '@skerry/protocol';
 
 interface Seen {
   /** Empty if the client knows only that the key was deleted. */
@@ -14,6 +15,8 @@ interface Seen {
   isDeleted: boolean;
   /** The time up to which a delete has removed the key's versions, or 0. The response to a delete has no version. */
   deletedUpToMs: number;
+  /** True if this client has made the last write with a global call, which every later global call sees anyway. */
+  isGlobal?: boolean;
   /** The region that first reported that version. */
   region: string | null | undefined;
 }
@@ -72,7 +75,7 @@ export class SeenVersions {
     } else if (compareText(known.version, version) < 0) {
       known.version = version;
       known.committed = committed;
-      known.isGone = known.isDeleted = false;
+      known.isGone = known.isDeleted = known.isGlobal = false;
       known.region = region;
       if (committed) known.deletedUpToMs = 0;
     }
@@ -96,6 +99,21 @@ export class SeenVersions {
     if (known === undefined) return false;
     if (version !== null && wallMsOf(version) <= known.deletedUpToMs) return true;
     return known.version === version ? known.isDeleted : this.isBehind(key, version);
+  }
+
+  /** The state that a region must have before it requests a global write of the key for this client, or null. */
+  knownState(key: string): KnownState | null {
+    const known = this.#find(key);
+    if (known === undefined || known.isGlobal === true) return null;
+    if (!known.isDeleted) return known.isGone ? null : { version: known.version, isDeleted: false };
+    const deleted = stampToText({ ...stampZero, wallMs: Math.min(known.deletedUpToMs, 2 ** 48 - 2) + 1 });
+    return { version: compareText(deleted, known.version) > 0 ? deleted : known.version, isDeleted: true };
+  }
+
+  /** Call this last for a write. */
+  noteStrength(key: string, isGlobal: boolean): void {
+    const known = this.#find(key);
+    if (known !== undefined && (isGlobal || known.isGlobal === true)) known.isGlobal = isGlobal;
   }
 
   /** Call this before {@link note} for a write. It replaces what another region has shown, whichever version is later. */

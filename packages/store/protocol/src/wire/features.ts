@@ -23,6 +23,12 @@ export function isOutdatedClient(features: readonly string[]): boolean {
 /** The node accepts `regions: 'global'`, and the tickets of global writes. A node before 0.8 does not list it. */
 export const globalFeature = 'global';
 
+/** The node accepts the fields `oneWinner` and `lockTtlMs`, and global transactions. A node before 0.9 does not list it. */
+export const conditionsFeature = 'conditions';
+
+/** A conditional write without a scope must be sent as a global call, because the cluster has several regions (I38). */
+export const globalConditionsFeature = 'globalConditions';
+
 /** The node's region was removed from its cluster. It serves reads and refuses writes, so the client should fail over. */
 export const regionRemovedFeature = 'removed';
 
@@ -64,5 +70,6 @@ export const nodeFeatures: FeaturesMessage = {
     'typedSteps',
     'restore',
     globalFeature,
+    conditionsFeature,
   ],
 };

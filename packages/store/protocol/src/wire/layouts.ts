@@ -1,5 +1,5 @@
 import { isClientId, type ClientId, type NodeId, type RegionId } from '@skerry/base';
-import { changeFields, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
+import { changeFields, isErrorCode, valueTypes, type ErrorCode, type KnownState, type OneWinner } from '@skerry/api';
 import { errorDetailsLayout } from './error-details.ts';
 import { historyAnswers, historyOperations, historyRecords } from './history-layouts.ts';
 import { lockRegionAnswers, lockRegionOperations, lockRegionRule } from './lock-region-layouts.ts';
@@ -152,6 +152,15 @@ const message = added(text);
 const skipSchema = added(yes);
 const bypass = added(text);
 
+export const regionCountLayout: Field<RegionCount | 'global'> = {
+  name: 'integer ≥ 1, "majority", "all", "reachable" or "global"',
+  write: (value) => value,
+  read: (wire) =>
+    wire === 'majority' || wire === 'all' || wire === 'reachable' || wire === 'global' ? wire : positive.read(wire),
+};
+const knownState = record<KnownState>('known state', { version: text, isDeleted: bool });
+const oneWinner = record<OneWinner>('one winner', { waitsFor: regionCountLayout, known: optional(knownState) });
+
 export const operationLayout: UnionField<Operation | ControlOperation> = union<Operation | ControlOperation>(
   'operation',
   {
@@ -181,6 +190,8 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         skipSchema,
         bypass,
         expiry,
+        oneWinner: added(oneWinner),
+        lockTtlMs: added(positive),
       },
     ],
     delete: [3, { key: keyText, consistent: bool, w: optional(positive), message, remoteOnly: added(bool), bypass }],
@@ -205,6 +216,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         message,
         skipSchema,
         bypass,
+        oneWinner: added(oneWinner),
       },
     ],
     watch: [
@@ -292,12 +304,6 @@ export const afterLayout: Field<After | Causality> = {
 const behind = added(yes);
 const stalenessMs = added(uint);
 
-export const regionCountLayout: Field<RegionCount | 'global'> = {
-  name: 'integer ≥ 1, "majority", "all", "reachable" or "global"',
-  write: (value) => value,
-  read: (wire) =>
-    wire === 'majority' || wire === 'all' || wire === 'reachable' || wire === 'global' ? wire : positive.read(wire),
-};
 const replicatedTo = added(list(regionName));
 const voter = record<VotersAnswer['voters'][number]>('voter', { region: regionName, counts: bool });
 
@@ -530,6 +536,8 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   dot,
   memberSpec,
   upload,
+  oneWinner,
+  knownState,
   limits,
   member,
   regionClients,

@@ -56,9 +56,15 @@ export class ExpiryBarrier {
     const isReady = (): boolean => !this.#replica.state.values.expiry.isReturning;
     this.#forEntry.push({
       ...wait,
-      run: () => (isReady() ? wait.run() : void this.#forSweep.push({ ...wait, isReady })),
+      run: () => this.whenReady(isReady, wait),
     });
     this.#requestEntry();
+  }
+
+  /** Runs the call as soon as the applied state meets `isReady`. */
+  whenReady(isReady: () => boolean, wait: Wait): void {
+    if (isReady()) wait.run();
+    else this.#forSweep.push({ ...wait, isReady });
   }
 
   /** Like {@link whenDecided}, but also waits until the expiries of these keys have their revisions. */

@@ -1,42 +1,41 @@
 import { assertPresent, type RegionId } from '@skerry/base';
 import {
+  continuesLock,
   globalTicketText,
   type Answer,
   type ClientRequest,
   type GlobalTicket,
   type GlobalWrite,
-  type Idempotency,
+  type KeyAnswer,
+  type OneWinner,
+  type TxnOperation,
 } from '@skerry/api';
-import { valueAsOf, type Value } from '@skerry/crdt';
+import { stampMax, stampZero, valueAsOf, type Value } from '@skerry/crdt';
 import { fullRegionDetail, isPartitionFull, sentBytesMax } from '../group/space.ts';
 import type { Replica } from '../replica.ts';
 import { commandBytes } from '../state/command.ts';
 import { messageCommand } from '../state/global/commands.ts';
 import { isExpiredGlobalWrite } from '../state/global/global-state.ts';
-import type { DecidedOutcome, Era, GlobalRequest, RequestId } from '../state/global/messages.ts';
+import type { DecidedOutcome, Era, GlobalRequest, RequestId, RequestFields } from '../state/global/messages.ts';
 import { outcomeName } from '../state/global/outcomes.ts';
 import { clientCreatedMs } from '../state/retries/retry-table.ts';
 import { deadlineMsOf } from '../state/values/write-request.ts';
 import type { Responder } from '../node/responder.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
-import {
-  errorAnswer,
-  isResultOfOtherWrite,
-  keyReusedError,
-  readAnswer,
-  reusedIdError,
-  withSubject,
-  writeAnswer,
-} from '../writes/answers.ts';
-import { globalTimeoutAnswer, outcomeNameOf, ticketOfRequest } from './tickets.ts';
+import { errorAnswer, readAnswer, withSubject, writeAnswer } from '../writes/answers.ts';
+import { globalTimeoutAnswer, noMajorityAnswer, outcomeNameOf, ticketOfRequest } from './tickets.ts';
 import { commitDecides, keepsDeadline, withKnownDeadline } from '../writes/conditions.ts';
 import type { CommandResult } from '../state/result.ts';
 import { withNote } from '../writes/to-command.ts';
-import { expiryTimeMs, hearsMajority, majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
+import { expiryTimeMs, hearsMajority, majorityTimeMs, missingMajority } from './majority.ts';
 import { bytesOf } from './request-queue.ts';
 import { horizonStepMs } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
+import { hasKeyState } from '../state/global/key-state.ts';
+import { isAtLeast } from '../state/upgrades/cluster-version.ts';
+import { isReadyFor, lacksKnownState, refusalOfTime } from './admission.ts';
+import { answerOfOutcome } from './outcome-answers.ts';
 
 /** A request is repeated after the retry interval, which doubles up to this many times. */
 const doublingsMax = 3;
@@ -45,17 +44,9 @@ const slowLinkMsMax = 30_000;
 
 /** An outcome can also come by anti-entropy or with a snapshot, which wake no call. */
 const lookEveryMs = 500;
-/** An outcome is kept until the time of its ID, so a clock that is further ahead would fill the store for good. */
-const aheadMsMax = 2 * 365 * 24 * 3_600_000;
+/** A refusal waits this long for the write that it shows, before it settles for what a majority has. */
+const shownWaitMs = 1_000;
 
-const tooFarAhead: Answer = errorAnswer(
-  'BAD_REQUEST',
-  "the ID of this global write is more than two years ahead of the cluster's clocks; correct the clock of the client, or for HTTP that of the node",
-);
-const notPlain: Answer = errorAnswer(
-  'WRONG_TYPE',
-  'a global call can change only a plain value; to reuse the key, delete it with an ordinary call',
-);
 const tooOldWrite: Answer = errorAnswer(
   'OUTCOME_UNKNOWN',
   'the outcome of this global write is unknown, because it began before the oldest outcome that the cluster keeps; read the key to see its value. If the write is new, correct the clock of the client, or for HTTP that of the node',
@@ -64,11 +55,6 @@ const tooOldTicket: Answer = errorAnswer(
   'TICKET_UNKNOWN',
   'the outcome is unknown, because the write began before the oldest outcome that the cluster keeps',
 );
-const resolvedKey: Answer = errorAnswer(
-  'IDEMPOTENCY_KEY_REUSED',
-  'the write with this Idempotency-Key was resolved as not applied; repeat it with a new key',
-);
-
 const fullRegion: Answer = errorAnswer('STORAGE_FULL', fullRegionDetail);
 
 /**
@@ -79,12 +65,18 @@ export interface UndecidedWrites {
   bytes: number;
 }
 
-/** The response to a regional retry of a global write whose outcome this region has, or null if it has none. */
-export function answerOfGlobalAttempt({ state }: Replica, key: string, idempotency: Idempotency): Answer | null {
-  const outcome = state.values.global.outcomes.find(key, idempotency.name);
-  if (outcome === null) return null;
-  if (outcome.result.kind === 'notApplied') return resolvedKey;
-  return outcome.fingerprint === idempotency.fingerprint ? writeAnswer('set', '', outcome.result) : keyReusedError;
+export type ServedRequest = SubRequest & {
+  /** This region lacks some of what the caller's session has seen. */
+  readonly isBehind: boolean;
+  /** A duplicate of a forwarded request may arrive later, so no attempt is known to be the first. */
+  readonly isForwarded: boolean;
+};
+
+interface CallParts {
+  readonly request: ServedRequest;
+  readonly responder: Responder;
+  readonly undecided: UndecidedWrites;
+  readonly replicas: readonly Replica[];
 }
 
 /** One global read, write or `resolve`, on a node that hosts the key's partition (docs/internals/global-calls.md). */
@@ -94,7 +86,8 @@ export class GlobalCall {
   readonly subject: string;
   readonly #replica: Replica;
   readonly #voters: VotingRegions;
-  readonly #request: ClientRequest;
+  readonly #replicas: readonly Replica[];
+  readonly #request: ServedRequest;
   readonly #responder: Responder;
   readonly #ticket: GlobalTicket | null;
   /** On the monotonic clock. */
@@ -102,30 +95,34 @@ export class GlobalCall {
   #task: Task | null = null;
   #isPromoted = false;
   #isLogged = false;
+  /** The response to a write that has its outcome, and still waits for the regions that its caller has named. */
+  #unreplicated: Answer | null = null;
   readonly #undecided: UndecidedWrites;
   /** This call's part of `#undecided`. */
   #undecidedBytes = 0;
   #lookedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    replica: Replica,
-    voters: VotingRegions,
-    { request, responder, undecided }: { request: SubRequest; responder: Responder; undecided: UndecidedWrites },
-  ) {
+  constructor(replica: Replica, voters: VotingRegions, { request, responder, undecided, replicas }: CallParts) {
     const { operation, timeoutMs } = request;
     const { nodeContext, pending, pendingWriteBarriers } = replica;
     this.#replica = replica;
+    this.#replicas = replicas;
     this.#voters = voters;
     this.#request = request;
     this.#responder = responder;
     this.#undecided = undecided;
     this.#ticket = ticketOfRequest(request);
     this.#arrivedMs = nodeContext.now.monoMs - (request.waitedMs ?? 0);
-    this.key = this.#ticket?.key ?? (operation as GlobalWrite).key;
+    this.key = this.#ticket?.key ?? (operation as { readonly key: string }).key;
     this.subject = outcomeName(this.key, this.#ticket === null ? '' : outcomeNameOf(this.#ticket));
     pendingWriteBarriers.wait(pending.ofKey(this.key), () => (this.#isPromoted = true), responder.isOpen);
     if (timeoutMs === null) return;
-    const onDeadline = (): void => responder.answer(globalTimeoutAnswer(request, this.#isLogged));
+    const onDeadline = (): void =>
+      responder.answer(
+        this.#unreplicated ??
+          this.#noMajorityAnswer(request.isCurrentCaller) ??
+          globalTimeoutAnswer(request, this.#isLogged),
+      );
     nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, onDeadline);
   }
 
@@ -146,6 +143,8 @@ export class GlobalCall {
     const { view } = this.#voters;
     const { era } = view.set;
     this.#task?.advance();
+    const noMajority = this.#unreplicated === null ? this.#noMajorityAnswer(this.#request.mayMove) : null;
+    if (noMajority !== null) this.#responder.answer(noMajority);
     if (!isOpen() || this.#task?.isRunning === true) return isOpen();
     if (era === undefined) this.#voters.requestEra();
     else if (this.#isPromoted && !this.#replica.awaitsFloor) {
@@ -155,12 +154,30 @@ export class GlobalCall {
     return isOpen();
   }
 
+  #noMajorityAnswer(isWanted: boolean | undefined): Answer | null {
+    const missing = isWanted === true ? missingMajority(this.#replica, this.#voters.view) : null;
+    return missing === null
+      ? null
+      : noMajorityAnswer(this.#request, missing, this.#isLogged || this.#request.isForwarded);
+  }
+
+  /** Waits until this region has every global write of the key that was acknowledged before. */
+  *#catchUp(task: Task, era: Era): Steps {
+    const { state, nodeContext } = this.#replica;
+    yield* task.exchange('globalRead');
+    // A write is acknowledged once a majority has its proposal, and only a lost holder may have had the commit.
+    const hasEnded = state.values.global.proposalEndOf(era, this.key);
+    const untilMs = nodeContext.now.monoMs + this.#retryMs();
+    yield () => hasEnded() || nodeContext.now.monoMs >= untilMs;
+    if (!hasEnded()) yield* this.#requestUntil(task, () => null, hasEnded);
+  }
+
   *#read(task: Task, era: Era): Steps {
     const replica = this.#replica;
     const { key } = this;
     const stored = (): Value | null => replica.state.read(key)?.value ?? null;
     const sent = this.#prefixOf(era);
-    yield* task.exchange('globalRead');
+    yield* this.#catchUp(task, era);
     // A transaction across partitions is acknowledged before all of them have applied it.
     const writers = replica.state.crossPartition.writersOf((one) => one === key);
     yield () => writers.every((name) => !replica.state.crossPartition.prepared.has(name));
@@ -182,13 +199,18 @@ export class GlobalCall {
     const { operation } = this.#request;
     const name = outcomeNameOf(ticket);
     const find = (): DecidedOutcome | null => this.#replica.state.values.global.outcomes.find(this.key, name);
+    const { view } = this.#voters;
+    const refusal = find() === null ? yield* this.#prepare(task, era) : null;
+    if (refusal !== null && find() === null) return this.#refuse(ticket, refusal);
     // Only a majority's clocks can date a write.
-    yield () => majorityTimeMs(this.#replica, this.#voters.view) !== null;
+    yield () => majorityTimeMs(this.#replica, view) !== null;
     const id = this.#idOf(ticket);
-    if (id.timeMs > majorityTimeMaxMs(this.#replica, this.#voters.view) + aheadMsMax && find() === null)
-      return this.#refuse(ticket, tooFarAhead);
+    const isNew = find() === null && !this.#isLogged;
+    const misdated = isNew ? refusalOfTime(this.#replica, view, { request: this.#request, timeMs: id.timeMs }) : null;
+    if (misdated?.kind === 'error' && misdated.code === 'SESSION_EXPIRED') return this.#responder.answer(misdated);
+    if (misdated !== null) return this.#refuse(ticket, misdated);
     const isOver = (): boolean =>
-      find() !== null ||
+      this.#replica.state.values.global.isCommitted(this.key, name) ||
       this.#regionalResult(ticket) !== null ||
       this.#replica.state.values.global.outcomes.mayBeForgotten(id);
     if (operation.kind !== 'resolve' && this.#undecidedBytes === 0 && !isOver()) {
@@ -208,10 +230,60 @@ export class GlobalCall {
         ),
       );
     if (outcome === null) return this.#responder.answer(operation.kind === 'resolve' ? tooOldTicket : tooOldWrite);
-    // The prefix of an earlier era may never be complete.
+    yield* this.#awaitShown(task, outcome);
+    yield* this.#respond(task, era, outcome);
+  }
+
+  /** Waits for what must precede the request. Returns the refusal of a caller that knows a later state of the key than this region. */
+  *#prepare(task: Task, era: Era): Steps<Answer | null> {
+    const request = this.#request;
+    const { waitsFor = 1, known } = oneWinnerOf(request) ?? {};
+    yield () => isReadyFor(request, this.#replica, this.#voters.view);
+    // The base then includes the ordinary writes that those regions have.
+    if (waitsFor !== 1 && waitsFor !== 'global') yield* task.exchange('read', waitsFor);
+    const lacks = (): boolean => known !== undefined && lacksKnownState(this.#replica, this.key, known);
+    if (!request.isBehind || !lacks()) return null;
+    yield* this.#catchUp(task, era);
+    const detail = `${this.#replica.nodeContext.options.region} lacks a write of ${JSON.stringify(this.key)} that this client has made or read; retry later, or write the key again`;
+    return lacks() ? { kind: 'error', code: 'BEHIND', detail, details: { key: this.key } } : null;
+  }
+
+  /** The caller's next read in this region must not be older than the refusal (I3). */
+  *#awaitShown(task: Task, { added }: DecidedOutcome): Steps {
+    const replica = this.#replica;
+    const hasShown = (): boolean =>
+      hasKeyState(replica.state.read(this.key)?.value ?? null, replica.state.header.context, added?.shows);
+    if (hasShown()) return;
+    const round = task.beginRound('globalRead');
+    const untilMs = replica.nodeContext.now.monoMs + shownWaitMs;
+    yield () => hasShown() || (round.regions !== null && replica.nodeContext.now.monoMs >= untilMs);
+  }
+
+  /**
+   * A majority has the proposal, so the write is durable, and every global read waits for it. A majority read does not, so a caller that
+   * names regions also waits until they have the commit. So does every caller while nodes of 0.8 may serve global reads.
+   */
+  *#respond(task: Task, era: Era, outcome: DecidedOutcome): Steps {
+    const { state, nodeContext } = this.#replica;
+    const { waitsFor = 'global' } = oneWinnerOf(this.#request) ?? {};
     const { replica: writer, sequence } = outcome.dot;
+    const answer = (): Answer => answerOfOutcome(this.#replica, this.#request, outcome);
+    const isFast = waitsFor === 1 && isAtLeast(state.header.clusterVersion, 9);
+    if (isFast && writer === era && this.#prefixOf(era) >= sequence) return this.#responder.answer(answer());
+    const isApplied = outcome.result.kind === 'applied';
+    const waits = isApplied && waitsFor !== 1 && waitsFor !== 'global';
+    const partial = { replicatedTo: [nodeContext.options.region], timeout: true };
+    if (waits) this.#unreplicated = withFields(answer(), { ...partial, valid: false });
+    const named = waits ? task.beginRound('everything', waitsFor) : null;
+    // The prefix of an earlier era may never be complete.
     const regions = yield* writer === era ? this.#share(task, era, sequence) : task.exchange('everything');
-    this.#responder.answer(this.#answerOf(outcome, regions));
+    yield () => named?.regions !== null;
+    const replicatedTo = named?.regions ?? regions;
+    this.#responder.answer(
+      isApplied && waitsFor !== 1 && this.#request.operation.kind !== 'resolve'
+        ? withFields(answer(), { replicatedTo })
+        : answer(),
+    );
   }
 
   /** The result of an earlier attempt with the same idempotency key that was not global, or null. */
@@ -225,7 +297,7 @@ export class GlobalCall {
 
   /** An earlier attempt may still be decided, so the ticket makes the error indefinite. */
   #refuse(ticket: GlobalTicket, refusal: Answer): void {
-    const isFirst = this.#request.id?.retry === false && ticket.idempotencyName === undefined;
+    const isFirst = this.#request.id?.retry === false && ticket.idempotencyName === undefined && !this.#isLogged;
     this.#responder.answer(isFirst ? refusal : Object.assign({ ticket: globalTicketText(ticket) }, refusal));
   }
 
@@ -244,8 +316,8 @@ export class GlobalCall {
     }
   }
 
-  /** Logs the request until `isOver`. It can be lost with a leader, in this region or in the holder's. */
-  *#requestUntil(task: Task, request: () => GlobalRequest, isOver: () => boolean): Steps {
+  /** Logs the request until `isOver`, or with null only that a call waits. It can be lost with a leader, in this region or in the holder's. */
+  *#requestUntil(task: Task, request: () => GlobalRequest | null, isOver: () => boolean): Steps {
     const replica = this.#replica;
     const { nodeContext } = replica;
     const { view } = this.#voters;
@@ -263,12 +335,13 @@ export class GlobalCall {
       this.#log(request());
       const { currentTerm } = replica;
       const isDue = (untilMs: number) => () => replica.currentTerm !== currentTerm || nodeContext.now.monoMs >= untilMs;
-      const retryMs = Math.max(...view.electorate.voters.map((region) => nodeContext.liveness.retryMs(region)));
-      const repeatMs = nodeContext.now.monoMs + retryMs * 2 ** Math.min(attempt, doublingsMax);
+      const repeatMs = nodeContext.now.monoMs + this.#retryMs() * 2 ** Math.min(attempt, doublingsMax);
       yield overOr(isDue(repeatMs));
       if (hasEnded) return;
       // The commit may exist only behind a held-back entry of a lost region, from where only an exchange brings it.
       task.beginRound('exchange');
+      // The holder may lack the base, if only a lost region and this one have it.
+      if (attempt > 0) task.beginRound('everything');
       // On a slow link, the request may still be on its way. The proposal and the commit then take as long again (I29).
       const delivery = task.beginRound('write');
       const latestMs = repeatMs + slowLinkMsMax;
@@ -277,10 +350,15 @@ export class GlobalCall {
     }
   }
 
-  #log(request: GlobalRequest): void {
+  #retryMs(): number {
+    const { liveness } = this.#replica.nodeContext;
+    return Math.max(...this.#voters.view.electorate.voters.map((region) => liveness.retryMs(region)));
+  }
+
+  #log(request: GlobalRequest | null): void {
     const { id: partition, isLeader, leader, proposals, nodeContext } = this.#replica;
-    const command = commandBytes(messageCommand({ kind: 'requests', requests: [request] }));
-    this.#isLogged = true;
+    const command = commandBytes(messageCommand({ kind: 'requests', requests: request === null ? [] : [request] }));
+    this.#isLogged ||= request !== null;
     if (isLeader) proposals.add(command, null);
     else
       nodeContext.send(assertPresent(leader, 'a leader'), {
@@ -319,30 +397,42 @@ export class GlobalCall {
     const operation = withKnownDeadline(this.#replica, request) as GlobalWrite;
     const { regionState, nodeContext, state } = this.#replica;
     const writeId = assertPresent(request.id, 'a write has an ID');
+    const write =
+      operation.kind === 'txn' ? (operation.then[0] as Extract<TxnOperation, { kind: 'set' | 'delete' }>) : operation;
     return {
       kind: 'write',
       key,
       id,
       region: nodeContext.options.region,
       timeMs: expiryTimeMs(this.#replica),
-      value: operation.kind === 'set' ? operation.value : operation.kind === 'swap' ? operation.newValue : null,
-      expiresAtMs: (operation.kind === 'delete' ? null : deadlineMsOf(operation.expiry)) ?? null,
+      value: write.kind === 'set' ? write.value : write.kind === 'swap' ? write.newValue : null,
+      expiresAtMs: (write.kind === 'delete' ? null : deadlineMsOf(write.expiry)) ?? null,
       ...(keepsDeadline(request) && commitDecides(state) && { keepsDeadline: true }),
       expected: operation.kind === 'swap' ? { value: operation.oldValue } : null,
       precondition: request.precondition ?? null,
       note: (regionState.wantsHistory ? withNote(writeId, request).note : null) ?? null,
+      added: this.#fieldsOf(operation),
     };
   }
 
-  #answerOf({ result, fingerprint }: DecidedOutcome, replicatedTo: readonly RegionId[]): Answer {
-    const { operation, id } = this.#request;
-    if (operation.kind === 'resolve') return withSubject(writeAnswer('resolve', '', result), this.key);
-    const write = operation as GlobalWrite;
-    if (id?.idempotency !== undefined && fingerprint !== id.idempotency.fingerprint)
-      return result.kind === 'notApplied' ? resolvedKey : keyReusedError;
-    if (isResultOfOtherWrite(write, result)) return reusedIdError;
-    const answer = writeAnswer(write.kind, '', result);
-    if (result.kind === 'error' && result.code === 'WRONG_TYPE') return notPlain;
-    return result.kind === 'applied' ? ({ ...answer, replicatedTo } as Answer) : answer;
+  #fieldsOf(operation: GlobalWrite): RequestFields | undefined {
+    if (operation.kind === 'txn') return { compares: operation.compares };
+    if (operation.kind !== 'swap' || operation.lockTtlMs === undefined) return undefined;
+    // The fencing tokens of 0.8 followed the versions of keys in other partitions, and a new token must exceed them.
+    const clocks = continuesLock(operation) ? [] : this.#replicas.map(({ state }) => state.header.clock);
+    return { lockTtlMs: operation.lockTtlMs, stamp: clocks.reduce(stampMax, stampZero) };
   }
+}
+
+function oneWinnerOf({ operation }: ClientRequest): OneWinner | undefined {
+  return 'oneWinner' in operation ? operation.oneWinner : undefined;
+}
+
+/** Adds what a write has learned of its replication to its response, unless that is an error. */
+function withFields(
+  answer: Answer,
+  { valid, ...fields }: Partial<Pick<KeyAnswer, 'valid' | 'timeout' | 'replicatedTo'>>,
+): Answer {
+  if (answer.kind === 'key') return { ...answer, ...fields, valid: valid ?? answer.valid };
+  return answer.kind === 'txn' ? { ...answer, ...fields } : answer;
 }

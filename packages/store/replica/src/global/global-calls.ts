@@ -1,13 +1,14 @@
 import type { PartitionId } from '@skerry/base';
-import type { ClientRequest } from '@skerry/api';
 import type { Replica } from '../replica.ts';
 import { outcomeName } from '../state/global/outcomes.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Responder } from '../node/responder.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
-import { GlobalCall, type UndecidedWrites } from './call.ts';
+import { GlobalCall, type ServedRequest, type UndecidedWrites } from './call.ts';
 import { Proposer } from './proposer.ts';
+import { hearsMajority, missingMajority } from './majority.ts';
+import { isPartitionFull } from '../group/space.ts';
 
 /** Commits and exchanges continue a call at once. Its timers and its other conditions are checked at this interval. */
 const checkEveryMs = 50;
@@ -49,20 +50,22 @@ export class GlobalCalls {
   }
 
   /** The request must be a valid global call of a key in this replica. */
-  serve(replica: Replica, request: ClientRequest, responder: Responder): void {
+  serve(replica: Replica, request: ServedRequest, responder: Responder): void {
     const undecided = this.#undecided.get(replica.id) ?? { bytes: 0 };
     this.#undecided.set(replica.id, undecided);
-    const call = new GlobalCall(replica, this.#voters, { request, responder, undecided });
+    const call = new GlobalCall(replica, this.#voters, { request, responder, undecided, replicas: this.#replicas });
     if (!call.advance()) return;
     const calls = this.#calls.get(call.subject) ?? new Set();
     this.#calls.set(call.subject, calls.add(call));
   }
 
-  onApplied(replica: Replica, { globalMessages }: AppliedBatch): void {
+  onApplied(replica: Replica, batch: AppliedBatch): void {
+    const { globalMessages } = batch;
+    if (this.#proposers.size > 0) this.#proposers.get(replica.id)?.locks.onApplied(batch);
     if (globalMessages.length === 0) return;
     const proposer = replica.isLeader ? this.#proposerOf(replica) : null;
     for (const message of globalMessages) {
-      if (message.kind === 'requests') for (const request of message.requests) proposer?.queue.add(request);
+      if (message.kind === 'requests') proposer?.onRequests(message.requests);
       else if (message.kind === 'commit')
         for (const name of ['', message.outcome?.name ?? '']) this.#wake(outcomeName(message.key, name));
     }
@@ -93,6 +96,7 @@ export class GlobalCalls {
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const subject of this.#calls.keys()) this.#advanceCalls(subject);
+    const { view } = this.#voters;
     const isExpiryDue = monoMs - this.#expiredMs >= expireEveryMs;
     if (isExpiryDue) {
       this.#expiredMs = monoMs;
@@ -100,11 +104,17 @@ export class GlobalCalls {
     }
     for (const replica of this.#replicas) {
       const { id, isLeader, state } = replica;
+      if (replica.writes.hasBlocked) replica.writes.reviewBlocked(missingMajority(replica, view));
       if (!isLeader || !(state.values.global.isUsed || this.#proposers.has(id))) continue;
       const proposer = this.#proposerOf(replica);
       proposer.step();
+      const hasWork = monoMs >= proposer.locks.dueMs || (isExpiryDue && !state.values.global.open.isEmpty);
+      if (hasWork && hearsMajority(replica, view) && !isPartitionFull(replica)) {
+        proposer.locks.requestDeletions();
+        if (isExpiryDue) proposer.orphans.review(() => proposer.isCurrent);
+      }
       if (!isExpiryDue && (this.#expiring.get(id) ?? state.applied) === state.applied) continue;
-      if (proposer.retention.expireOutcomes(this.#voters.view)) this.#expiring.set(id, state.applied);
+      if (proposer.retention.expireOutcomes(view, this.#replicas)) this.#expiring.set(id, state.applied);
       else this.#expiring.delete(id);
     }
   }

@@ -10,6 +10,20 @@ export function hearsMajority({ links, nodeContext }: Replica, { set }: VoterVie
   return count >= majorityOf(set);
 }
 
+/** A replica that has just opened has had no time to hear the other regions. */
+const listenMsMin = 3_000;
+
+/** Names the voters that the replica does not hear, if it knows that the rest are no majority. Returns null otherwise. */
+export function missingMajority(replica: Replica, view: VoterView): string | null {
+  const { now, options } = replica.nodeContext;
+  const { otherRegions, set, electorate } = view;
+  if (otherRegions.length === 0 || now.monoMs - replica.openedMs < listenMsMin || hearsMajority(replica, view))
+    return null;
+  const voters = set.version === 0 ? otherRegions : electorate.voters;
+  const missing = voters.filter((region) => region !== options.region && !replica.links.heartbeats.isUp(region));
+  return missing.length === 0 ? null : `${options.region} does not hear ${missing.join(', ')}`;
+}
+
 /** The latest time that the clocks of a majority have reached, so that no minority can advance it. Null without recent beats of a majority. */
 export function majorityTimeMs(replica: Replica, view: VoterView): number | null {
   return clocksOf(replica, view).sort((a, b) => b - a)[majorityOf(view.set) - 1] ?? null;

@@ -1,4 +1,4 @@
-import { randomFloat } from '@skerry/base';
+import { randomFloat, type RegionId } from '@skerry/base';
 import { isPartitionFull } from '../group/space.ts';
 import { randomWriter } from '../node/records/restored.ts';
 import type { Replica } from '../replica.ts';
@@ -11,6 +11,7 @@ import {
   type Ballot,
   type Era,
   type EvaluatedCall,
+  type GlobalRequest,
   type Proposal,
 } from '../state/global/messages.ts';
 import { countsAsVoter } from '../regions/voters/agreement.ts';
@@ -21,6 +22,8 @@ import { RequestQueue } from './request-queue.ts';
 import { Retention } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 import { turnRetriesMax, Turns } from './turns.ts';
+import { LockExpiry } from './lock-expiry.ts';
+import { Orphans } from './orphans.ts';
 
 /** A proposal that no request waits for is finished after this long, because its holder may be lost. */
 const openProposalMs = 10_000;
@@ -28,6 +31,9 @@ const openProposalMs = 10_000;
 const starvedMs = 10_000;
 /** Each ballot that a leader takes doubles its wait for the next one, up to this many times. Each decided batch halves it. */
 const doublingsMax = 5;
+
+/** A leader takes the ballot if its region made this many of the last requests, and the ballot has lasted for the given time. */
+const traffic = { ownCountMin: 14, count: 16, ballotMsMin: 10_000 } as const;
 
 /** The state that this leader has seen last, and since when work has waited on it. */
 interface Stall {
@@ -44,6 +50,8 @@ interface Stall {
 export class Proposer {
   readonly queue: RequestQueue;
   readonly retention: Retention;
+  readonly locks: LockExpiry;
+  readonly orphans: Orphans;
   readonly #replica: Replica;
   readonly #voters: VotingRegions;
   readonly #global: GlobalState;
@@ -55,6 +63,10 @@ export class Proposer {
   /** When this leader last saw a new ballot. */
   #ballotMs = Number.NEGATIVE_INFINITY;
   #doublings = 0;
+  /** Since when a call without a request of its own has waited for the open proposal. */
+  #awaitedMs: number | null = null;
+  /** For each of the last writes, whether this region requested it. */
+  readonly #recentlyOwn: boolean[] = [];
   #isStopped = false;
   /** Counts the calls of {@link step}. */
   #stepCount = 0;
@@ -65,6 +77,8 @@ export class Proposer {
     this.#global = replica.state.values.global;
     this.queue = new RequestQueue(replica);
     this.retention = new Retention(replica);
+    this.locks = new LockExpiry(replica);
+    this.orphans = new Orphans(replica, voters);
     this.#turns = new Turns(replica.nodeContext);
   }
 
@@ -75,6 +89,15 @@ export class Proposer {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  onRequests(requests: readonly GlobalRequest[]): void {
+    const { now, options } = this.#replica.nodeContext;
+    if (requests.length === 0) this.#awaitedMs ??= now.monoMs;
+    for (const request of requests) {
+      if (!this.queue.add(request) || request.kind !== 'write') continue;
+      if (this.#recentlyOwn.push(request.region === options.region) > traffic.count) this.#recentlyOwn.shift();
+    }
   }
 
   /** Call it after the partition has applied global messages, and in every tick. */
@@ -90,6 +113,7 @@ export class Proposer {
     const round = (this.#global.markOf(era).promised?.round ?? 0) + 1;
     const ballot = { round, id: randomWriter(options.random), region: options.region };
     const tenure = new Task(this.#replica, this.#voters, () => this.#holds(era, ballot));
+    this.#recentlyOwn.length = 0;
     this.#stall = null;
     this.#doublings = Math.min(doublingsMax, this.#doublings + 1);
     this.#tenure = tenure;
@@ -100,7 +124,10 @@ export class Proposer {
     const mark = (): Mark => this.#global.markOf(era);
     if (!this.#log(messageCommand({ kind: 'promise', era, ballot }))) return;
     yield () => compareBallots(mark().promised, ballot) === 0;
-    yield* task.exchange();
+    // A region decides conditions by itself until it learns of another, and no log carries those writes (I38).
+    const catchUp = this.#lacksLogOfVoter ? task.beginRound('globalRead', 'reachable') : null;
+    yield* task.exchange(catchUp === null ? 'exchange' : 'globalRead');
+    yield () => catchUp?.regions !== null;
     for (;;) {
       const { prefix } = mark();
       const open = openProposalOf(mark());
@@ -120,6 +147,16 @@ export class Proposer {
       if (!calls.every((call, at) => this.#log(commitCommand(call, { replica: era, sequence: first + at })))) return;
       yield () => mark().prefix >= proposal.last;
     }
+  }
+
+  /** True if this partition has nothing from one of the voters, which may have run alone before. */
+  get #lacksLogOfVoter(): boolean {
+    const { state, nodeContext } = this.#replica;
+    const logs = [...state.header.origins.values()];
+    const isKnown = (voter: RegionId): boolean => logs.some(({ region, applied }) => region === voter && applied > 0);
+    return this.#voters.view.set.voters.some(
+      ({ region, since }) => since === 0 && region !== nodeContext.options.region && !isKnown(region),
+    );
   }
 
   #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {
@@ -160,12 +197,13 @@ export class Proposer {
     const last = this.#lastMark ?? mark;
     this.#lastMark = mark;
     if (compareBallots(mark.promised, last.promised) > 0) this.#ballotMs = this.#replica.nodeContext.now.monoMs;
+    if (mark.prefix > last.prefix || openProposalOf(mark) === null) this.#awaitedMs = null;
     if (mark.prefix > last.prefix) this.#doublings = Math.max(0, this.#doublings - 1);
   }
 
   #isTakeoverDue(mark: Mark): boolean {
     const { now, options, liveness } = this.#replica.nodeContext;
-    const oldestMs = this.queue.oldestMs();
+    const oldestMs = this.queue.oldestMs() ?? this.#awaitedMs;
     if ((oldestMs === null && openProposalOf(mark) === null) || !this.#mayLead) {
       this.#stall = null;
       return false;
@@ -176,6 +214,9 @@ export class Proposer {
       this.#stall = { mark, sinceMs: now.monoMs, jitter: 1 + randomFloat(options.random) / 2 };
     const { sinceMs, jitter } = this.#stall;
     if (oldestMs === null) return now.monoMs - sinceMs >= openProposalMs * jitter;
+    // Safety does not depend on the holder, but its region saves a round trip for each write.
+    const hasTraffic = this.#recentlyOwn.filter(Boolean).length >= traffic.ownCountMin;
+    if (hasTraffic && !isArriving && now.monoMs - this.#ballotMs >= traffic.ballotMsMin) return true;
     const patienceMs = this.#patienceMs(mark.promised);
     const isStarved = now.monoMs - Math.max(oldestMs, this.#ballotMs) >= starvedMs + 2 * patienceMs;
     return isStarved || now.monoMs - sinceMs >= patienceMs * jitter;

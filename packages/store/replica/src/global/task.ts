@@ -1,4 +1,5 @@
 import type { RegionId } from '@skerry/base';
+import type { RegionCount } from '@skerry/api';
 import type { RoundPurpose } from '../regions/frames/link-message.ts';
 import type { Replica } from '../replica.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
@@ -40,14 +41,14 @@ export class Task {
     }
   }
 
-  /** Begins a round with a majority of the voters. Its `regions` are null until it is complete. */
-  beginRound(kind: RoundPurpose): { regions: readonly RegionId[] | null } {
+  /** Begins a round, by default with a majority of the voters. Its `regions` are null until it is complete. */
+  beginRound(kind: RoundPurpose, count: RegionCount = 'majority'): { regions: readonly RegionId[] | null } {
     const { rounds, view } = this.#voters;
     const round: { regions: readonly RegionId[] | null } = { regions: null };
     rounds.begin({
       kind,
       keys: this.#replica.id,
-      quorum: () => view.quorumOf('majority'),
+      quorum: () => view.quorumOf(count),
       isOpen: () => this.isRunning,
       onDone: (regions) => {
         round.regions = regions;
@@ -58,8 +59,8 @@ export class Task {
   }
 
   /** Waits until a majority has this node's mark, and this node has their later marks. Returns those regions. */
-  *exchange(kind: RoundPurpose = 'exchange'): Steps<readonly RegionId[]> {
-    const round = this.beginRound(kind);
+  *exchange(kind: RoundPurpose = 'exchange', count?: RegionCount): Steps<readonly RegionId[]> {
+    const round = this.beginRound(kind, count);
     yield () => round.regions !== null;
     return round.regions ?? [];
   }

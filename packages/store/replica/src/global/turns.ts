@@ -19,6 +19,8 @@ interface Losses {
 interface Contest {
   readonly losses: Map<RegionId, Losses>;
   turn: { readonly region: RegionId; readonly untilMs: number } | null;
+  /** When each region last let its turn pass. */
+  readonly passedMs: Map<RegionId, number>;
   lastMs: number;
 }
 
@@ -44,6 +46,7 @@ export class Turns {
   recordWin({ key, region }: WriteRequest): void {
     const contest = this.#contests.get(key);
     contest?.losses.delete(region);
+    contest?.passedMs.delete(region);
     if (contest?.turn?.region === region) contest.turn = null;
   }
 
@@ -51,7 +54,12 @@ export class Turns {
   recordLoss(request: WriteRequest, stamp: Stamp): void {
     const { now, liveness } = this.#nodeContext;
     const { key, region } = request;
-    const contest: Contest = this.#contests.get(key) ?? { losses: new Map(), turn: null, lastMs: 0 };
+    const contest: Contest = this.#contests.get(key) ?? {
+      losses: new Map(),
+      turn: null,
+      passedMs: new Map(),
+      lastMs: 0,
+    };
     const last = contest.losses.get(region);
     if (!expectsValue(request) || (last !== undefined && equalStamps(last.stamp, stamp))) return;
     const count = (last?.count ?? 0) + 1;
@@ -59,6 +67,8 @@ export class Turns {
     this.#touch(key, contest);
     const turn = this.#turnOf(contest);
     if (last === undefined || count < lossesMin) return;
+    // A caller that keeps losing within its turn does not read the key again, and would only delay the others.
+    if (now.monoMs - (contest.passedMs.get(region) ?? -Infinity) < forgetAfterMs || turn?.region === region) return;
     if (turn !== null && count <= (contest.losses.get(turn.region)?.count ?? 0)) return;
     // The time between two losses is that of the region's whole loop.
     const lengthMs = Math.min(count * (now.monoMs - last.atMs), turnRetriesMax * liveness.retryMs(region));
@@ -66,8 +76,10 @@ export class Turns {
   }
 
   #turnOf(contest: Contest | undefined): Contest['turn'] {
-    const turn = contest?.turn ?? null;
-    return turn !== null && this.#nodeContext.now.monoMs < turn.untilMs ? turn : null;
+    const { monoMs } = this.#nodeContext.now;
+    if (contest?.turn == null || monoMs < contest.turn.untilMs) return contest?.turn ?? null;
+    contest.passedMs.set(contest.turn.region, monoMs);
+    return (contest.turn = null);
   }
 
   #touch(key: string, contest: Contest): void {
@@ -82,6 +94,7 @@ export class Turns {
 }
 
 /** False for a blind write and for a create, whose retry needs no newer value. */
-function expectsValue({ expected, precondition }: WriteRequest): boolean {
-  return expected?.value != null || precondition?.version != null;
+function expectsValue({ expected, precondition, added }: WriteRequest): boolean {
+  const isCompared = added?.compares?.some((one) => (one.kind === 'value' ? one.equals : one.version) !== null);
+  return expected?.value != null || precondition?.version != null || isCompared === true;
 }

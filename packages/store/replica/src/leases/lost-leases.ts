@@ -1,5 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
+import { lockVoteKey } from '@skerry/api';
 import { exactDeleteOf } from './exact-deletes.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
@@ -11,12 +12,6 @@ import { leaseOriginOf } from '../state/leases/lease-owner.ts';
  */
 const scannedPerTickMax = 512;
 const deletesPerTickMax = 64;
-/**
- * Matches the votes of global locks (`recipes/src/global/keys.ts`), which only their own lease may delete. Eviction is
- * unilateral, so the evicted region may still vote, and a delete that reached it would let it vote for a second holder
- * (I20).
- */
-const globalVoteKey = /^skerry\/(?:lock|election)\/.*@global\/vote\//s;
 
 /**
  * Runs on the leader, and deletes leased keys whose lease no longer exists because its region was evicted, rebuilt or
@@ -67,7 +62,8 @@ export class LostLeases {
       if (mayBeLeased(record)) {
         const stored = viewKeyRecord(record);
         const key = storageKey.slice(keys.userFrom.length);
-        const origin = stored.lease !== null || globalVoteKey.test(key) ? null : leaseOriginOf(key, stored);
+        // An evicted region may still vote for a global lock of 0.8, and a delete of its vote would admit a second holder (I20).
+        const origin = stored.lease !== null || lockVoteKey.test(key) ? null : leaseOriginOf(key, stored);
         if (
           origin !== null &&
           lost.has(origin) &&

@@ -176,6 +176,8 @@ export type SubRequest = ClientRequest & {
   readonly isSecondStep?: true;
   /** A region has not responded, so the second step of a delete also leaves a tombstone with this timestamp. */
   readonly tombstoneAt?: Stamp;
+  /** When the first step of that delete found nothing. */
+  readonly missedAt?: Stamp;
   /** The write has not read from other regions, so it must not clear a hidden value. */
   readonly sparesHidden?: true;
   /** The write's time ran out during that read. The receiver only determines its outcome, with a fence. */

@@ -180,7 +180,7 @@ export interface NodeTiming {
   readonly linkHeartbeatMs: number;
   /** A request to another region is retried after this long without a response, possibly with a different region. */
   readonly linkRetryMs: number;
-  /** The longest TTL of a global lock. Changes of the voting regions are at least this far apart. */
+  /** The longest TTL of a global lock of a client of 0.8. Changes of the voting regions are at least this far apart. */
   readonly globalLockTtlMsMax: number;
   /** The replicas of a node that has been down for longer than this are re-created on other nodes. */
   readonly replaceAfterMs: number;
@@ -217,6 +217,8 @@ export interface NodeLimits {
    * A node refuses writes with a new idempotency key once the stored results in all of its partitions reach this size.
    */
   readonly idempotencyBytesMax: number;
+  /** The same for global writes without an idempotency key. From half of this size, their outcomes are dropped early. */
+  readonly globalOutcomeBytesMax: number;
   /** While a region does not respond, each partition keeps at most this many tombstones for deletes of absent keys. */
   readonly blindTombstonesMax: number;
   /** At least this many receipts are kept, in pages of 256. */
@@ -273,6 +275,7 @@ export const defaultLimits: NodeLimits = {
   historyAgeMs: 7 * 24 * 3_600_000,
   historyBytesMax: 256 * 1_024 * 1_024,
   idempotencyBytesMax: 1_024 * 1_024 * 1_024,
+  globalOutcomeBytesMax: 256 * 1_024 * 1_024,
   blindTombstonesMax: 100_000,
   receiptCountMax: 100_000,
   snapshotChunkBytes: 256 * 1_024,

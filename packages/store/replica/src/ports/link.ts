@@ -180,6 +180,8 @@ export interface RegionDirectoryEntry {
    * is otherwise empty.
    */
   readonly voters?: { readonly version: number; readonly regions: readonly RegionId[] };
+  /** Only for the own region: a conditional write without a scope is a global call (I38). */
+  readonly hasGlobalConditions?: true;
   /** Why the versions of the two regions keep them from replicating. */
   readonly rejection?: string;
   readonly nodes: readonly {

@@ -3,7 +3,7 @@ import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts'
 import type { Responder } from '../node/responder.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
-import { deadlineOf, stampToText, valueAsOf, valueVersion, type Value } from '@skerry/crdt';
+import { deadlineOf, isExpired, stampToText, valueAsOf, valueVersion, type Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../node/peer-requests.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
@@ -123,7 +123,15 @@ function readLinearizably(
   { isOpen, respond }: { readonly isOpen: () => boolean; readonly respond: (value: Value | null) => void },
 ): void {
   const { expiryBarrier } = replica;
-  const serve = (): void => respond(replica.state.read(key)?.value ?? null);
+  const serve = (): void => {
+    const value = replica.state.read(key)?.value ?? null;
+    const { open } = replica.state.values.global;
+    if (open.isEmpty || !isExpired(value, expiryBarrier.timeMs)) return respond(value);
+    // The holder may have replaced the value just before its deadline (I3).
+    const names = open.namesOf(key);
+    const isDecided = (): boolean => !names.some((name) => replica.state.values.global.open.isOpen(key, name));
+    expiryBarrier.whenReady(isDecided, { isOpen, run: () => respond(replica.state.read(key)?.value ?? null) });
+  };
   const run = (): void =>
     expiryBarrier.isNeeded ? expiryBarrier.whenDecided([{ key }], { run: serve, isOpen }) : serve();
   const read = (): void => replica.lockedKeyReads.whenReadable((one) => one === key, { run, isOpen });

@@ -38,6 +38,7 @@ interface RegionDirectoryParts {
   readonly splitPolicy: { followRegion(region: RegionId, modulus: number): void };
   /** Returns the same object until the voters change. */
   readonly voters: () => Voters;
+  readonly hasGlobalConditions: () => boolean;
 }
 
 const pollMs = 200;
@@ -58,6 +59,8 @@ export class RegionDirectory {
   readonly #splitPolicy: RegionDirectoryParts['splitPolicy'];
   readonly #lockRegions: LockRegions;
   readonly #voters: () => Voters;
+  readonly #hasGlobalConditions: () => boolean;
+  #reportedGlobalConditions = false;
   /** The voters in the last result of {@link takeIfChanged}. */
   #reportedVoters: Voters | null = null;
   /**
@@ -73,7 +76,11 @@ export class RegionDirectory {
   #leaderReachedAtMs: number;
   #isStranded = false;
 
-  constructor(nodeContext: NodeContext, { replicas, places, admin, splitPolicy, voters }: RegionDirectoryParts) {
+  constructor(
+    nodeContext: NodeContext,
+    { replicas, places, admin, splitPolicy, voters, hasGlobalConditions }: RegionDirectoryParts,
+  ) {
+    this.#hasGlobalConditions = hasGlobalConditions;
     this.#voters = voters;
     this.#admin = admin;
     this.#splitPolicy = splitPolicy;
@@ -104,6 +111,7 @@ export class RegionDirectory {
     if (isStranded !== this.#isStranded) this.#isChanged = true;
     this.#isStranded = isStranded;
     if (this.#voters() !== this.#reportedVoters) this.#isChanged = true;
+    if (this.#hasGlobalConditions() !== this.#reportedGlobalConditions) this.#isChanged = true;
   }
 
   /** Notes that a batch was applied, which advances the positions that sessions may have seen. */
@@ -125,12 +133,14 @@ export class RegionDirectory {
     this.#isChanged = false;
     const voters = this.#voters();
     this.#reportedVoters = voters;
+    this.#reportedGlobalConditions = this.#hasGlobalConditions();
     const own = {
       region: this.#nodeContext.options.region,
       self: true,
       ...(this.#isStranded && { stranded: true as const }),
       evicted: false,
       voters,
+      ...(this.#reportedGlobalConditions && { hasGlobalConditions: true as const }),
       nodes: this.#nodeContext.nodes,
       urls: [],
     };

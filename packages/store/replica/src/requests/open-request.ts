@@ -32,7 +32,7 @@ export interface RegionCall {
 }
 
 /** What the request of a second step has in place of the call's own fields. */
-export type SecondStep = Pick<SubRequest, 'operation' | 'id' | 'tombstoneAt'>;
+export type SecondStep = Pick<SubRequest, 'operation' | 'id' | 'tombstoneAt' | 'missedAt'>;
 
 /** The node's one record of a request, from its arrival to its response. */
 export class OpenRequest implements WriteWaiter {
@@ -49,6 +49,8 @@ export class OpenRequest implements WriteWaiter {
   regionCall: RegionCall | null = null;
   /** True while the request counts among those that wait for other regions. */
   isParked = false;
+  /** The request only fences the earlier attempts of a condition that this region may no longer decide. */
+  needsScope = false;
   /** The wait stage timed out. */
   behind = false;
   readonly #table: RequestTable;

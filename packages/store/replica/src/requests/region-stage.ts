@@ -27,6 +27,7 @@ import type { Replica } from '../replica.ts';
 import { isTake } from '../state/transactions/takes.ts';
 import { isAtLeast, type ClusterVersion } from '../state/upgrades/cluster-version.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
+import { refusalOfRelease } from '../global/admission.ts';
 
 type Operation = ClientRequest['operation'];
 type Wait = Pick<RegionWait, 'kind' | 'onDone' | 'earlier'>;
@@ -114,12 +115,18 @@ export class RegionStage {
     };
   }
 
-  refusalOfGlobal({ operation, id }: ClientRequest): Refusal | null {
+  refusalOfGlobal(request: ClientRequest): Refusal | null {
+    const { operation, id } = request;
     const isResolve = operation.kind === 'resolve' && parseGlobalTicket(operation.ticket) !== null;
     const problem = isResolve ? null : globalCallProblem(operation);
     if (problem !== null) return { code: 'BAD_REQUEST', detail: problem };
     if (!isResolve && operation.kind !== 'get' && id === undefined) return writeWithoutId;
-    return this.#parts.view.isWithoutVoters ? { code: 'BAD_REQUEST', detail: noVoterText } : null;
+    const waitsFor = 'oneWinner' in operation ? operation.oneWinner.waitsFor : 'global';
+    if (this.#parts.view.isWithoutVoters) return { code: 'BAD_REQUEST', detail: noVoterText };
+    return (
+      (waitsFor === 'global' ? null : this.refusalOf({ operation, regions: waitsFor })) ??
+      refusalOfRelease(request, this.#parts.view)
+    );
   }
 
   /** Frees the admission slot of a global call, which waits for other regions from its start. */
@@ -273,7 +280,7 @@ export class RegionStage {
 
   #beginSecondStep(parked: OpenRequest): void {
     if (!parked.open) return;
-    const { after: _, tombstoneAt: _earlier, ...request } = parked.request;
+    const { after: _, tombstoneAt: _tombstone, missedAt: _miss, ...request } = parked.request;
     this.#parts.proceed(parked, { ...request, ...parked.regionCall?.secondSteps?.[0], isSecondStep: true });
   }
 

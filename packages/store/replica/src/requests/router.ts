@@ -1,5 +1,6 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
 import {
+  continuesLock,
   isLossQuery,
   isRenewal,
   parseGlobalTicket,
@@ -38,6 +39,9 @@ import { refusalOfDeadlines, withAbsoluteDeadlines } from '../expiry/validation.
 import { VoterWait } from './voter-wait.ts';
 import type { Refusal } from '../node/refusals.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
+import { missingMajority } from '../global/majority.ts';
+import { noMajorityAnswer } from '../global/tickets.ts';
+import { refusalOfRegionalLock } from '../global/admission.ts';
 
 /** The delay before an unlimited wait or a read of a transaction is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
@@ -191,19 +195,34 @@ export class RequestRouter {
     const isGlobal = open.request.regions === 'global';
     const refusal =
       refusalOf(open.request.operation, this.#nodeContext.options.limits) ??
-      (isGlobal ? this.#regionStage.refusalOfGlobal(open.request) : null) ??
+      (isGlobal ? this.#regionStage.refusalOfGlobal(open.request) : refusalOfRegionalLock(open.request)) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       this.#voterWait.refusalOf(open) ??
+      (open.request.mayVoteForLock === true ? this.#refusalOfVote(open.request) : null) ??
       refusalOfHalted(open, this.#nodeContext, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);
+    const isMovable = isGlobal && open.request.mayMove === true && open.partitions === null;
+    const missing = isMovable ? missingMajority(this.#firstPartition, this.#parts.voters.view) : null;
+    if (missing !== null) return open.answer(noMajorityAnswer(open.request, missing, false));
     if (isGlobal) this.#regionStage.parkGlobal(open);
     if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
+  }
+
+  /** A contender of 0.8 reads its vote first, and gives up on this error. */
+  #refusalOfVote({ operation }: ClientRequest): Refusal | null {
+    if (operation.kind !== 'get' || !this.#parts.voters.refusesVotes) return null;
+    return {
+      code: 'UPGRADE_FIRST',
+      detail: 'the cluster has ended the global locks of Skerry 0.8; upgrade the client library or CLI',
+    };
   }
 
   /** Requests that wait for other regions count separately, so that an unreachable region does not block local calls. */
   #overloadRefusal({ regionCall, request }: OpenRequest): Refusal | null {
     const { requestsOpenMax } = this.#nodeContext.options.limits;
+    // Calls that wait for other regions can fill the table, which must not end a lock.
+    if (continuesLock(request.operation) && this.#open.size < 2 * requestsOpenMax) return null;
     if (this.#open.size - this.#parkedCount >= requestsOpenMax)
       return { code: 'OVERLOADED', detail: 'node busy; retry or raise limits.requestsOpenMax' };
     if ((regionCall === null && request.regions !== 'global') || this.#open.size < requestsOpenMax) return null;
@@ -474,13 +493,13 @@ export class RequestRouter {
 }
 
 /**
- * The ticket of a global write makes its `resolve` a global call. A global call loses its session's positions: it is linearizable without
- * them, and the wait stage would serve it from the region's own state at the deadline.
+ * The ticket of a global write makes its `resolve` a global call. Only a conditional write keeps its session's positions, because it must
+ * see the session's ordinary writes. The wait stage would serve a read from the region's own state at the deadline.
  */
 function markedIfGlobal(request: ClientRequest): ClientRequest {
   const { operation } = request;
   const hasGlobalTicket = operation.kind === 'resolve' && parseGlobalTicket(operation.ticket) !== null;
-  if (!hasGlobalTicket && request.regions !== 'global') return request;
+  if (!hasGlobalTicket && (request.regions !== 'global' || 'oneWinner' in operation)) return request;
   const { after: _, ...rest } = request;
   return { ...rest, regions: 'global' };
 }

@@ -1,5 +1,5 @@
 import { isRemovalStep, type Answer, type ClientRequest, type WriteId } from '@skerry/api';
-import { prepareRemoteRemoval, stampZero, type Stamp } from '@skerry/crdt';
+import { compareStamps, prepareRemoteRemoval, stampZero, valueStamp, type Stamp, type Value } from '@skerry/crdt';
 import { spaceRefusalOf } from '../group/space.ts';
 import type { Replica } from '../replica.ts';
 import type { ClientCommand, CommandId } from '../state/command.ts';
@@ -19,6 +19,7 @@ interface RemoteRemovalStep {
   readonly timeoutMs: number | null;
   readonly waiter: WriteWaiter;
   readonly tombstoneAt: Stamp | undefined;
+  readonly missedAt: Stamp | undefined;
 }
 
 /** For each step of a write, when it found nothing to remove, or null. It stays among the nodes of a region. */
@@ -45,8 +46,8 @@ export function hasMisses(answer: Answer): answer is Answer & { readonly misses:
  * key that it tests or sets, because a write from another region would then be removed against its condition, or in place of its value.
  */
 export function secondStepsOf({ operation, id }: ClientRequest, answer: Answer, misses?: Misses): SecondStep[] {
-  const tombstoneOf = (step: RemovalOperation, index: number): Pick<SecondStep, 'tombstoneAt'> =>
-    step.kind === 'delete' && misses?.[index] != null ? { tombstoneAt: misses[index] } : {};
+  const tombstoneOf = (step: RemovalOperation, index: number): Pick<SecondStep, 'tombstoneAt' | 'missedAt'> =>
+    step.kind === 'delete' && misses?.[index] != null ? { tombstoneAt: misses[index], missedAt: misses[index] } : {};
   if (isRemoval(operation)) return [{ operation, ...tombstoneOf(operation, 0) }];
   if (operation.kind !== 'txn' || answer.kind !== 'txn' || id === undefined) return [];
   const branch = answer.succeeded ? operation.then : operation.otherwise;
@@ -112,13 +113,20 @@ function commandOf(replica: Replica, step: RemoteRemovalStep): ClientCommand | n
   const idempotency = first.idempotency && { ...first.idempotency, name: `${first.idempotency.name}+` };
   const nextId = (): CommandId => ({ ...writes.ownIds.next(), idempotency, note: first.note });
   if (operation.kind === 'purge') return { kind: 'purge', id: nextId(), key };
-  const value = storedValueAt(state, key);
+  const stored = storedValueAt(state, key);
+  const value = isLaterGlobalWrite(replica, stored, step.missedAt) ? null : stored;
   const request = operation.kind === 'update' ? updateRequestOf(operation.change) : ({ type: 'delete' } as const);
   const remover = { dot: state.values.own.nextDot(), isLocal: isLocalWrite.bind(null, state) };
   const ops = value === null || request === null ? [] : prepareRemoteRemoval(value, request, remover);
   const tombstone = tombstoneRequestOf(replica, step);
   if (ops.length === 0 && idempotency === undefined && tombstone === null) return null;
   return { kind: 'removeRemote', id: nextId(), key, ops, ...(tombstone && { added: { tombstone } }) };
+}
+
+/** True if a global call wrote the value after the first step. It may have begun because the key was missing, so it stays (I3). */
+function isLaterGlobalWrite({ state }: Replica, value: Value | null, missedAt: Stamp | undefined): boolean {
+  if (value === null || missedAt === undefined || state.values.global.writerOf(value) === null) return false;
+  return compareStamps(valueStamp(value), missedAt) >= 0;
 }
 
 /** Null if the step needs no tombstone, or the region has no room for it. */

@@ -2,10 +2,12 @@ import { assertPresent, type PartitionId } from '@skerry/base';
 import { deadlineOf, valueType, type Value } from '@skerry/crdt';
 import {
   globalTicketText,
+  isConditionalWrite,
   ticketText,
+  whyScopeIsRequired,
   type Answer,
   type ClientRequest,
-  type Idempotency,
+  type ConditionalWrite,
   type WriteId,
   type WriteOperation,
 } from '@skerry/api';
@@ -15,12 +17,12 @@ import { switchHistory } from '../history/history-switch.ts';
 import type { RegionDirectory } from '../regions/region-directory.ts';
 import type { GlobalCalls } from '../global/global-calls.ts';
 import type { Places } from '../placement/places.ts';
-import { answerOfGlobalAttempt } from '../global/call.ts';
+import { answerOfGlobalAttempt } from '../global/outcome-answers.ts';
 import { refusalOfGuard } from '../state/transactions/program/conditions.ts';
 import {
   commitDecides,
-  keepsDeadline,
   withBareVersions,
+  withConditionFields,
   withGuardedRemovals,
   withKnownDeadline,
 } from '../writes/conditions.ts';
@@ -39,13 +41,13 @@ import { refusalOfRevisions } from '../history/revisions.ts';
 import { rereadIfResultDropped, refusalOfReads, withReadLimit } from '../transactions/txn-reads.ts';
 import type { Watches } from '../watch/watches.ts';
 import { parseLocalReceipt, parseLocalTicket } from '../state/offline/public-ids.ts';
-import { resultKeyOf } from '../state/result.ts';
+import { readValueBytes, resultKeyOf } from '../state/result.ts';
 import type { KeyRecord } from '../state/values/key-record.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Responder } from '../node/responder.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import { writeWithoutId, type Refusal } from '../node/refusals.ts';
-import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
+import { errorAnswer, isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
 import { outcomeNameOf, ticketOfRequest } from '../global/tickets.ts';
 import { refusalOfKeyless } from '../leases/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../leases/lease-keys.ts';
@@ -62,6 +64,8 @@ import type { Upgrade } from '../upgrades/upgrade.ts';
 import { spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../writes/needs-space.ts';
 import { refusalOfLockedKeys } from '../expiry/validation.ts';
+import { OutcomeBudgets } from './outcome-budgets.ts';
+import { hasGlobalConditions } from '../state/global/dependent-commands.ts';
 
 type Txn = Extract<WriteOperation, { kind: 'txn' }>;
 type RenewalOperation = Extract<ClientRequest['operation'], { kind: 'leaseKeepAlive' | 'renewLeases' }>;
@@ -89,6 +93,7 @@ export class ServeStage {
   readonly programs: Programs;
   readonly #nodeContext: NodeContext;
   readonly #parts: ServeParts;
+  readonly #budgets: OutcomeBudgets;
   readonly #read = (key: string): KeyRecord | null =>
     this.#replica(this.#nodeContext.slices.partitionOf(key)).state.read(key);
   readonly #readValue = (key: string): Value | null => this.#read(key)?.value ?? null;
@@ -100,6 +105,7 @@ export class ServeStage {
     this.#historyStatus = historyStatus;
     this.#nodeContext = nodeContext;
     this.#parts = parts;
+    this.#budgets = new OutcomeBudgets(nodeContext, parts.replicas);
     this.leaseReads = new LeaseReads(nodeContext);
     this.programs = new Programs(nodeContext, parts.replicas);
   }
@@ -126,6 +132,17 @@ export class ServeStage {
     const { operation } = open.request;
     const { options, slices } = this.#nodeContext;
     const ticket = outcome.kind === 'undecided' || outcome.kind === 'hidden' ? this.#ticketOf(open) : '';
+    const isScopeRequired =
+      outcome.kind === 'rejected'
+        ? outcome.code === 'SCOPE_REQUIRED'
+        : outcome.kind === 'notApplied' && open.needsScope;
+    if (isScopeRequired && isConditionalWrite(operation))
+      return errorAnswer('SCOPE_REQUIRED', whyScopeIsRequired(operation));
+    if (open.request.id?.idempotency !== undefined && (outcome.kind === 'refused' || outcome.kind === 'txn'))
+      this.#budgets.recordValues(
+        open.request,
+        outcome.kind === 'txn' ? readValueBytes(outcome) : (outcome.value?.length ?? 0),
+      );
     let answer: Answer;
     if (operation.kind === 'resolve')
       answer = withSubject(writeAnswer('resolve', ticket, outcome), resultKeyOf(outcome));
@@ -149,6 +166,7 @@ export class ServeStage {
     const { operation, timeoutMs } = request;
     const { keyReads, transactions } = this.#parts;
     const { region, partitionCount } = this.#nodeContext.options;
+
     switch (operation.kind) {
       case 'set':
       case 'delete':
@@ -201,20 +219,21 @@ export class ServeStage {
     const isNew =
       ticket !== null && replica.state.values.global.outcomes.find(ticket.key, outcomeNameOf(ticket)) === null;
     const refusal = isNew ? this.#refusalOfGlobalWrite(replica, request) : null;
-    if (refusal === null) this.#parts.global.serve(replica, request, open.responder());
+    const served = { ...request, isBehind: open.behind, isForwarded: open.partitions !== null };
+    if (refusal === null) this.#parts.global.serve(replica, served, open.responder());
     // Another region may know an earlier attempt. The ticket makes the error indefinite.
     else if (ticket !== null && (ticket.idempotencyName !== undefined || request.id?.retry === true))
       return Object.assign({ ticket: globalTicketText(ticket) }, refusal);
     return refusal;
   }
 
-  /** Only a decision can tell whether an earlier attempt takes effect, so a retry and a `resolve` may exceed the limits. */
-  #refusalOfGlobalWrite(replica: Replica, { operation, id }: ClientRequest): Refusal | null {
-    if (operation.kind === 'resolve' || id?.retry !== false) return this.#refusalOfNewResult(2);
+  #refusalOfGlobalWrite(replica: Replica, request: ClientRequest): Refusal | null {
+    const { operation, id } = request;
+    if (id?.retry !== false) return this.#budgets.refusalOfGlobalWrite(request);
     // Even a global delete needs space, because a full region cannot take part in deciding it.
     const noSpace = spaceRefusalOf(replica, { needsSpace: true });
     if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
-    return refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewResult();
+    return refusalOfLockedKeys(operation, replica.state) ?? this.#budgets.refusalOfGlobalWrite(request);
   }
 
   #administer(open: OpenRequest, request: ClientRequest): Refusal | null {
@@ -232,7 +251,7 @@ export class ServeStage {
         return regions.request(operation, timeoutMs, open.responder());
       case 'voters':
       case 'forceVoters':
-        return voters.request(operation, timeoutMs, open.responder());
+        return voters.request(operation, request, open.responder());
       case 'finalizeUpgrade':
         upgrade.finalize(timeoutMs, open.responder());
         return null;
@@ -296,8 +315,18 @@ export class ServeStage {
     return null;
   }
 
-  #writeConditionally(open: OpenRequest, given: WriteOperation, request: ClientRequest): Refusal | null {
+  #writeConditionally(open: OpenRequest, given: ConditionalWrite, request: ClientRequest): Refusal | null {
     const replica = this.#partitionOfKey(open, assertPresent(keysOf(given)[0], 'a write names a key'));
+    const { id, timeoutMs } = request;
+    const isGlobal = this.#parts.voters.view.hasGlobalConditions || hasGlobalConditions(replica.state);
+    const isStored = (): boolean => id?.idempotency !== undefined && replica.state.idempotency.has(id.idempotency);
+    if (given.oneWinner !== undefined && isGlobal && !isStored()) {
+      if (id?.retry !== true) return { code: 'SCOPE_REQUIRED', detail: whyScopeIsRequired(given) };
+      // An earlier attempt may have been applied while the region was alone. Otherwise, its fence makes the refusal definite.
+      open.needsScope = true;
+      this.#parts.transactions.resolve(id, this.#replicaOf(open).id, open, timeoutMs);
+      return null;
+    }
     const operation = withKnownDeadline(replica, request);
     if (operation.kind !== 'txn') return this.#write(open, operation, request);
     const guarded = request.guardsRemovals === true ? withGuardedRemovals(operation) : operation;
@@ -330,10 +359,11 @@ export class ServeStage {
     }
     const refusal = id.retry
       ? null
-      : (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewKey(replica, id.idempotency));
+      : (refusalOfLockedKeys(operation, replica.state) ?? this.#refusalOfNewKey(replica, request));
     if (refusal !== null) return refusal;
     if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(operation))) {
-      submitSecondStep(replica, { operation, id, timeoutMs, waiter: open, tombstoneAt: open.request.tombstoneAt });
+      const { tombstoneAt, missedAt } = open.request;
+      submitSecondStep(replica, { operation, id, timeoutMs, waiter: open, tombstoneAt, missedAt });
       return null;
     }
     if (isQuorumlessWrite(operation)) {
@@ -359,8 +389,8 @@ export class ServeStage {
       (command.kind === 'set' || command.kind === 'update' || command.kind === 'restore')
     )
       command = { ...command, added: { sparesHidden: true } };
-    if ((command.kind === 'swap' || command.kind === 'txn') && keepsDeadline(request) && commitDecides(replica.state))
-      command = { ...command, added: { keepsDeadline: true } };
+    if ((command.kind === 'swap' || command.kind === 'txn') && commitDecides(replica.state))
+      command = withConditionFields(command, request);
     const write = { command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace };
     if (open.request.fenceOnly === true) replica.writes.resolve(command.id, waiter, timeoutMs);
     else replica.writes.submit(write);
@@ -394,24 +424,13 @@ export class ServeStage {
     });
   }
 
-  /**
-   * Refuses a new idempotency key when the stored results are at their limit. Results are never dropped early, because
-   * a retry would then be applied again. A `mark` is exempt, because it records writes that have already happened.
-   */
-  #refusalOfNewKey({ state, pending }: Replica, idempotency: Idempotency | undefined): Refusal | null {
+  /** Refuses a new idempotency key when the stored results are at their limit. A `mark` records writes that have already happened. */
+  #refusalOfNewKey({ state, pending }: Replica, request: ClientRequest): Refusal | null {
+    const idempotency = request.id?.idempotency;
     if (idempotency === undefined || idempotency.mode === 'mark') return null;
-    const refusal = this.#refusalOfNewResult();
+    const refusal = this.#budgets.refusalOfKeyedWrite(request);
     if (refusal === null || state.idempotency.has(idempotency)) return null;
     return pending.findByIdempotencyKey(idempotency) === null ? refusal : null;
-  }
-
-  #refusalOfNewResult(limitFactor = 1): Refusal | null {
-    const { idempotencyBytesMax } = this.#nodeContext.options.limits;
-    let bytes = 0;
-    for (const { state } of this.#parts.replicas) bytes += state.idempotency.bytes + state.values.global.outcomes.bytes;
-    if (bytes < limitFactor * idempotencyBytesMax) return null;
-    const detail = `the stored results of global writes and of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
-    return { code: 'OVERLOADED', detail };
   }
 
   #ticketOf(open: OpenRequest): string {

@@ -1,3 +1,4 @@
+import { lockStepOf } from '@skerry/api';
 import { consistentKeysOf, isQuorumlessWrite } from './forwarding/scope.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Refusal } from '../node/refusals.ts';
@@ -68,7 +69,12 @@ export class VoterWait {
   refusalOf(open: OpenRequest): Refusal | null {
     if (!this.#lacksVoters(open) || !this.#view.firstPartition.canPropose) return null;
     if (this.#nodeContext.now.monoMs < this.#refusesFromMs) return null;
-    return { code: 'UPGRADE_FIRST', detail: `the call needs the voting regions, and ${this.#view.missingFounders}` };
+    const detail = `the call needs the voting regions, and ${this.#view.missingFounders}`;
+    return {
+      code: 'UPGRADE_FIRST',
+      detail,
+      ...(lockStepOf(open.request.operation) !== null && { details: { reason: 'no-voters' } }),
+    };
   }
 
   /** A retry or a `resolve` concerns a write that may be applied already, so a definite refusal would be wrong. */

@@ -109,6 +109,8 @@ const rejectionCodes = [
   'TXN_TOO_LARGE',
   'HISTORY_DISABLED',
   'NOT_FOUND',
+  'SCOPE_REQUIRED',
+  'DEADLINE_PASSED',
 ] as const;
 
 /**

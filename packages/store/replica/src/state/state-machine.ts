@@ -48,6 +48,7 @@ import { Values } from './values/values.ts';
 import { hasMovedKey, intervalsOf, lockRequestOf } from './transactions/lock-request.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 import { publishExpiriesIn } from './expiry/expired-values.ts';
+import { awaitsOpenRequest, blockingKeyOf } from './global/dependent-commands.ts';
 
 /** The result of applying one log entry. */
 export interface AppliedBatch extends Readonly<EntryOutcome> {
@@ -326,6 +327,10 @@ export class StateMachine implements Machine {
     }
     if (id.sequence < retryRecord.answeredBelow) {
       results.push({ id, result: { kind: 'error', code: 'SEQUENCE_ANSWERED' } });
+      return;
+    }
+    if (blockingKeyOf(this, command) !== null) {
+      results.push({ id, result: awaitsOpenRequest });
       return;
     }
     // A re-seeding replaces the state and would lose this write, so report it as not applied.

@@ -78,6 +78,11 @@ export class CoreStatus {
     return lastingKeys(this.#parts.places.hosted, query);
   }
 
+  /** True if a conditional write without a scope must be a global call (I38). */
+  get hasGlobalConditions(): boolean {
+    return this.#parts.voters.view.hasGlobalConditions;
+  }
+
   /** The voting regions as this node has applied them. Unlike the `voters` operation, this needs no quorum and may be stale. */
   votingRegions(): ReturnType<VotingRegions['localStatus']> {
     return this.#parts.voters.localStatus();

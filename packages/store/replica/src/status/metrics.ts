@@ -1,4 +1,6 @@
 import type { Replica } from '../replica.ts';
+import { keyedOutcomeBytes } from '../requests/outcome-budgets.ts';
+import { plainOutcomeBytes } from '../global/retention.ts';
 
 /** Sums the metrics of a node's partitions. See `CoreStatus.metrics`. */
 export function partitionMetrics(
@@ -6,6 +8,7 @@ export function partitionMetrics(
 ): Readonly<Record<string, number>> & { readonly region_frames_malformed_total: number } {
   const sum = (of: (replica: Replica) => number): number => replicas.reduce((total, replica) => total + of(replica), 0);
   const maxSeconds = (ms: readonly number[]): number => Math.max(0, ...ms) / 1_000;
+  const { idempotencyBytesMax = 1, globalOutcomeBytesMax = 1 } = replicas[0]?.nodeContext.options.limits ?? {};
   const monitors = replicas.map(({ proposals }) => proposals.housekeeping);
   return {
     pending_writes: sum(({ pending }) => pending.count),
@@ -23,6 +26,12 @@ export function partitionMetrics(
       config.votersOutgoing.length > 0 || !isConfigDurable ? 1 : 0,
     ),
     raft_log_bytes: sum(({ counts }) => counts.logBytes),
+    idempotency_bytes: keyedOutcomeBytes(replicas),
+    global_outcome_bytes: plainOutcomeBytes(replicas),
+    outcome_budget_used_ratio: Math.max(
+      keyedOutcomeBytes(replicas) / idempotencyBytesMax,
+      plainOutcomeBytes(replicas) / globalOutcomeBytesMax,
+    ),
     history_bytes: sum(({ state }) => state.header.history.bytes),
     lease_overdue_seconds: maxSeconds(monitors.map(({ leaseOverdueMs }) => leaseOverdueMs)),
     expiry_lag_seconds: maxSeconds(

@@ -40,6 +40,8 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `Iv/NAME`, `Ir/NAME`, `Ib/`: a value that such results share, its references, and the total size of these values
  * - `Ge/`, `Gp/ERA`, `Gq/ERA`: the Paxos records of global calls, and the calls of an open and a deferred proposal
  * - `Gd/ERA/SEQ`, `Go/NAME/KEY`, `Gt/TIME/NAME/KEY`: the outcome of a global write, and its indexes
+ * - `Gu/TIME/NAME/KEY`: replaces `Gt` for an outcome without an idempotency key
+ * - `Gw/NAME/KEY`: a global write that this region has requested, until its commit
  * - `Gv/NAME`, `Gr/NAME`, `Gh/`, `Gb/`: a value that those outcomes share, its references, their horizon, and their size
  * - `e/LEASE`, `y/TIME/LEASE`, `q/LEASE/KEY`: a lease, its expiry, and a key attached to it
  * - `Y/TIME/PAGE`: renewed leases that expire at that time, in place of their `y` records

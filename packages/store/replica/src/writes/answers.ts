@@ -161,6 +161,8 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
         'OVERLOADED',
         'too many writes are queued at the leader; retry later, or raise limits.queuedBytesMax on the nodes',
       );
+    case 'noMajority':
+      return errorAnswer('NO_MAJORITY', result.detail);
     case 'compact':
       return compactAnswer(result);
     case 'rejected':

@@ -15,6 +15,7 @@ import type { ReplicaContext } from '../group/replica-context.ts';
 import { valueAt, type Machine } from '../state/machine.ts';
 import { compareHolds } from '../state/transactions/program/conditions.ts';
 import { isAtLeast } from '../state/upgrades/cluster-version.ts';
+import type { Command } from '../state/command.ts';
 
 type Txn = Extract<WriteOperation, { kind: 'txn' }>;
 
@@ -30,6 +31,20 @@ export function keepsDeadline({ operation, keepsDeadline: isWanted }: ClientRequ
   return (isReplaced || write?.kind === 'set') && write.expiry === undefined && write.lease === undefined;
 }
 
+/** Adds what only the commit can decide. It needs cluster version 0.9. */
+export function withConditionFields<C extends Extract<Command, { kind: 'swap' | 'txn' }>>(
+  command: C,
+  request: ClientRequest,
+): C {
+  const { operation } = request;
+  const [keeps, needsOneWinner] = [keepsDeadline(request), 'oneWinner' in operation];
+  if (!keeps && !needsOneWinner) return command;
+  return {
+    ...command,
+    added: { ...command.added, ...(keeps && { keepsDeadline: true }), ...(needsOneWinner && { needsOneWinner }) },
+  };
+}
+
 /** Below cluster version 0.9, a write that {@link keepsDeadline} names the one of the value that meets its conditions here. */
 export function withKnownDeadline({ state, nodeContext }: ReplicaContext, request: ClientRequest): WriteOperation {
   const operation = request.operation as WriteOperation;
@@ -43,7 +58,7 @@ export function withKnownDeadline({ state, nodeContext }: ReplicaContext, reques
   return { ...operation, expiry } as WriteOperation;
 }
 
-function comparesOf({ operation, precondition }: ClientRequest): readonly Compare[] {
+export function comparesOf({ operation, precondition }: ClientRequest): readonly Compare[] {
   if (operation.kind === 'txn') return operation.compares;
   if (operation.kind === 'swap') return [{ kind: 'value', key: operation.key, equals: operation.oldValue }];
   return operation.kind === 'set' && precondition ? [{ kind: 'version', key: operation.key, ...precondition }] : [];

@@ -7,12 +7,13 @@ export interface WaitingWrite {
   readonly id: CommandId;
   /** The command, encoded for the log. For a ticket that is being resolved, this is its fence. */
   readonly command: Uint8Array;
+  readonly keys: readonly string[];
   readonly isRenewal: boolean;
   /** The monotonic time at which the write was submitted. */
   readonly sinceMs: number;
   readonly needsSpace: boolean;
   readonly waiters: WriteWaiter[];
-  /** True while the write waits for the pending writes of its keys to be promoted. */
+  /** True while the write waits for the pending writes of its keys to be promoted, or for an open global write. */
   awaitsPromotion: boolean;
   /**
    * How many times the write was proposed or sent to a leader without being rejected. If 0, it has reached no log
@@ -33,6 +34,8 @@ export interface WaitingWrite {
   isFencing: boolean;
   /** True if one of the waiters resolves the write's ticket, and therefore needs a final outcome. */
   isResolving: boolean;
+  /** Why this node has fenced the write before its deadline. The callers get this in place of `notApplied`. */
+  refusal?: WriteOutcome;
 }
 
 export interface WriteRequest {
@@ -71,6 +74,8 @@ export type WriteOutcome =
   | { readonly kind: 'hidden' }
   /** The log had no room for the write, so it definitely has no effect. */
   | { readonly kind: 'overloaded' }
+  /** The write depends on a global write that cannot be decided, and definitely has no effect. */
+  | { readonly kind: 'noMajority'; readonly detail: string }
   /** The disks filled up before the write reached a log, so it definitely has no effect. */
   | { readonly kind: 'storageFull' };
 

@@ -1,6 +1,7 @@
+import { ByteReader } from '@skerry/base';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { isPartitionFull, sentBytesMax, uncheckedBytesMax } from '../group/space.ts';
-import { commandBytes, commandHead, isRenewalKind, type CommandId } from '../state/command.ts';
+import { commandBytes, commandHead, decodeCommand, isRenewalKind, type CommandId } from '../state/command.ts';
 import { sparedHidden } from '../state/expiry/hidden-values.ts';
 import type { CommandResult } from '../state/result.ts';
 import { clientCreatedMs } from '../state/retries/retry-table.ts';
@@ -14,6 +15,7 @@ import {
   type WriteRequest,
 } from './waiting-writes.ts';
 import { Batcher, batchPolicies } from '../node/batcher.ts';
+import { awaitsOpenRequest, blockingKeyOf } from '../state/global/dependent-commands.ts';
 
 /**
  * Orders consistent writes after this node's pending quorum-less writes. A consistent write waits until those for its
@@ -48,6 +50,12 @@ type WritingReplica = ReplicaContext & { readonly renewals: QueuedRenewals };
 
 const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
+function overtakes(later: WaitingWrite, { id, keys }: WaitingWrite): boolean {
+  return (
+    later.id.client === id.client && later.id.sequence > id.sequence && later.keys.some((key) => keys.includes(key))
+  );
+}
+
 const checkEveryMs = 100;
 /** After a refusal, the node sends nothing for one tick. Each further refusal doubles the pause, up to this limit. */
 const pauseMsMax = 100;
@@ -69,6 +77,8 @@ export class Writes {
   readonly #renewals: QueuedRenewals;
   readonly #barriers: WriteBarriers;
   readonly #waiting: WaitingWrites = new WaitingWrites();
+  /** The writes that have had to wait for an open global write, until they end (I3). */
+  readonly #blocked: Set<WaitingWrite> = new Set();
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
   #lastForwardNumber = 0;
@@ -128,6 +138,7 @@ export class Writes {
       write = {
         id,
         command: commandBytes(command),
+        keys,
         isRenewal,
         sinceMs: this.#replica.nodeContext.now.monoMs,
         needsSpace,
@@ -180,10 +191,48 @@ export class Writes {
     if (result.kind === 'lease' && 'ofRenewals' in result) this.#renewalWait.restartPeriod();
     const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
     if (write !== null && result === sparedHidden) this.#onSparedHidden(write);
+    else if (write !== null && result === awaitsOpenRequest) this.#onBlocked(write);
     else if (write !== null) {
       if (!this.#isPaused) this.#pause = null;
-      this.#answer(this.#waiting.end(write), result);
+      this.#answer(this.#waiting.end(write), (result.kind === 'notApplied' && write.refusal) || result);
+      // A write that waits must not take effect after a later one of its client (I39).
+      for (const earlier of this.#blocked) if (overtakes(write, earlier)) this.#abandon(earlier);
     } else if (result.kind !== 'promoted') this.#replica.nodeContext.otherWriters.recordWrite(this.#replica.id);
+  }
+
+  #onBlocked(write: WaitingWrite): void {
+    if (write.isFencing || write.isResolving) return this.#fence(write);
+    this.#waiting.clearInFlight(write);
+    // A duplicate may still be on its way to the log, so only a fence can end the write.
+    write.awaitsPromotion = write.retry = true;
+    this.#blocked.add(write);
+  }
+
+  get hasBlocked(): boolean {
+    return this.#blocked.size > 0;
+  }
+
+  /** Repeats the writes whose keys are free again. `missing` names the regions without which the others would wait in vain. */
+  reviewBlocked(missing: string | null): void {
+    const blocked = [...this.#blocked];
+    const others = [...this.#waiting.all()].filter((write) => !this.#blocked.has(write));
+    for (const write of blocked) {
+      if (this.#waiting.find(write.id) !== write) this.#blocked.delete(write);
+      if (!this.#blocked.has(write) || !write.awaitsPromotion) continue;
+      const key = blockingKeyOf(this.#replica.state, decodeCommand(new ByteReader(write.command)));
+      if (key === null && !others.some((later) => overtakes(later, write))) this.#release(write);
+      if (key === null || missing === null) continue;
+      const detail = `the call depends on ${JSON.stringify(key)}, which has an undecided global write, and ${missing}; a set or a delete still works`;
+      write.refusal = { kind: 'noMajority', detail };
+      this.#abandon(write);
+    }
+    this.#replica.nodeContext.schedule.markBusy(this.#replica.id);
+  }
+
+  #abandon(write: WaitingWrite): void {
+    this.#blocked.delete(write);
+    write.awaitsPromotion = false;
+    this.#fence(write);
   }
 
   /** The write is still undecided. Its caller reads from other regions and repeats it, unless it is being fenced. */

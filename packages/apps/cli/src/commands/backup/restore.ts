@@ -1,5 +1,5 @@
 import { forEachLimited } from '@skerry/base';
-import type { Page } from '@skerry/client';
+import { inCurrentRegion, type Page } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
 import { isRuleRefusal } from '@skerry/delivery-records';
 import { isTypedError } from '../../shared/base/typed-error.ts';
@@ -204,7 +204,7 @@ async function addMissing(invocation: ClientInvocation, record: ExportedKey, con
       if (timeout) throw timedOut();
       return valid ? 'written' : 'kept';
     }
-    const options = withExpiresAt(context.call, expiresAtMs);
+    const options = { ...withExpiresAt(context.call, expiresAtMs), ...inCurrentRegion };
     const { timeout, outcome } = invocation.checkOrigin(await invocation.db.swap(key, stored.value, null, options));
     if (timeout) throw timedOut();
     return outcome === 'applied' ? 'written' : 'kept';

@@ -1,5 +1,5 @@
 /* Writes that also find out whether their keys existed. */
-import type { Client, Response } from '@skerry/client';
+import { inCurrentRegion, type Client, type Response } from '@skerry/client';
 import { arrivalWaitMsMax } from '@skerry/protocol';
 import type { CallOptions, Regions, WriteOptions } from '../../shared/cluster/call-options.ts';
 import type { ClientInvocation } from '../../shared/cluster/client-invocation.ts';
@@ -24,7 +24,7 @@ export async function createTogether(
         withExpiresAt({ set: key, value, ...(flags !== undefined && { flags }) }, expiresAtMs),
       ),
     },
-    options,
+    { ...options, ...inCurrentRegion },
   );
   checkOrigin({ region });
   return { valid: outcome === 'applied' && succeeded, timeout };
@@ -45,7 +45,7 @@ export async function deleteKey(
   if ((regions ?? 1) !== 1) return checkOrigin(await deleteInRegions(db, key, options));
   const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await db.txn(
     { if: [{ key, version: null }], then: [{ delete: key }], else: [{ delete: key }] },
-    options,
+    { ...options, ...inCurrentRegion },
   );
   checkOrigin({ region });
   // The transaction tests the key, so it does not cover a write that is on its way from another region.

@@ -1,5 +1,12 @@
 import type { RegionId } from '@skerry/base';
-import { globalTicketOf, globalTicketText, ticketText } from '@skerry/protocol';
+import {
+  globalCallProblem,
+  globalTicketOf,
+  globalTicketText,
+  keyOfGlobalWrite,
+  ticketText,
+  type GlobalWrite,
+} from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 
 type ErrorAnswer = Extract<Answer, { kind: 'error' }>;
@@ -25,9 +32,9 @@ export async function refusalOfWrite(
   { region, partition, ask }: RetryContext,
 ): Promise<ErrorAnswer | null> {
   if (id === undefined) return refusal;
-  const isGlobal = regions === 'global' && 'key' in operation;
+  const isGlobal = regions === 'global' && globalCallProblem(operation) === null;
   const ticket = isGlobal
-    ? globalTicketText(globalTicketOf(operation.key, id))
+    ? globalTicketText(globalTicketOf(keyOfGlobalWrite(operation as GlobalWrite), id))
     : ticketText({ region, partition, ...id });
   // Any region may have an earlier attempt with this idempotency key. Resolving the ticket would use up that key, so the caller decides.
   if (isGlobal && id.idempotency !== undefined) return { ...refusal, ticket };

@@ -1,5 +1,5 @@
 import { randomHex } from '@skerry/base';
-import { SkerryError, type Lease } from '@skerry/client';
+import { inCurrentRegion, SkerryError, type Lease } from '@skerry/client';
 import { reportLeaseMs, type RolloutAttendance } from '@skerry/delivery-records';
 import { sleep, type RolloutStore } from '../records/store.ts';
 
@@ -53,7 +53,10 @@ export class Heartbeat {
       this.#lease = await client.lease(reportLeaseMs, { key, signal: attempt.signal });
       await client.set(key, '{}', { ...call, lease: this.#lease.id });
       const value = JSON.stringify({ region: client.home } satisfies RolloutAttendance);
-      await db.txn({ if: this.#store.notEnded(this.#id), then: [{ set: keys.attendance(this.#id), value }] }, call);
+      await db.txn(
+        { if: this.#store.notEnded(this.#id), then: [{ set: keys.attendance(this.#id), value }] },
+        { ...call, ...inCurrentRegion },
+      );
     } catch (error) {
       this.#lease?.stop();
       throw error;

@@ -1,5 +1,6 @@
 import { randomHex } from '@skerry/base';
 import {
+  inCurrentRegion,
   SkerryError,
   type CallOptions,
   type Client,
@@ -143,7 +144,7 @@ export class RolloutStore {
 
   /** Returns false if a condition does not hold. */
   async write(txn: Txn, options: TxnOptions = {}): Promise<boolean> {
-    const { valid, succeeded, ticket } = await this.db.txn(txn, { ...this.#call, ...options });
+    const { valid, succeeded, ticket } = await this.db.txn(txn, { ...this.#call, ...options, ...inCurrentRegion });
     if (!valid) throw this.#timeout(ticket);
     return succeeded;
   }

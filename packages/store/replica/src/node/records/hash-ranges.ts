@@ -1,4 +1,5 @@
-import { assert, hashText, partitionId, type PartitionId } from '@skerry/base';
+import { assert, partitionId, type PartitionId } from '@skerry/base';
+import { placementHashOf } from '@skerry/api';
 import type { StorageReader } from '../../ports/storage.ts';
 import { count, list, record, decoded, encoded } from '../../state/encoding/record.ts';
 import { halvesOf, sliceNumberOf, sliceOf, type Slice } from '../../state/splits/slice.ts';
@@ -59,7 +60,7 @@ export class HashRanges {
   }
 
   partitionOf(key: string): PartitionId {
-    const hash = hashText(key);
+    const hash = placementHashOf(key);
     let modulus = this.#moduli.length;
     while (this.#moduli[hash % modulus] === 0) modulus /= 2;
     return (hash % modulus) as PartitionId;

@@ -1,5 +1,6 @@
-import { compareText, type RegionId, type ReplicaId } from '@skerry/base';
+import { compareText, hashText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { Voter, VoterProposal, VoterRecord, VoterSet } from '../../state/regions/voter-record.ts';
+import { isAtLeast, type ClusterVersion } from '../../state/upgrades/cluster-version.ts';
 
 /*
  * Single-decree Paxos for each version of the voter set (docs/internals/replication.md). There are no requests: every region broadcasts
@@ -21,6 +22,18 @@ export interface AgreementView {
 
 export function majorityOf({ voters }: VoterSet): number {
   return Math.floor(voters.length / 2) + 1;
+}
+
+/** The founders derive their era from their incarnations, so that the first global call needs no ballot. */
+export function firstSetOf(voters: readonly Voter[]): VoterSet {
+  const seed = voters.map(({ region, incarnation }) => `${region}/${incarnation}`).join();
+  const era = replicaId((hashText(`era ${seed}`) & 0xffff) * 0x1_0000_0000 + (hashText(`of ${seed}`) || 1));
+  return { version: 1, voters, era };
+}
+
+/** True if the cluster has run at version 0.8 until an operator finalized it, so that its clients may hold locks of that release. */
+export function isUpgraded(version: ClusterVersion): boolean {
+  return version.isOrdered && isAtLeast(version, 9);
 }
 
 export function voterIn({ voters }: VoterSet, region: RegionId): Voter | undefined {
@@ -56,7 +69,7 @@ export function countsAsVoter(region: RegionId, record: VoterRecord, set: VoterS
 }
 
 /**
- * True if the region's votes for global locks count. A rebuilt region has forgotten its votes, so it must have *aged*:
+ * True if the region's votes for the global locks of 0.8 count. A rebuilt region has forgotten its votes, so it must have *aged*:
  * waited for the longest lock TTL.
  */
 export function mayVote(region: RegionId, record: VoterRecord): boolean {

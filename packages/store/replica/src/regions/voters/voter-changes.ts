@@ -3,7 +3,16 @@ import { stampZero } from '@skerry/crdt';
 import { randomWriter } from '../../node/records/restored.ts';
 import { noVoterRecord, voterRecordLayout, type VoterRecord, type VoterSet } from '../../state/regions/voter-record.ts';
 import type { NodeContext } from '../../node/node-context.ts';
-import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
+import {
+  adopt,
+  catchUpQuorum,
+  compareSets,
+  firstSetOf,
+  isUpgraded,
+  majorityOf,
+  nextRecord,
+  voterIn,
+} from './agreement.ts';
 import type { VoterMessenger } from './messenger.ts';
 import type { PositionRounds } from './rounds.ts';
 import type { VoterView } from './voter-view.ts';
@@ -36,6 +45,8 @@ interface LeaderState {
   imposed: VoterSet | null;
   /** The era that this leader proposes, because a global call waits for the set to get one. */
   newEra: ReplicaId | undefined;
+  /** When this leader first saw that an operator has finalized the upgrade from 0.8. */
+  finalizedMs: number | null;
   /** An unknown region that remembers an earlier incarnation of this one. */
   rememberedBy: RegionId | null;
   /** The last step left nothing to do. The next one is due at `untilMs`, or once partition 0 has applied more than `applied`. */
@@ -88,7 +99,7 @@ export class VoterChanges {
     leader.proposed = null;
     if (this.#proposeRejoin(leader)) return;
     if (view.set.era !== undefined) leader.newEra = undefined;
-    const next = this.#nextRecord(view.own, leader);
+    const next = this.#withEndedVotes(this.#nextRecord(view.own, leader), leader);
     // An incarnation must be durable before other regions learn of it. Until the first proposal, the log's origin
     // records it.
     const isBlank = next.set.version === 0 && next.accepted === null;
@@ -111,6 +122,16 @@ export class VoterChanges {
     if (isVoter && (own.aged < own.set.version || this.#wantedVoters(leader) !== null)) return;
     const sinceMs = view.otherRegions.length === 0 ? now.monoMs : leader.sentMs;
     leader.idle = { applied: view.firstPartition.state.applied, untilMs: sinceMs + options.timing.linkRetryMs };
+  }
+
+  /** A finalized region confirms no votes for the global locks of 0.8, so the last confirmation ends one TTL later (I20). */
+  #withEndedVotes(own: VoterRecord, leader: LeaderState): VoterRecord {
+    const { now, options } = this.#nodeContext;
+    if (own.hasEndedVotes === true || !isUpgraded(this.#parts.view.firstPartition.state.header.clusterVersion))
+      return own;
+    leader.finalizedMs ??= now.monoMs;
+    const hasEnded = now.monoMs - leader.finalizedMs >= driftFactor * options.timing.globalLockTtlMsMax;
+    return hasEnded && own.set.version > 0 ? { ...own, hasEndedVotes: true } : own;
   }
 
   /** A set gets its era by a ballot for the same voters. */
@@ -170,6 +191,7 @@ export class VoterChanges {
         catchUp: null,
         imposed: null,
         newEra: undefined,
+        finalizedMs: null,
         rememberedBy: null,
         idle: null,
         rolesProposed: null,
@@ -188,6 +210,7 @@ export class VoterChanges {
     const ballotTimeoutMs = retryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
     const mayBeginBallot = now.monoMs - leader.ballotMs >= ballotTimeoutMs;
     const [others, wanted] = [view.recentRecords(), this.#wantedVoters(leader)];
+    if (wanted !== null && own.set.era === undefined) leader.newEra ??= randomWriter(options.random);
     const next = nextRecord(own, { region, others, wanted, newEra: leader.newEra, mayBeginBallot });
     if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leader);
     leader.ballotMs = next.set === own.set ? now.monoMs : -Infinity;
@@ -208,13 +231,13 @@ export class VoterChanges {
     if (version === 0) {
       // The other regions may have chosen these founders and then lost all record of it. Choosing new founders would
       // hide the loss of a majority.
-      const agreed = { version: 1, voters: own.accepted?.voters ?? [] };
+      const agreed = firstSetOf(own.accepted?.voters ?? []);
       const replaced = agreed.voters.filter(
         (one) => (view.incarnationOf(one.region) ?? one.incarnation) !== one.incarnation,
       );
       if (replaced.length >= majorityOf(agreed)) return agreed;
       const founders = isSoleRegion ? null : view.founders();
-      return founders !== null && view.dissenters(founders).length === 0 ? { version: 1, voters: founders } : null;
+      return founders !== null && view.dissenters(founders).length === 0 ? firstSetOf(founders) : null;
     }
     const self = voterIn(own.set, this.#nodeContext.options.region);
     if (!isSoleRegion || voters.length > 1 || self === undefined) return null;

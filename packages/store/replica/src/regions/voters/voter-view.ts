@@ -4,10 +4,11 @@ import { randomWriter } from '../../node/records/restored.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../../state/regions/voter-record.ts';
 import { isRemoved } from '../../state/regions/removals.ts';
 import type { NodeContext } from '../../node/node-context.ts';
-import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
+import { compareSets, countsAsVoter, isUpgraded, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
 import { electorateOf, quorumOf, type Electorate, type Quorum } from './quorums.ts';
 import { Roles } from './roles.ts';
 import type { LinkedReplica } from '../region-links.ts';
+import { previousRelease } from '../../state/upgrades/cluster-version.ts';
 
 /** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
 const missedRecordsMax = 3;
@@ -108,6 +109,27 @@ export class VoterView {
     const isSame = known?.value.version === set.version && known.value.regions.join() === regions.join();
     this.#announced = { value: isSame ? known.value : { version: set.version, regions }, set, isAlone };
     return this.#announced.value;
+  }
+
+  /**
+   * True if a conditional write without a scope must be a global call (I38). The conditions of an upgraded cluster stay regional until it is
+   * finalized. A new region cannot know yet whether it has joined such a cluster, so it decides none by itself.
+   */
+  get hasGlobalConditions(): boolean {
+    return this.otherRegions.length > 0 && !this.awaitsFinalization;
+  }
+
+  /** True until an operator finalizes the upgrade from 0.8. */
+  get awaitsFinalization(): boolean {
+    return this.#nodeContext.versions.lineage === previousRelease;
+  }
+
+  /** False while a client of 0.8 may hold a global lock, which needs the votes of a majority (I20). */
+  get hasEndedVotes(): boolean {
+    const { own, set } = this;
+    if (!isUpgraded(this.firstPartition.state.header.clusterVersion)) return true;
+    const records = this.recentRecords().set(this.#nodeContext.options.region, own);
+    return set.voters.filter(({ region }) => records.get(region)?.hasEndedVotes === true).length >= majorityOf(set);
   }
 
   receive(from: RegionId, record: VoterRecord): void {

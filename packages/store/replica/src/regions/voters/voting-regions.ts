@@ -1,5 +1,5 @@
 import { partitionId, type RegionId } from '@skerry/base';
-import type { ControlOperation, VotersAnswer } from '@skerry/api';
+import type { ControlOperation, VotersAnswer, ClientRequest } from '@skerry/api';
 import type { Places } from '../../placement/places.ts';
 import { isRemoved } from '../../state/regions/removals.ts';
 import { noVoterRecord, type VoterSet } from '../../state/regions/voter-record.ts';
@@ -15,6 +15,7 @@ import { VoterChanges } from './voter-changes.ts';
 import { VoterView } from './voter-view.ts';
 import type { Refusal } from '../../node/refusals.ts';
 import type { LinkedReplica } from '../region-links.ts';
+import { isAtLeast } from '../../state/upgrades/cluster-version.ts';
 
 type VotersOperation = Extract<ControlOperation, { kind: 'voters' | 'forceVoters' }>;
 type ForcedChange = Extract<VotersOperation, { kind: 'forceVoters' }>;
@@ -66,10 +67,22 @@ export class VotingRegions {
     return this.view.status();
   }
 
-  request(operation: VotersOperation, timeoutMs: number | null, responder: Responder): Refusal | null {
+  /** True once the global locks of 0.8 get no more votes, so that they cannot be held beside the new ones (I20). */
+  get refusesVotes(): boolean {
+    return isAtLeast(this.view.firstPartition.state.header.clusterVersion, 9);
+  }
+
+  request(
+    operation: VotersOperation,
+    { timeoutMs, mayVoteForLock }: ClientRequest,
+    responder: Responder,
+  ): Refusal | null {
     const { isOpen, answer } = responder;
     if (operation.kind === 'voters')
-      this.view.firstPartition.linearize({ isOpen, serve: () => answer(this.view.status()) });
+      this.view.firstPartition.linearize({
+        isOpen,
+        serve: () => answer({ ...this.view.status(), ...(mayVoteForLock && this.refusesVotes && { mayVote: false }) }),
+      });
     else {
       const refusal = this.#refusalOf(operation);
       if (refusal !== null) return refusal;

@@ -363,7 +363,12 @@ export class RequestForwarder {
 
 /** No fence backs the `notApplied` of a global write that has timed out, so a duplicate of the forwarded request could still apply it. */
 function isUnfencedTimeout({ regions, operation }: SubRequest, answer: Answer): boolean {
-  return regions === 'global' && operation.kind !== 'resolve' && answer.kind === 'key' && answer.timeout;
+  return (
+    regions === 'global' &&
+    operation.kind !== 'resolve' &&
+    (answer.kind === 'key' || answer.kind === 'txn') &&
+    answer.outcome === 'notApplied'
+  );
 }
 
 function markedAsRetry(request: SubRequest, mayBeDone: boolean): SubRequest {

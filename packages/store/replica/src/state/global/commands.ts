@@ -1,16 +1,18 @@
-import type { Dot } from '@skerry/crdt';
+import { stampMax, stampZero, type Dot } from '@skerry/crdt';
 import {
-  horizonLayout,
-  type Horizon,
   decidedOutcomeLayout,
+  horizonLayout,
   type DecidedOutcome,
   type EvaluatedCall,
   type GlobalMessage,
+  type Horizon,
+  type WriteRequest,
 } from './messages.ts';
 import type { ChangeDefinitions, Machine } from '../machine.ts';
 import { isAtLeast } from '../upgrades/cluster-version.ts';
-import { count, list } from '../encoding/record.ts';
+import { count, list, text } from '../encoding/record.ts';
 import { decodeRegionEntry, encodeRegionEntry, type RegionEntry } from '../regions/region-entry.ts';
+import { keyStateOf } from './key-state.ts';
 
 /** The commands of global calls. */
 export type GlobalCommand =
@@ -19,7 +21,9 @@ export type GlobalCommand =
   /** Stores outcomes that anti-entropy has fetched, and the horizon under which they were read. */
   | { readonly kind: 'adoptOutcomes'; readonly outcomes: readonly DecidedOutcome[]; readonly horizon: Horizon }
   /** Deletes up to `limit` outcomes that are behind the horizon. */
-  | { readonly kind: 'dropOutcomes'; readonly limit: number };
+  | { readonly kind: 'dropOutcomes'; readonly limit: number }
+  /** Ends an open request that will get no commit here. It needs cluster version 0.9. */
+  | { readonly kind: 'closeRequest'; readonly key: string; readonly name: string };
 
 export type EntryCommand = Extract<GlobalCommand, { readonly kind: 'globalEntry' }>;
 
@@ -41,10 +45,32 @@ function reserveIdempotencyKeys({ header, idempotency }: Machine, message: Globa
   if (message?.kind !== 'requests' || !isAtLeast(header.clusterVersion, 9)) return true;
   return message.requests.every(
     (request) =>
-      request.kind === 'expire' ||
+      !('id' in request) ||
       request.id.idempotency === null ||
       idempotency.reserveForGlobal(request.id.name, request.id.idempotency.keepMs),
   );
+}
+
+/** The write that the command requests, if the partition orders it among its own writes, as it does from cluster version 0.9. */
+export function requestedWriteOf({ header }: Machine, { fields }: RegionEntry): WriteRequest | null {
+  const [request] = fields?.global?.kind === 'requests' ? fields.global.requests : [];
+  return request?.kind === 'write' && isAtLeast(header.clusterVersion, 9) ? request : null;
+}
+
+/**
+ * Gives a request its place among this region's writes of the key: after the base, and before all that get a later timestamp (I3).
+ * Returns null if the request needs no decision, or belongs to the other half of a split.
+ */
+function openRequest({ header, values, owns }: Machine, given: WriteRequest): RegionEntry | null {
+  const { key, id, added } = given;
+  const { global } = values;
+  if (!owns(key) || global.isCommitted(key, id.name) || global.outcomes.mayBeForgotten(id)) return null;
+  global.open.add(given);
+  header.clock = stampMax(header.clock, added?.stamp ?? stampZero);
+  const stamp = (header.clock = values.nextStamp());
+  const current = values.read(key);
+  const request = { ...given, added: { ...added, stamp, ...(current && { base: keyStateOf(current.value) }) } };
+  return messageCommand({ kind: 'requests', requests: [request] }).entry;
 }
 
 export const globalCommands: ChangeDefinitions<GlobalCommand> = {
@@ -53,9 +79,12 @@ export const globalCommands: ChangeDefinitions<GlobalCommand> = {
     fields: {
       entry: { write: (w, entry) => w.bytes(encodeRegionEntry(entry)), read: (r) => decodeRegionEntry(r.bytes()) },
     },
-    apply(machine, { entry }) {
+    apply(machine, { entry: given }) {
       const { regions, values } = machine;
-      if (!reserveIdempotencyKeys(machine, entry.fields?.global)) return;
+      if (!reserveIdempotencyKeys(machine, given.fields?.global)) return;
+      const write = requestedWriteOf(machine, given);
+      const entry = write === null ? given : openRequest(machine, write);
+      if (entry === null) return;
       regions.arrivals.applyOwn(entry);
       for (const { key, op } of entry.effects) values.own.add(key, op);
       for (const dot of entry.settled) values.own.settle(dot);
@@ -75,5 +104,10 @@ export const globalCommands: ChangeDefinitions<GlobalCommand> = {
     code: 74,
     fields: { limit: count },
     apply: ({ values }, { limit }) => values.global.outcomes.drop(limit),
+  },
+  closeRequest: {
+    code: 75,
+    fields: { key: text, name: text },
+    apply: ({ values }, { key, name }) => values.global.open.close(key, name),
   },
 };

@@ -18,6 +18,7 @@ import {
   type Proposal,
 } from './messages.ts';
 import { Outcomes } from './outcomes.ts';
+import { OpenRequests } from './open-requests.ts';
 
 /** A region's Paxos state for one era. Records merge by the maximum of each field. */
 interface Acceptor {
@@ -90,10 +91,11 @@ export function isExpiredGlobalWrite(global: GlobalState, value: Value | null, t
 
 /**
  * A partition's replicated state of global calls (docs/internals/global-calls.md): the record of each era (`Ge/`), the calls of its
- * open and its deferred proposal (`Gp/ERA`, `Gq/ERA`), and the outcomes.
+ * open and its deferred proposal (`Gp/ERA`, `Gq/ERA`), the outcomes and the open requests.
  */
 export class GlobalState {
   readonly outcomes: Outcomes;
+  readonly open: OpenRequests;
   readonly #parts: MachineParts;
   readonly #records: Map<Era, EraRecord>;
   /** The messages that the current batch has applied. */
@@ -102,12 +104,13 @@ export class GlobalState {
   constructor(parts: MachineParts) {
     this.#parts = parts;
     this.outcomes = new Outcomes(parts);
+    this.open = new OpenRequests(parts);
     this.#records = decoded(recordsLayout, parts.store.get(parts.keys.range('Ge').from)) ?? new Map();
   }
 
   /** False in a partition that has never known of a global write. */
   get isUsed(): boolean {
-    return this.#records.size > 0 || this.outcomes.bytes > 0;
+    return this.#records.size > 0 || this.outcomes.bytes > 0 || !this.open.isEmpty;
   }
 
   markOf(era: Era): Mark {
@@ -118,6 +121,16 @@ export class GlobalState {
   /** The calls of the era's open proposal. */
   callsOf(era: Era): readonly EvaluatedCall[] {
     return this.#storedCalls('Gp', era);
+  }
+
+  /** Returns a test that holds once the calls of this key in the open proposal are committed or abandoned. */
+  proposalEndOf(era: Era, key: string): () => boolean {
+    const open = openProposalOf(this.markOf(era));
+    const at = open === null ? -1 : this.callsOf(era).findLastIndex((call) => call.key === key && call.op !== null);
+    return () => {
+      const mark = this.markOf(era);
+      return open === null || at < 0 || mark.prefix >= open.first + at || openProposalOf(mark) === null;
+    };
   }
 
   isEra(writer: ReplicaId): boolean {
@@ -150,6 +163,7 @@ export class GlobalState {
         const { header, owns } = this.#parts;
         this.#merge(dot.replica, {});
         if (outcome !== null && owns(key) && !header.context.has(dot)) this.outcomes.add({ ...outcome, key, dot });
+        if (outcome !== null) this.open.close(key, outcome.name);
         return;
       }
       case 'horizon':
@@ -208,6 +222,13 @@ export class GlobalState {
       this.onPrefixAdvanced(one.era);
     }
     this.outcomes.raiseHorizon(horizon);
+    for (const { key, id } of this.open.all()) if (this.isCommitted(key, id.name)) this.open.close(key, id.name);
+  }
+
+  /** True if the write has an outcome, and the state reflects it. Anti-entropy brings an outcome before its write. */
+  isCommitted(key: string, name: string): boolean {
+    const outcome = this.outcomes.find(key, name);
+    return outcome !== null && this.#parts.header.context.has(outcome.dot);
   }
 
   #recordOf(era: Era): EraRecord {

@@ -46,7 +46,13 @@ export const removeRemoteCommands: WriteDefinitions<RemoveRemoteCommand> = {
     added: tagged<AddedFields>({ tombstone: [1, record<TombstoneRequest>({ stamp, countMax: count })] }),
     answer(machine, { key, ops, added }) {
       for (const prepared of ops) {
-        const op = { ...prepared, dot: machine.values.own.nextDot() };
+        // The holder of an open request may not see this delete, so the delete must follow the request's commit (I3).
+        const isLifted = prepared.body.type === 'delete' && machine.values.global.open.has(key);
+        const op = {
+          ...prepared,
+          dot: machine.values.own.nextDot(),
+          ...(isLifted && { stamp: machine.values.nextStamp() }),
+        };
         if (isStillApplicable(machine, key, op)) machine.values.writePrepared(key, op);
       }
       if (added?.tombstone !== undefined) leaveTombstone(machine, key, added.tombstone);

@@ -1,5 +1,6 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { bool, count, list, marked, optional, record, region, replica, type Field } from '../encoding/record.ts';
+import { flag } from '../encoding/tagged.ts';
 
 /** A voting region. */
 export interface Voter {
@@ -17,7 +18,7 @@ export interface VoterSet {
   readonly version: number;
   /** Sorted by region. */
   readonly voters: readonly Voter[];
-  /** The era of global calls (docs/internals/global-calls.md). It is absent until the first such call. */
+  /** The era of global calls (docs/internals/global-calls.md). A sole region, and a set from 0.8, lack it until the first such call. */
   readonly era?: ReplicaId | undefined;
 }
 
@@ -39,6 +40,8 @@ export interface VoterRecord {
   readonly caughtUp: number;
   /** The last version under which the longest lock TTL has passed since this region caught up. */
   readonly aged: number;
+  /** The region has confirmed no global lock of a client of 0.8 for the longest TTL. Only an upgraded cluster records this. */
+  readonly hasEndedVotes?: true | undefined;
   /** The Paxos acceptor state for the version after `set`. */
   readonly promised: number;
   readonly accepted: VoterProposal | null;
@@ -66,5 +69,6 @@ export const voterRecordLayout: Field<VoterRecord> = record<VoterRecord>({
   caughtUp: count,
   aged: count,
   promised: count,
+  hasEndedVotes: marked(0xff, flag),
   accepted: optional(record<VoterProposal>({ ballot: count, era, voters })),
 });

@@ -141,8 +141,8 @@ export class IdempotencyRecords {
   add({ name, fingerprint, keepMs }: Idempotency, result: CommandResult, lastWrite: Dot | null): void {
     // `isPassing` marks a result that is never stored (see `UnstoredResult`).
     if (result.kind === 'error' || result.kind === 'notApplied' || 'isPassing' in result) return;
-    // The retry of a patch reads the document again, so it can succeed.
-    if (result.kind === 'rejected' && result.code === 'NOT_FOUND') return;
+    // The retry of a patch reads the document again, so it can succeed. So can the global retry of a regional condition.
+    if (result.kind === 'rejected' && (result.code === 'NOT_FOUND' || result.code === 'SCOPE_REQUIRED')) return;
     const expiresMs = this.#header.clusterMs + keepMs;
     const [key, expiryKey] = [this.#byName + name, `${this.#expiryKey(expiresMs)}/${name}`];
     const isCounted = hasRule(this.#header.clusterVersion, 'countedIdempotency');

@@ -1,5 +1,5 @@
-import { hashText, partitionId, replicaId, type PartitionId, type ReplicaId } from '@skerry/base';
-import { parentPartition } from '@skerry/api';
+import { partitionId, replicaId, type PartitionId, type ReplicaId } from '@skerry/base';
+import { parentPartition, placementHashOf } from '@skerry/api';
 import type { Dot } from '@skerry/crdt';
 
 /**
@@ -27,7 +27,7 @@ const rankUnit = 2 ** 40;
 const replicaIdLimit = 2 ** 48;
 
 export function hasKey({ id, modulus }: Slice, key: string): boolean {
-  return hashText(key) % modulus === id;
+  return placementHashOf(key) % modulus === id;
 }
 
 /** The half that keeps the partition's ID, and the half that becomes a new partition. */

@@ -10,6 +10,7 @@ import { readValueBytes, type CommandResult, type UnstoredResult } from '../resu
 import { Draft } from './draft.ts';
 import { applySteps, requestShares } from './steps.ts';
 import { compareLayout, operationLayout } from './txn-layout.ts';
+import { hasGlobalConditions, scopeRequired } from '../global/dependent-commands.ts';
 
 export interface TxnCommand {
   readonly kind: 'txn';
@@ -25,6 +26,8 @@ interface AddedFields {
   readonly readBytesMax?: number;
   /** Each `set` of `then` gets the deadline of the value that it replaces. It needs cluster version 0.9. */
   readonly keepsDeadline?: true;
+  /** The caller has named no scope, so the transaction is refused once the partition knows another region (I38). */
+  readonly needsOneWinner?: true;
 }
 
 /** The largest result of a read-only transaction that is stored for a retry. A retry of a larger one reads again. */
@@ -44,8 +47,9 @@ export const txnCommands: WriteDefinitions<TxnCommand> = {
       then: list(operationLayout),
       otherwise: list(operationLayout),
     },
-    added: tagged<AddedFields>({ readBytesMax: [1, count], keepsDeadline: [2, flag] }),
+    added: tagged<AddedFields>({ readBytesMax: [1, count], keepsDeadline: [2, flag], needsOneWinner: [3, flag] }),
     answer(machine, given) {
+      if (given.added?.needsOneWinner === true && hasGlobalConditions(machine)) return scopeRequired;
       const refusal = refusalOfGuard(machine, given.compares);
       if (refusal !== null) return { kind: 'error', ...refusal };
       const command = given.added?.keepsDeadline === true ? withKeptDeadlines(machine, given) : given;

@@ -4,6 +4,7 @@ import type { Command } from '../command.ts';
 import { lockOfLease, locksToEndLease, type LockSet } from './locks.ts';
 import type { Machine } from '../machine.ts';
 import { partOf, attemptKey, locksOfTxn } from './cross-partition-txn.ts';
+import { requestedWriteOf } from '../global/commands.ts';
 
 /**
  * The key locks that a command needs. The command waits while a cross-partition transaction holds a conflicting lock.
@@ -43,6 +44,11 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
     case 'promote':
     case 'exactDelete':
       return { name: dotToText(command.write.op.dot), touch: { writes: [command.write.key], reads: [] } };
+    // The base of a request must include every transaction that may have been acknowledged.
+    case 'globalEntry': {
+      const write = requestedWriteOf(machine, command.entry);
+      return write && { name: `global/${write.id.name}/${write.key}`, touch: { writes: [], reads: [write.key] } };
+    }
     case 'leaseRevoke':
     case 'leaseDrain':
       return clientLockRequest(command, locksToEndLease(machine.leases, command.lease));

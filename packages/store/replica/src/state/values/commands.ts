@@ -19,6 +19,7 @@ import type { WriteResult } from './values.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import { missOf } from '../regions/missed-removals.ts';
 import { sameRegister } from './value-comparison.ts';
+import { hasGlobalConditions, scopeRequired } from '../global/dependent-commands.ts';
 
 /**
  * Consistent writes of one key. If `lease` is not null, the key is attached to that lease and is deleted when it ends.
@@ -63,6 +64,8 @@ export type WriteCommand =
 interface SwapFields {
   /** The new value gets the deadline of the old one. It needs cluster version 0.9. */
   readonly keepsDeadline?: true;
+  /** The caller has named no scope, so the swap is refused once the partition knows another region (I38). */
+  readonly needsOneWinner?: true;
 }
 
 export const writeCommands: WriteDefinitions<WriteCommand> = {
@@ -101,8 +104,9 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
       expiresAtMs: deadline,
       lease: optional(text),
     },
-    added: tagged<SwapFields>({ keepsDeadline: [1, flag] }),
+    added: tagged<SwapFields>({ keepsDeadline: [1, flag], needsOneWinner: [2, flag] }),
     answer(machine, { key, newValue, oldValue, lease, expiresAtMs: givenMs, added }) {
+      if (added?.needsOneWinner === true && hasGlobalConditions(machine)) return scopeRequired;
       const current = valueAt(machine, key);
       const type = valueType(current);
       if (type !== null && type !== 'register') return { kind: 'error', code: 'WRONG_TYPE' };

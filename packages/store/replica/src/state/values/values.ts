@@ -42,6 +42,7 @@ import {
   type WriteIdentity,
   type WriteRequest,
 } from '@skerry/crdt';
+import { isLockRecordKey } from '@skerry/api';
 import type { Promotion } from '../offline/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
@@ -388,7 +389,7 @@ export class Values {
       mayBeCollected && base !== null && !baseDeleted
         ? { ...promotion, op: { ...promotion.op, body: forCollectedKey(promotion.op.body) } }
         : promotion;
-    const stamp = stampOf(write, given, { current, known: header });
+    const stamp = this.#lifted(key, stampOf(write, given, { current, known: header }));
     if (stamp === null) {
       header.takenAway.record(key, write.op.body, header.context);
       header.context.add(dot);
@@ -409,6 +410,14 @@ export class Values {
       this.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
     if (lost || !changed) return { state: 'superseded', stamp: valueVersion(value), reason: null };
     return { state: isRegister(op) ? 'promoted' : 'merged', stamp: valueVersion(value), reason: null };
+  }
+
+  /** A late write that wins here must also win over the commit of an open request, whose holder may not have seen it (I3). */
+  #lifted(key: string, stamp: Stamp | null): Stamp | null {
+    if (stamp === null || !this.global.open.has(key)) return stamp;
+    const current = this.read(key);
+    const isWinner = current === null || compareStamps(stamp, valueStamp(current.value)) > 0;
+    return isWinner ? stampMax(stamp, stampAfter(this.#parts.header.clock, 0, stamp.replica)) : stamp;
   }
 
   /**
@@ -675,7 +684,7 @@ export class Values {
     const { header } = this.#parts;
     header.clock = stampMax(header.clock, valueStamp(record.value));
     recordFeaturesOf(record.value, header);
-    if (key.charCodeAt(0) === 0) this.reservedWriteCount++;
+    if (key.charCodeAt(0) === 0 && !isLockRecordKey(key)) this.reservedWriteCount++;
     if (previous !== null) this.#recordDisplaced(previous.value, record.value);
     this.digests.replace(key, previous?.value ?? null, record.value);
     if (previous !== null && inheritsPassedDeadline(previous.value, record.value))

@@ -10,7 +10,7 @@ import {
   type Relation,
 } from '@skerry/api';
 import { compareBytes, compareText, emptyBytes } from '@skerry/base';
-import { isTombstone, registerValue, stampToText, valueVersion, valueType } from '@skerry/crdt';
+import { isTombstone, registerValue, stampToText, valueType, valueVersion, type Value } from '@skerry/crdt';
 import { sameValue } from '../../values/commands.ts';
 import { viewOf } from '../../values/view.ts';
 import { holderOf } from '../../leases/holding.ts';
@@ -25,8 +25,11 @@ export function holdsFor(machine: Machine, { relation, operand, ifEmpty }: Condi
 }
 
 /** Whether a compare of a native transaction holds in the committed state. It sees values of every type. */
-export function compareHolds(machine: Machine, compare: Compare): boolean {
-  const current = valueAt(machine, compare.key);
+export function compareHolds(
+  machine: Machine,
+  compare: Compare,
+  current: Value | null = valueAt(machine, compare.key),
+): boolean {
   if (compare.kind === 'value') {
     // A value of another type equals no register, and is not missing either.
     const type = valueType(current);

@@ -1,0 +1,49 @@
+import {
+  globalCallProblem,
+  isConditionalWrite,
+  lockStepOf,
+  missingMajorityText,
+  type RequestMessage,
+} from '@skerry/protocol';
+import type { CallEntry, CallRequest, ErrorAnswer } from './call-entry.ts';
+
+/* How a call continues when a node cannot serve it as the client has sent it (I37, I38). */
+
+/** The global form of a condition that was sent to one region before the client knew of a second, or null if it has none. */
+export function asGlobalCall(request: CallRequest, { code }: ErrorAnswer): CallRequest | null {
+  if (code !== 'SCOPE_REQUIRED' || request.isGlobal === true || globalCallProblem(request.operation) !== null)
+    return null;
+  return { ...request, regions: 'global', isGlobal: true, region: request.mayMove === true ? null : request.region };
+}
+
+/** True if the error concerns the region, and another one may serve the global call. */
+export function isOfRegion({ isGlobal }: CallRequest, { code }: ErrorAnswer): boolean {
+  return isGlobal === true && (code === 'NO_MAJORITY' || code === 'UPGRADE_FIRST');
+}
+
+/** Records such an error. Returns the one with which the call ends, if each of `regionCount` regions has refused it for good. */
+export function countRefusal(entry: CallEntry, answer: ErrorAnswer, regionCount: number): ErrorAnswer | null {
+  const { count = 0, first = answer, areAllLasting = true } = entry.regionRefusals ?? {};
+  entry.regionRefusals = { count: count + 1, first, areAllLasting: areAllLasting && answer.code === 'UPGRADE_FIRST' };
+  return entry.regionRefusals.areAllLasting && count + 1 >= regionCount ? first : null;
+}
+
+/** What a global call has waited for, if a region has said so. */
+export function missingMajorityOf({ regionRefusals, request }: CallEntry, isNotApplied: boolean): string | null {
+  if (regionRefusals === null) return null;
+  const { code, detail } = regionRefusals.first;
+  if (code !== 'NO_MAJORITY') return `a region that can serve it; ${detail}`;
+  return missingMajorityText(detail, { suggestsRegion: isNotApplied && isConditionalWrite(request.operation) });
+}
+
+/** True for a request that a node of 0.8 cannot serve. */
+export function needsConditions({ operation, regions }: CallRequest): boolean {
+  return regions === 'global' && (operation.kind === 'txn' || lockStepOf(operation) !== null);
+}
+
+/** The form of any other request that such a node knows. */
+export function withoutOneWinner(message: RequestMessage): RequestMessage {
+  if (!('oneWinner' in message.operation)) return message;
+  const { oneWinner: _, ...operation } = message.operation;
+  return { ...message, operation };
+}

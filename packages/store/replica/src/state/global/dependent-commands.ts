@@ -1,0 +1,41 @@
+import { isReadStep, programAccesses, type KeyInterval } from '@skerry/api';
+import type { Command } from '../command.ts';
+import type { Machine } from '../machine.ts';
+import type { CommandResult } from '../result.ts';
+import type { TxnCommand } from '../transactions/commands.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
+
+/* The regional writes whose effect depends on a value, and which a global write of that value could therefore contradict. */
+
+/** The result of a command that has changed nothing, because it must wait for an open request. It is not final, and not stored. */
+export const awaitsOpenRequest: CommandResult = { kind: 'notApplied' };
+
+/** A key whose open request the command must wait for, or null. */
+export function blockingKeyOf({ values }: Machine, command: Command): string | null {
+  const { open } = values.global;
+  return open.isEmpty ? null : open.firstKeyIn(dependenciesOf(command));
+}
+
+/** The responding node adds the detail, because that depends only on the request. */
+export const scopeRequired: CommandResult = { kind: 'rejected', code: 'SCOPE_REQUIRED', detail: '' };
+
+/** True if this partition may no longer decide a condition that must have one winner in the whole cluster (I38). */
+export function hasGlobalConditions({ header }: Machine): boolean {
+  return header.regions.size > 0 && isAtLeast(header.clusterVersion, 9);
+}
+
+function dependenciesOf(command: Command): readonly KeyInterval[] {
+  if (command.kind === 'swap' || command.kind === 'setDeadline') return [{ key: command.key }];
+  if (command.kind === 'txn') return dependenciesOfTxn(command);
+  if (command.kind === 'txnPrepare') return dependenciesOfTxn(command.txn);
+  const accesses = command.kind === 'program' ? programAccesses(command.steps) : [];
+  if (accesses.every(({ action }) => action === 'read')) return [];
+  return accesses.flatMap(({ action, interval }) => (action === 'read' ? [interval] : []));
+}
+
+type Txn = TxnCommand | Extract<Command, { readonly kind: 'txnPrepare' }>['txn'];
+
+function dependenciesOfTxn({ compares, then, otherwise }: Txn): readonly KeyInterval[] {
+  const steps = [...then, ...otherwise].filter((step) => step.kind !== 'letIn');
+  return steps.every(isReadStep) ? [] : [...compares, ...steps.filter(isReadStep)].map(({ key }) => ({ key }));
+}
