@@ -98,8 +98,12 @@ export class Call {
     return this.tick(nowMs);
   }
 
-  /** The region has refused every attempt of a regional condition for good, and the call starts again as a global one. */
-  becomeGlobal(): void {
+  hasTimeLeft(nowMs: number): boolean {
+    return nowMs < this.#deadlineMs;
+  }
+
+  /** No attempt so far can take effect, and the write starts again as a global one, with a new ID. */
+  restartGlobally(): void {
     this.#options = { ...this.#options, isGlobal: true };
     this.#phase = 'waiting';
     this.#mayBeApplied = false;

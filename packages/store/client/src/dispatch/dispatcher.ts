@@ -20,14 +20,7 @@ import { LocalWatchNode } from './local-watch-node.ts';
 import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
-import {
-  earlierWrite,
-  type CallEntry,
-  type CallRequest,
-  type ErrorAnswer,
-  type Stream,
-  type StreamEntry,
-} from './call-entry.ts';
+import { earlierWrite, type CallEntry, type CallRequest, type Stream, type StreamEntry } from './call-entry.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
 import { countAwaited, type Route } from './route.ts';
@@ -741,7 +734,7 @@ export class Dispatcher {
     }
     const route = entry.route as Route;
     this.#open.remove(entry);
-    if (answer.kind === 'error' && this.#continueGlobally(entry, answer, nowMs)) return;
+    if (this.#continueGlobally(entry, answer, nowMs)) return;
     if (answer.kind === 'error' && isAboutAttempt(answer.code)) {
       entry.refusal = answer.code;
       entry.turn?.refused();
@@ -758,20 +751,23 @@ export class Dispatcher {
     this.#apply(entry, entry.call.answered(final, nowMs));
   }
 
-  /** Returns true if the error only means that the call must be sent again: as a global call, with another ID, or to another region. */
-  #continueGlobally(entry: CallEntry, answer: ErrorAnswer, nowMs: number): boolean {
-    const global = asGlobalCall(entry.request, answer);
-    const majorityMs = answer.code === 'SESSION_EXPIRED' ? answer.details?.timeMs : undefined;
-    if (global !== null || majorityMs !== undefined) {
+  /** Returns true if the response only means that the call must be sent again: as a global call, with another ID, or to another region. */
+  #continueGlobally(entry: CallEntry, answer: Answer, nowMs: number): boolean {
+    if (answer.kind !== 'error' && entry.globalClient === null) return false;
+    const global = answer.kind === 'error' ? asGlobalCall(entry.request, answer) : null;
+    const majorityMs = answer.kind === 'error' ? answer.details?.timeMs : undefined;
+    // A refusal ends like this if its value has changed before the node could show it.
+    const isNotApplied = 'outcome' in answer && answer.outcome === 'notApplied' && entry.call.hasTimeLeft(nowMs);
+    if (global !== null || majorityMs !== undefined || isNotApplied) {
       if (global !== null) this.#options.cluster.hasGlobalConditions = true;
       entry.request = global ?? entry.request;
-      entry.call.becomeGlobal();
+      entry.call.restartGlobally();
       entry.turn?.end();
       this.#writeIds.restart(entry, majorityMs);
       this.#advance(entry, nowMs);
       return true;
     }
-    if (!isOfRegion(entry.request, answer)) return false;
+    if (answer.kind !== 'error' || !isOfRegion(entry.request, answer)) return false;
     const lanes = entry.request.mayMove === true ? this.#listener.lanes() : [() => this];
     const final = countRefusal(entry, answer, lanes.length);
     const at = (entry.regionRefusals?.count ?? 0) % lanes.length;

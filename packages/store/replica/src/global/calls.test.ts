@@ -64,14 +64,14 @@ describe('a global write', () => {
     expect(markOf(world, 'r4').promised?.region).not.toBe('r4');
   });
 
-  it('is refused while the outcomes fill idempotencyBytesMax, unlike a retry, a resolve and a read', () => {
+  it('is refused while the outcomes fill their budget, unlike a retry, a resolve and a read', () => {
     const timing = { sessionIdleMs: 2_400 };
-    const world = startedWithHolder(3, { timing, limits: { idempotencyBytesMax: 1_000 } });
+    const world = startedWithHolder(3, { timing, limits: { globalOutcomeBytesMax: 1_000 } });
     const write = beginWrite(world, 'r1', create);
     write.settle();
     while (globalStateOf(world, 'r1').outcomes.bytes < 1_000)
       expect(writeGlobally(world, 'r1', set('other', 'v'))).toBe('applied');
-    expect(writeGlobally(world, 'r1', del('k'))).toBe('OVERLOADED');
+    expect(writeGlobally(world, 'r1', del('k'))).toBe('OUTCOMES_FULL');
     expect([write.retry('r1').settle(), write.resolve('r1'), readGlobally(world, 'r1')]).toEqual([
       'applied',
       'applied',
@@ -82,27 +82,39 @@ describe('a global write', () => {
   });
 
   it('is refused with a ticket if it is a retry and the outcomes have twice that size', () => {
-    const world = startedWithHolder(3, { limits: { idempotencyBytesMax: 1_000 } });
+    const world = startedWithHolder(3, { limits: { globalOutcomeBytesMax: 1_000 } });
     for (const write of Array.from({ length: 20 }, () => beginWrite(world, 'r1', set('other', 'v')))) write.settle();
     const write = beginWrite(world, 'r1', create);
-    expect([write.settle(), 'ticket' in write.answer!]).toEqual(['OVERLOADED', false]);
-    expect([write.retry('r1').settle(), 'ticket' in write.answer!]).toEqual(['OVERLOADED', true]);
+    expect([write.settle(), 'ticket' in write.answer!]).toEqual(['OUTCOMES_FULL', false]);
+    expect([write.retry('r1').settle(), 'ticket' in write.answer!]).toEqual(['OUTCOMES_FULL', true]);
   });
 
-  it('stores one copy of a large value that many refusals show', () => {
+  it('shows a large value in a refusal without storing or sending it', () => {
     const world = startedWithHolder(3);
     const value = 'v'.repeat(20_000);
     writeGlobally(world, 'r1', set('k', value));
+    world.until(() => world.isConverged());
+    let sentBytes = 0;
+    world.passes = (_, __, message) => {
+      if (message.kind === 'entries') for (const entry of message.entries) sentBytes += entry.length;
+      return true;
+    };
     const losers = Array.from({ length: 20 }, () => beginWrite(world, 'r2', create));
-    expect(losers.map((loser) => loser.settle())).toEqual(losers.map(() => 'refused'));
+    expect(losers.map((loser) => [loser.settle(), valueOf(loser.answer)])).toEqual(
+      losers.map(() => ['refused', value]),
+    );
+    expect(sentBytes).toBeLessThan(2 * value.length);
+    expect(globalStateOf(world, 'r3').outcomes.bytes).toBeLessThan(value.length / 2);
+    writeGlobally(world, 'r1', set('k', 'later'));
+    expect([losers[7]!.retry('r3').settle(), valueOf(losers[7]!.answer)]).toEqual(['refused', 'later']);
+    // A refusal cannot show the state that the swap expects.
     writeGlobally(world, 'r1', del('k'));
-    expect([losers[7]!.retry('r3').settle(), valueOf(losers[7]!.answer)]).toEqual(['refused', value]);
-    expect(globalStateOf(world, 'r3').outcomes.bytes).toBeLessThan(2 * value.length);
+    expect([losers[7]!.retry('r3').settle(), finalValue(world)]).toEqual(['notApplied', null]);
   });
 
-  it('is refused if its ID is years ahead, and so is a ticket with a key that is too long', () => {
+  it('is refused if its ID is over five minutes ahead, and so is a ticket with a key that is too long', () => {
     const world = startedWithHolder(3);
-    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 3 * 365 * dayMs } });
+    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 310_000 } });
     expect([write.settle(), write.resolve('r3')]).toEqual(['BAD_REQUEST', 'BAD_REQUEST']);
     world.world('r3').setClock('n1', 3 * 365 * dayMs);
     expect([write.retry('r3').settle(), 'ticket' in write.answer!]).toEqual(['BAD_REQUEST', true]);

@@ -104,9 +104,9 @@ describe("history 2: the holder's region is lost", () => {
     world.stopRegion('r1');
     for (const region of ['r2', 'r3']) forgetRequests(world, region);
     world.run(5_000);
-    expect(readGlobally(world, 'r2')).toBeNull();
+    expect(readLocally(world, 'r2')).toBeNull();
     world.until(() => markOf(world, 'r2').prefix === 2);
-    expect(readGlobally(world, 'r2')).toBe('a');
+    expect(readLocally(world, 'r2')).toBe('a');
   });
 
   it('a holder that was replaced unawares does not commit its proposal', () => {

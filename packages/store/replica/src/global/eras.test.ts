@@ -178,8 +178,16 @@ describe('history 18: no dot is used twice', () => {
 });
 
 describe('history 21: voters without an era', () => {
-  it.each(['r1', 'r3'])('get one by a ballot, although %s is down', (down) => {
+  it('exist only in a cluster from 0.8, because new founders choose one with their set', () => {
     const world = startedWithQuickVoters(3);
+    expect(setIn(world, 'r1')).toMatchObject({ version: 1, era: expect.any(Number) });
+    expect(writeGlobally(world, 'r2', set('k', 'v'))).toBe('applied');
+    expect(world.regions.map((region) => setIn(world, region))).toEqual(world.regions.map(() => setIn(world, 'r1')));
+    expect(setIn(world, 'r1').version).toBe(1);
+  });
+
+  it.each(['r1', 'r3'])('get one by a ballot, although %s is down', (down) => {
+    const world = startedWithQuickVoters(3, { initialRelease: 8 });
     const before = setIn(world, 'r2');
     expect(before.era).toBeUndefined();
     world.stopRegion(down);
@@ -190,7 +198,7 @@ describe('history 21: voters without an era', () => {
   });
 
   it('choose one era if all regions ask for it at once, and none without a majority', () => {
-    const world = startedWithQuickVoters(3);
+    const world = startedWithQuickVoters(3, { initialRelease: 8 });
     connectOnly(world);
     const claims = world.regions.map((region) => beginWrite(world, region, swap('k', region, null)));
     world.run(3_000);

@@ -122,12 +122,12 @@ export class Proposer {
 
   *#lead(task: Task, era: Era, ballot: Ballot): Steps {
     const mark = (): Mark => this.#global.markOf(era);
+    const { heartbeats } = this.#replica.links;
     if (!this.#log(messageCommand({ kind: 'promise', era, ballot }))) return;
     yield () => compareBallots(mark().promised, ballot) === 0;
     // A region decides conditions by itself until it learns of another, and no log carries those writes (I38).
-    const catchUp = this.#lacksLogOfVoter ? task.beginRound('globalRead', 'reachable') : null;
-    yield* task.exchange(catchUp === null ? 'exchange' : 'globalRead');
-    yield () => catchUp?.regions !== null;
+    yield () => this.#unreadFounders().every((region) => !heartbeats.isUp(region));
+    yield* task.exchange(this.#unreadFounders().length > 0 ? 'globalRead' : 'exchange');
     for (;;) {
       const { prefix } = mark();
       const open = openProposalOf(mark());
@@ -149,14 +149,16 @@ export class Proposer {
     }
   }
 
-  /** True if this partition has nothing from one of the voters, which may have run alone before. */
-  get #lacksLogOfVoter(): boolean {
-    const { state, nodeContext } = this.#replica;
+  /** The first voters of whose writes this partition has none, although they may have some. Later voters have caught up. */
+  #unreadFounders(): RegionId[] {
+    const { state, nodeContext, links } = this.#replica;
     const logs = [...state.header.origins.values()];
-    const isKnown = (voter: RegionId): boolean => logs.some(({ region, applied }) => region === voter && applied > 0);
-    return this.#voters.view.set.voters.some(
-      ({ region, since }) => since === 0 && region !== nodeContext.options.region && !isKnown(region),
-    );
+    return this.#voters.view.set.voters.flatMap(({ region, since }) => {
+      const beat = links.heartbeats.of(region);
+      const isEmpty = beat !== null && (beat.positions.get(beat.heartbeat.origin) ?? 0) === 0;
+      const isRead = logs.some((log) => log.region === region && log.applied > 0);
+      return since > 0 || region === nodeContext.options.region || isEmpty || isRead ? [] : [region];
+    });
   }
 
   #evaluate(era: Era, ballot: Ballot, first: number): readonly EvaluatedCall[] {

@@ -266,9 +266,9 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r3', del('k'))).toBe('applied');
   });
 
-  it('a client that is a year ahead finds its outcome after the retention', () => {
+  it('a client that is minutes ahead finds its outcome after the retention', () => {
     const world = startedWithHolder(3, { timing });
-    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: yearMs } });
+    const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: 240_000 } });
     const removal = beginWrite(world, 'r2', del('k'));
     expect([write.settle(), removal.settle()]).toEqual(['applied', 'applied']);
     world.run(2 * retentionMs);
@@ -286,7 +286,7 @@ describe('history 12: a clock is wrong', () => {
   it('a client that is behind finds its outcome after the horizon has passed its ID', () => {
     const world = startedWithHolder(3, { timing });
     world.run(retentionMs - 1_000);
-    const oldestMs = globalStateOf(world, 'r1').outcomes.oldest()!.timeMs;
+    const oldestMs = globalStateOf(world, 'r1').outcomes.oldest(true)!.timeMs;
     const write = beginWrite(world, 'r2', { ...create, with: { clockOffsetMs: oldestMs - wallMsOf(world, 'r2') } });
     write.settle();
     world.until(() => globalStateOf(world, 'r3').outcomes.horizon.outcomesMs >= oldestMs);
@@ -296,7 +296,7 @@ describe('history 12: a clock is wrong', () => {
   it('the outcome of a client that is ahead does not let a jump of the clocks advance the horizon', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     runUntilOutcomesAreDropped(world, 'r1');
-    writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: 30 * dayMs } });
+    expect(writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: 240_000 } })).toBe('applied');
     world.run(retentionMs);
     jumpAhead(world, 'r1');
     world.run(2_000);
@@ -305,11 +305,11 @@ describe('history 12: a clock is wrong', () => {
   });
 
   // The simulator's seeds 843171292 and 843171658 reach this with --global.
-  it('an outcome that was decided while the clocks were a year behind is dropped after the retention', () => {
+  it('a write that the clocks of a majority find a year ahead leaves no outcome', () => {
     const world = startedWithHolder(1, { timing: followsJumps });
     runUntilOutcomesAreDropped(world, 'r1');
     world.world('r1').setClock('n1', -yearMs);
-    expect(writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: yearMs } })).toBe('applied');
+    expect(writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: yearMs } })).toBe('BAD_REQUEST');
     world.world('r1').setClock('n1', 0);
     world.run(2 * retentionMs);
     expect(globalStateOf(world, 'r1').outcomes.bytes).toBe(0);

@@ -1,5 +1,5 @@
 import { replicaId } from '@skerry/base';
-import { shiftStamp, stampAfter, stampMax, valueVersion, type Stamp, type Value } from '@skerry/crdt';
+import { deadlineOf, shiftStamp, stampAfter, stampMax, valueVersion, type Stamp, type Value } from '@skerry/crdt';
 import type { Machine } from '../state/machine.ts';
 
 /** The steps nearest to a version belong to the changes of its deadline, and to its expiry. */
@@ -16,6 +16,7 @@ export function commitStampOf({ header, values }: Machine, stored: Value | null,
   const floor = stampMax(requested, afterExpiryOf(header.collected));
   if (stored === null) return floor;
   const version = valueVersion(stored);
-  const isGlobal = values.global.writerOf(stored) !== null;
-  return stampMax(floor, isGlobal ? shiftStamp(version, stepsPerWrite) : afterExpiryOf(version));
+  // Only a decision deletes the expired value of a global write.
+  const mayBeSwept = deadlineOf(stored) !== undefined && values.global.writerOf(stored) === null;
+  return stampMax(floor, mayBeSwept ? afterExpiryOf(version) : shiftStamp(version, stepsPerWrite));
 }

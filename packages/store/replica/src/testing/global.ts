@@ -150,14 +150,25 @@ export function markOf(world: RegionsWorld, region: string, partition = 0): Mark
   return globalStateOf(world, region, partition).markOf(era);
 }
 
-/** Starts single-node regions as {@link started} does. r1 holds the ballot of the key `first`, and every region has that commit. */
+/**
+ * Starts single-node regions as {@link started} does. r1 holds the ballot of the key `first`, and every region has that commit. The voters
+ * have just been confirmed, so an eviction does not change them for the next `timing.globalLockTtlMsMax`.
+ */
 export function startedWithHolder(count: number, options: RegionsOptions = {}): RegionsWorld {
   const world = started(count, options);
+  if (count > 1) confirmVoters(world);
   readGlobally(world, 'r1');
   world.until(() => world.regions.every((region) => partitionOf(world, region).header.voters?.set.era !== undefined));
   writeAsHolder(world, 'r1', set('first', '1'));
   world.until(() => world.isConverged());
   return world;
+}
+
+function confirmVoters(world: RegionsWorld): void {
+  const versionIn = (region: string): number => partitionOf(world, region).header.voters?.set.version ?? 0;
+  world.until(() => world.regions.every((region) => versionIn(region) > 0));
+  world.ask('r1', { kind: 'forceVoters', region: regionId('r1'), voting: true });
+  world.until(() => world.regions.every((region) => versionIn(region) > 1));
 }
 
 /** Begins a write, and hides it from the other leaders until this region has taken the ballot, so that none races for it. */

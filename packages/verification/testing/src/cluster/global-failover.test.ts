@@ -28,6 +28,7 @@ test.each([0, 30, 70, 110, 150, 190, 230])(
 test("a client stamps its global writes with its region's clock", async () => {
   const db = await cluster.connect('eu');
   cluster.moveClock(3 * dayMs);
+  await cluster.advance(2_000);
   cluster.cut('eu');
   const startMs = cluster.wallMs;
   const writing = db.set('name', 'ana', { ...global, blocking: false });

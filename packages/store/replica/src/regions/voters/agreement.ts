@@ -25,10 +25,9 @@ export function majorityOf({ voters }: VoterSet): number {
 }
 
 /** The founders derive their era from their incarnations, so that the first global call needs no ballot. */
-export function firstSetOf(voters: readonly Voter[]): VoterSet {
+export function eraOfFounders(voters: readonly Voter[]): ReplicaId {
   const seed = voters.map(({ region, incarnation }) => `${region}/${incarnation}`).join();
-  const era = replicaId((hashText(`era ${seed}`) & 0xffff) * 0x1_0000_0000 + (hashText(`of ${seed}`) || 1));
-  return { version: 1, voters, era };
+  return replicaId((hashText(`era ${seed}`) & 0xffff) * 0x1_0000_0000 + (hashText(`of ${seed}`) || 1));
 }
 
 /** True if the cluster has run at version 0.8 until an operator finalized it, so that its clients may hold locks of that release. */

@@ -7,7 +7,7 @@ import {
   adopt,
   catchUpQuorum,
   compareSets,
-  firstSetOf,
+  eraOfFounders,
   isUpgraded,
   majorityOf,
   nextRecord,
@@ -231,13 +231,13 @@ export class VoterChanges {
     if (version === 0) {
       // The other regions may have chosen these founders and then lost all record of it. Choosing new founders would
       // hide the loss of a majority.
-      const agreed = firstSetOf(own.accepted?.voters ?? []);
+      const agreed = this.#firstSet(own.accepted?.voters ?? []);
       const replaced = agreed.voters.filter(
         (one) => (view.incarnationOf(one.region) ?? one.incarnation) !== one.incarnation,
       );
       if (replaced.length >= majorityOf(agreed)) return agreed;
       const founders = isSoleRegion ? null : view.founders();
-      return founders !== null && view.dissenters(founders).length === 0 ? firstSetOf(founders) : null;
+      return founders !== null && view.dissenters(founders).length === 0 ? this.#firstSet(founders) : null;
     }
     const self = voterIn(own.set, this.#nodeContext.options.region);
     if (!isSoleRegion || voters.length > 1 || self === undefined) return null;
@@ -246,6 +246,11 @@ export class VoterChanges {
       return leader.newEra === undefined ? null : { ...own.set, era: leader.newEra };
     const successor = { ...self, incarnation: own.incarnation, since: version + 1, isRebuilt: true };
     return { version: version + 1, voters: [successor] };
+  }
+
+  /** A region of 0.8 would choose the same founders without an era. */
+  #firstSet(voters: VoterSet['voters']): VoterSet {
+    return { version: 1, voters, ...(!this.#parts.view.awaitsFinalization && { era: eraOfFounders(voters) }) };
   }
 
   /**
