@@ -35,6 +35,11 @@ export interface Cluster extends AsyncDisposable {
    * that reaches both. Without `other`, the region is cut off from all others.
    */
   cut(region: string, other?: string): void;
+  /**
+   * Blocks only the traffic between a region's nodes and those of all other regions. Clients still reach every region,
+   * so they can fail over. `heal` ends it.
+   */
+  cutReplication(region: string): void;
   /** Ends the cut between two regions, all cuts of one region, or without arguments all cuts. */
   heal(region?: string, other?: string): void;
   /** Kills a node, or all nodes of a region. Their data is kept. */
@@ -44,8 +49,13 @@ export interface Cluster extends AsyncDisposable {
    * and their region has its leaders if a majority of its nodes is running.
    */
   restart(nodeOrRegion: string): Promise<void>;
-  /** Loses a region for good, with the writes that it has not replicated yet. Its cuts end, and its clients fail over to another region. */
+  /** Loses a region, with the writes that it has not replicated yet. Its cuts end, and its clients fail over to another region. */
   destroy(region: string): void;
+  /**
+   * Destroys a region's nodes and disks, unless `destroy` already has, and starts the region again empty. It resolves when
+   * the nodes serve clients, which can be before they have caught up with the other regions. Cuts remain.
+   */
+  rebuild(region: string): Promise<void>;
   /** Moves the wall clock of one region's nodes, or of all nodes. A negative number moves it back. */
   moveClock(byMs: number, region?: string): void;
   /**

@@ -45,6 +45,32 @@ test('a cut also keeps the clients of a region from the other region', async () 
   await cluster.finish(read);
 });
 
+test('a cut of the replication keeps writes in their region, and lets clients reach every region', async () => {
+  const { cluster, eu, us } = await twoRegions();
+  cluster.cutReplication('eu');
+  await eu.set('k', 'v');
+  await expect(cluster.converged()).rejects.toThrow('eu is cut off from us');
+  expect((await us.get('k')).value).toBeNull();
+  expect(await cluster.finish(us.inRegion('eu').get('k'))).toMatchObject({ region: 'eu', value: 'v' });
+  expect(await cluster.finish(eu.inRegion('us').set('other', 'v'))).toMatchObject({ region: 'us', valid: true });
+  cluster.heal('eu');
+  await cluster.converged();
+  expect((await us.get('k')).value).toBe('v');
+});
+
+test.each([
+  ['cut', 'cutReplication'],
+  ['cutReplication', 'cut'],
+] as const)('clients are cut off after %s and %s', async (first, second) => {
+  const { cluster, eu } = await twoRegions();
+  cluster[first]('eu');
+  cluster[second]('eu');
+  const read = eu.inRegion('us').get('k');
+  await expect(cluster.finish(read, 3_000)).rejects.toThrow('still open');
+  cluster.heal();
+  await cluster.finish(read);
+});
+
 test('writes travel around one cut through a third region, but do not leave an isolated region', async () => {
   const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 } });
   const [eu, us] = [await cluster.connect('eu'), await cluster.connect('us')];
@@ -92,6 +118,26 @@ test('a destroyed region loses what it has not replicated, and its clients fail 
   expect(await cluster.finish(eu.get('kept'))).toMatchObject({ region: 'us', value: '1' });
   await expect(cluster.restart('eu-1')).rejects.toThrow('was destroyed');
   await expect(cluster.connect('eu')).rejects.toThrow('was destroyed');
+});
+
+test.each(['running', 'destroyed'])('a %s region is rebuilt empty, catches up, and votes again', async (state) => {
+  const { cluster, eu, us } = await twoRegions();
+  await eu.set('kept', '1', { regions: 'all' });
+  cluster.cut('eu');
+  await eu.set('lost', '2');
+  if (state === 'destroyed') {
+    cluster.destroy('eu');
+    cluster.cut('eu');
+  }
+  await cluster.rebuild('eu');
+  const rebuilt = await cluster.connect('eu');
+  const keys = async () => (await cluster.finish(rebuilt.list(''))).entries.map(({ key }) => key);
+  expect(await keys()).toEqual([]);
+  cluster.heal();
+  await cluster.converged();
+  expect(await keys()).toEqual(['kept']);
+  // Two voters need both.
+  expect((await cluster.finish(us.swap('kept', '3', '1'))).outcome).toBe('applied');
 });
 
 test('a new client whose home region is stopped fails over within seconds', async () => {
@@ -170,6 +216,8 @@ test('a wrong name or number is refused with the right ones', async () => {
   expect(() => cluster.cut('eu', 'eu')).toThrow('two different regions');
   expect(() => cluster.stop('eu-4')).toThrow('it has eu (eu-1, eu-2, eu-3), us (us-1)');
   expect(() => cluster.destroy('eu-1')).toThrow('no region "eu-1"');
+  expect(() => cluster.cutReplication('eu-1')).toThrow('no region "eu-1"');
+  await expect(cluster.rebuild('eu-1')).rejects.toThrow('no region "eu-1"');
   expect(() => cluster.moveClock(Number.NaN)).toThrow('number of milliseconds');
   expect(() => cluster.moveClock(-1e15)).toThrow('between the years');
 });

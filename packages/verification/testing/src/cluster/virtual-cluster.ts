@@ -50,6 +50,8 @@ export class VirtualCluster implements Cluster {
   readonly #random: SeededRandom;
   readonly #hosts: ClientHost[] = [];
   readonly #clients = new Map<Client, ClientHost>();
+  /** The pairs of regions, by {@link pairName}, whose current cut lets clients pass. */
+  readonly #replicationCuts = new Map<string, readonly [RegionId, RegionId]>();
   #closed: Promise<void> | null = null;
 
   constructor(options: VirtualClusterOptions) {
@@ -62,9 +64,7 @@ export class VirtualCluster implements Cluster {
       shape: { delayMs: this.#farDelayMs, frameFaultChance: 0, isNoticedImmediately: true },
       random: this.#random.fork(),
       regions: this.regions,
-      onCutChanged: () => {
-        for (const host of this.#hosts) host.updateCuts();
-      },
+      onCutChanged: () => this.#updateClientCuts(),
     });
     this.listeners = new ClientListeners(this.#shared, this.#machines);
   }
@@ -125,7 +125,8 @@ export class VirtualCluster implements Cluster {
       random: this.#random.fork(),
       listeners: this.listeners,
       accessToken,
-      isCutFrom: (other) => other !== home && !this.links.works(home, other),
+      isCutFrom: (other) =>
+        other !== home && !this.links.works(home, other) && !this.#replicationCuts.has(pairName(home, other)),
       delayMsTo: (other) => (other === home ? this.#nearDelayMs : this.#farDelayMs),
       wallMs: this.clientWallMs,
       stampMs: () => clock.wallMs,
@@ -144,6 +145,17 @@ export class VirtualCluster implements Cluster {
 
   cut(region: string, other?: string): void {
     this.#setLinks('cut', this.#region(region).region, other);
+  }
+
+  cutReplication(region: string): void {
+    const { region: one } = this.#region(region);
+    for (const { region: other } of this.regions) {
+      // An earlier cut keeps blocking its clients.
+      if (other === one || !this.links.works(one, other)) continue;
+      this.#replicationCuts.set(pairName(one, other), [one, other]);
+      this.links.cut(one, other);
+      this.links.cut(other, one);
+    }
   }
 
   heal(region?: string, other?: string): void {
@@ -165,7 +177,9 @@ export class VirtualCluster implements Cluster {
   async restart(nodeOrRegion: string): Promise<void> {
     const { region, machines } = this.#target(nodeOrRegion);
     if (region.isGone)
-      throw new Error(`the region "${region.region}" was destroyed; use stop() for a region that returns`);
+      throw new Error(
+        `the region "${region.region}" was destroyed; use rebuild() to start it empty, or stop() for a region that keeps its data`,
+      );
     this.stop(nodeOrRegion);
     for (const machine of machines) region.start(machine);
     await this.#require(`${nodeOrRegion} did not restart`, () => obstacleToServing(region), startMsMax);
@@ -176,6 +190,17 @@ export class VirtualCluster implements Cluster {
     this.stop(region);
     // Its clients outlive it, and must reach the other regions.
     this.heal(region);
+  }
+
+  async rebuild(name: string): Promise<void> {
+    const region = this.#region(name);
+    this.stop(name);
+    for (const machine of region.machines.values()) {
+      machine.wipe();
+      machine.bootstrap = [...region.members];
+    }
+    region.isGone = false;
+    await this.restart(name);
   }
 
   moveClock(byMs: number, region?: string): void {
@@ -280,7 +305,18 @@ export class VirtualCluster implements Cluster {
     const ends = [region, other].flatMap((name) => (name === undefined ? [] : this.#region(name).region));
     if (ends.length === 2 && region === other)
       throw new Error(`${action} takes two different regions, not "${region}" twice`);
-    for (const pair of this.links.pairs) if (ends.every((end) => pair.includes(end))) this.links[action](...pair);
+    for (const pair of this.links.pairs) {
+      if (!ends.every((end) => pair.includes(end))) continue;
+      this.#replicationCuts.delete(pairName(...pair));
+      this.links[action](...pair);
+    }
+    this.#updateClientCuts();
+  }
+
+  #updateClientCuts(): void {
+    // The end of a simulation's faults heals the links without calling `heal`.
+    for (const [name, pair] of this.#replicationCuts) if (this.links.works(...pair)) this.#replicationCuts.delete(name);
+    for (const host of this.#hosts) host.updateCuts();
   }
 
   #region(name: string): Region {
@@ -307,6 +343,10 @@ export class VirtualCluster implements Cluster {
     ];
     throw new Error(`${failure} within ${msMax} ms: ${[obstacle(), ...causes].join('; ')}`);
   }
+}
+
+function pairName(one: RegionId, other: RegionId): string {
+  return one < other ? `${one}|${other}` : `${other}|${one}`;
 }
 
 /** Starts a cluster in virtual time. It holds no real timer, so a test need not close it. */
