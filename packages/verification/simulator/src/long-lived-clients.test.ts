@@ -12,9 +12,9 @@ const ttlMs = 3_000;
 
 function clusterWithShortRetention(): ScriptedCluster {
   return new ScriptedCluster(2, {
+    isNew: true,
     timing: {
       tickMs: 50,
-      globalLockTtlMsMax: ttlMs,
       sessionIdleMs: retentionMs / 2,
       sessionIdleQuorumlessMs: retentionMs,
       tombstoneKeepMs: retentionMs,
@@ -40,13 +40,13 @@ test('leases, locks, election leaders and application instances outlast 10 reten
   const [holder, rival] = await cluster.clients([1, 1]);
   const lease = await cluster.finish(holder.lease(ttlMs, { key: 'leased' }));
   await cluster.finish(holder.set('leased', 'v', { lease: lease.id }));
-  const regional = await cluster.finish(lock(holder, 'regional', { ttlMs }));
-  const global = await cluster.finish(lock(holder, 'global', { ttlMs, scope: 'global' }));
+  const regional = await cluster.finish(lock(holder, 'regional', { ttlMs, scope: 'region' }));
+  const global = await cluster.finish(lock(holder, 'global', { ttlMs }));
   const leader = await cluster.finish(election(holder, 'leader', 'first').campaign({ ttlMs }));
   const instance = instanceOf(holder);
   const acquired: string[] = [];
   const next = [
-    lock(rival, 'regional', { ttlMs }),
+    lock(rival, 'regional', { ttlMs, scope: 'region' }),
     lock(rival, 'global', { ttlMs, scope: 'global' }),
     election(rival, 'leader', 'second').campaign({ ttlMs }),
   ];

@@ -70,7 +70,7 @@ export class Resident {
 
   /** Acquires a lock, checks that its fencing token has increased, and keeps holding it into the idle period. */
   async acquire(name: string): Promise<void> {
-    const hold = await lock(this.db, name);
+    const hold = await lock(this.db, name, { scope: 'region' });
     const last = this.#tokens.get(name) ?? '';
     if (hold.token <= last) this.#timeline.fail('exclusion', `${name} has the token ${hold.token} after ${last}`);
     this.#tokens.set(name, hold.token);

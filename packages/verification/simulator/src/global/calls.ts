@@ -7,7 +7,7 @@ import {
   utf8Encode,
   type SeededRandom,
 } from '@skerry/base';
-import { SkerryError, type Response } from '@skerry/client';
+import { SkerryError, type Client, type Response } from '@skerry/client';
 import { defaultTiming, type Answer, type ClientRequest } from '@skerry/replica';
 import { startWallMs } from '@skerry/testing/internal';
 import { newClientId } from '../clients/client.ts';
@@ -19,11 +19,34 @@ import { describe, valueOf, type History, type Result, type Write, type WriteInp
 import type { GlobalPlan } from './plan.ts';
 
 /** The errors with which a healthy product may refuse a call in some run. */
-const refusals: ReadonlySet<string> = new Set(['UPGRADE_FIRST', 'OVERLOADED', 'STORAGE_FULL', 'NO_LEADER']);
+const refusals: ReadonlySet<string> = new Set([
+  'UPGRADE_FIRST',
+  'OVERLOADED',
+  'STORAGE_FULL',
+  'NO_LEADER',
+  'NO_MAJORITY',
+  'TIMEOUT',
+  'OUTCOMES_FULL',
+]);
 /** How long after its deadline a value may still be read (I34). */
 const lateMsMax = 1_000;
 
-type Outcome = Pick<Response<string | Uint8Array>, 'outcome' | 'value' | 'version' | 'expiresAtMs'>;
+/** A node refuses the ID of a write that is further ahead of the majority's clocks. */
+const idAheadMsMax = 300_000;
+
+/** `succeeded` is set only by the `resolve` of a transaction, which reports nothing else. */
+type Outcome = Pick<Response<string | Uint8Array>, 'outcome' | 'value' | 'version' | 'expiresAtMs'> & {
+  readonly succeeded?: boolean;
+};
+type Expiry = { readonly expiresAtMs: number } | { readonly expiresInMs: number };
+/** A write has `regions: 'global'`, or is a swap or a transaction without `regions`. */
+type Form = 'regions' | 'swap' | 'txn';
+
+interface Sending {
+  readonly form: Form;
+  readonly expiry: Expiry | null;
+  readonly waiting: { readonly blocking: boolean; readonly failover: boolean; readonly timeoutMs?: number };
+}
 
 interface CallsOptions {
   readonly plan: GlobalPlan;
@@ -78,17 +101,14 @@ export class Calls {
     const value = valueOf({ input });
     const expiry = value !== null && randomChance(random, plan.deadlineChance) ? this.#drawExpiry(random) : null;
     const deadlineMs = expiry === null ? null : 'expiresAtMs' in expiry ? expiry.expiresAtMs : 0;
-    const write = history.begin({ key, process: world.region, input, deadlineMs });
-    const options = { ...this.#waiting(turn), ...expiry, regions: 'global' } as const;
+    const form = input.op === 'cas' ? this.#drawForm(random) : 'regions';
+    const write = history.begin({ key, process: world.region, input, deadlineMs, isFast: form !== 'regions' });
     let ticket: string | null;
     try {
-      const response = await (input.op === 'cas'
-        ? db.swap(key, input.newValue, input.oldValue, expiry === null ? { ...options, expiresInMs: null } : options)
-        : value === null
-          ? db.delete(key, options)
-          : db.set(key, value, options));
+      const response = await send(db, write, { form, expiry, waiting: this.#waiting(turn) });
       ticket = response.ticket ?? null;
       const isDefinite = this.#record(write, response);
+      if (isDefinite && form === 'txn') this.#system.sometimes.saw('global transaction decided');
       if (isDefinite && response.region !== world.region) this.#system.sometimes.saw('global write failed over');
       if (!isDefinite && (turn.isBlocking || ticket === null))
         this.#fail(`${describe(write)} has no outcome to wait for`);
@@ -127,7 +147,11 @@ export class Calls {
         if (answer.kind === 'key') this.#record(write, answer);
         else if (
           answer.kind !== 'error' ||
-          !(refusals.has(answer.code) || (answer.code === 'OUTCOME_UNKNOWN' && this.#hasShortRetention))
+          !(
+            refusals.has(answer.code) ||
+            this.#isMisdated(answer.detail) ||
+            (answer.code === 'OUTCOME_UNKNOWN' && this.#hasShortRetention)
+          )
         )
           this.#fail(`${describe(write)} got ${JSON.stringify(answer)}`);
       };
@@ -183,9 +207,10 @@ export class Calls {
   }
 
   /** Returns false if the outcome is not definite. */
-  #record(write: Write, { outcome, value, version, expiresAtMs }: Outcome): boolean {
+  #record(write: Write, { outcome, value, version, expiresAtMs, succeeded }: Outcome): boolean {
     const { history } = this.#options;
-    if (outcome === 'applied') {
+    if (succeeded !== undefined) history.end(write, { outcome: succeeded ? 'applied' : 'refused' });
+    else if (outcome === 'applied') {
       history.end(write, { outcome, version: valueOf(write) === null ? null : version });
       if (write.deadlineMs === 0 && expiresAtMs !== undefined) write.deadlineMs = expiresAtMs;
     } else if (outcome === 'refused')
@@ -195,7 +220,13 @@ export class Calls {
     return true;
   }
 
-  #waiting({ isBlocking, random }: Turn): { blocking: boolean; failover: boolean; timeoutMs?: number } {
+  #drawForm(random: SeededRandom): Form {
+    const { defaultChance } = this.#options.plan;
+    if (defaultChance === undefined || !randomChance(random, defaultChance)) return 'regions';
+    return randomPick(random, ['swap', 'swap', 'txn']);
+  }
+
+  #waiting({ isBlocking, random }: Turn): Sending['waiting'] {
     // `--topologies` removes regions for good, and a call would wait for its home forever.
     const failover = randomChance(random, 0.7) || this.#system.plan.topologies !== undefined;
     return isBlocking
@@ -203,7 +234,7 @@ export class Calls {
       : { blocking: false, failover, timeoutMs: randomPick(random, [20, 100, 300, 1_000, 3_000]) };
   }
 
-  #drawExpiry(random: SeededRandom): { readonly expiresAtMs: number } | { readonly expiresInMs: number } {
+  #drawExpiry(random: SeededRandom): Expiry {
     const ms = randomInt(random, 1, randomPick(random, [100, 500, 2_000]));
     const expiresAtMs = Math.ceil(startWallMs + this.#system.queue.nowMs + ms);
     return randomChance(random, 0.3) ? { expiresAtMs } : { expiresInMs: ms };
@@ -216,14 +247,39 @@ export class Calls {
     const isForgotten = error.code === 'OUTCOME_UNKNOWN' || error.code === 'TICKET_UNKNOWN';
     if (isForgotten && write !== undefined && this.#mayBeForgotten(write))
       sometimes.saw('global write older than the horizon');
-    else if (!refusals.has(error.code)) this.#fail(`${call} failed with ${error.message}`);
+    else if (error.code === 'DEADLINE_PASSED' && write !== undefined) this.#recordLate(write);
+    // Only a forced change of the voters can lose a global write that the client has seen.
+    else if (error.code === 'BEHIND') this.#options.history.contradict(`${call} failed with ${error.message}`);
+    else if (!refusals.has(error.code) && !this.#isMisdated(error.message))
+      this.#fail(`${call} failed with ${error.message}`);
     return error;
+  }
+
+  /** `DEADLINE_PASSED` is the write's outcome, also when a `resolve` reports it. */
+  #recordLate(write: Write): void {
+    const { history, clocks } = this.#options;
+    this.#system.sometimes.saw('global write refused for its deadline');
+    history.end(write, { outcome: 'notApplied' });
+    if (write.deadlineMs === null || clocks.reachedAtMs(write.deadlineMs) > this.#system.queue.nowMs)
+      this.#fail(`${describe(write)} got DEADLINE_PASSED, but no clock has reached a deadline of it`);
+  }
+
+  /** A node corrects the clock of a client only on a first attempt, because a later one must keep its ID. */
+  #isMisdated(message: string): boolean {
+    const { faults, deadlines } = this.#system.plan;
+    const mayBeAhead =
+      this.#options.plan.clientAheadMs > idAheadMsMax || faults.has('clockJump') || deadlines !== undefined;
+    return mayBeAhead && message.includes('more than five minutes ahead');
   }
 
   /** True if the retention of the write's outcome has ended by some node's clock. */
   #mayBeForgotten({ callAt }: Write): boolean {
     const endMs = Math.floor(startWallMs + callAt) + this.#retentionMs;
-    return this.#hasShortRetention && this.#options.clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs;
+    // A client keeps the time that it has learned from a majority whose clocks were set back.
+    const mayBeBackdated = this.#system.plan.faults.has('clockJump');
+    return (
+      this.#hasShortRetention && (mayBeBackdated || this.#options.clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs)
+    );
   }
 
   get #retentionMs(): number {
@@ -237,6 +293,36 @@ export class Calls {
   #fail(message: string): void {
     this.#options.callers.violations.push({ invariant: 'I37', message });
   }
+}
+
+async function send(
+  db: Client,
+  write: Write,
+  { form, expiry, waiting }: Sending,
+): Promise<Outcome & Pick<Response, 'ticket' | 'region'>> {
+  const { key, input } = write;
+  const value = valueOf(write);
+  // The default is regional in a cluster of one region, and before an upgrade is finalized.
+  const scope = db.scope === 'global' ? undefined : 'global';
+  const options = form === 'regions' ? ({ ...waiting, regions: 'global' } as const) : ({ ...waiting, scope } as const);
+  if (input.op === 'write')
+    return value === null ? db.delete(key, options) : db.set(key, value, { ...options, ...expiry });
+  const { oldValue } = input;
+  if (form !== 'txn') return db.swap(key, value, oldValue, { ...options, ...(expiry ?? { expiresInMs: null }) });
+  const txn = {
+    if: [oldValue === null ? { key, version: null } : { key, value: oldValue }],
+    then: [value === null ? { delete: key } : { set: key, value, ...expiry }],
+    else: [{ get: key }],
+  };
+  const { outcome, succeeded, results, ...rest } = await db.txn(txn, { ...waiting, scope });
+  const [result] = results;
+  return {
+    ...rest,
+    value: null,
+    version: null,
+    ...result,
+    outcome: outcome === 'applied' && !succeeded ? 'refused' : outcome,
+  };
 }
 
 function operationOf({ key, input }: Write): ClientRequest['operation'] {

@@ -66,6 +66,26 @@ describe('the history of global calls', () => {
     expect(script.verdict()).toContain('and then as');
   });
 
+  it('accepts an outcome without its fields, but not with other fields', () => {
+    const script = new Script();
+    const write = script.write(set('a'), { outcome: 'applied' });
+    script.history.end(write, applied('1'));
+    script.history.end(write, { outcome: 'applied' });
+    expect(script.verdict()).toBe('');
+    script.history.end(write, applied('2'));
+    expect(script.verdict()).toContain('and then as');
+  });
+
+  it('lets a majority read miss a write that named no regions, but not a global read', () => {
+    for (const kind of ['majority', 'global'] as const) {
+      const script = new Script();
+      const write = script.history.begin({ key, process: 'r1', input: create('a'), deadlineMs: null, isFast: true });
+      script.history.end(write, applied('1'));
+      script.read(kind, null);
+      expect(script.verdict()).toMatch(kind === 'majority' ? /^$/ : /not linearizable/);
+    }
+  });
+
   it('requires an undecided write to have taken effect if a region showed it', () => {
     const script = new Script();
     script.write(set('a'), null);

@@ -4,6 +4,7 @@ import { decodeCommand, type decodeRegionEntry } from '@skerry/replica';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
+import { oneRegionPrefix } from './plan.ts';
 import type { TimedCuts } from './timed-cuts.ts';
 
 type RegionEntry = ReturnType<typeof decodeRegionEntry>;
@@ -54,7 +55,9 @@ export class MessageObserver {
     switch (message?.kind) {
       case 'requests':
         for (const request of message.requests) {
-          note(`${request.kind} ${request.key} ${request.kind === 'expire' ? request.timeMs : request.id.name}`);
+          note(
+            `${request.kind} ${request.key} ${'id' in request ? request.id.name : request.kind === 'expire' ? request.timeMs : ''}`,
+          );
           if (request.kind === 'write' && this.#differs(`request ${request.id.name}`, region))
             sometimes.saw('global write retried in another region');
         }
@@ -70,6 +73,9 @@ export class MessageObserver {
           .map(({ key, outcome }) => `${key} ${outcome?.name} ${outcome?.result.kind}`)
           .join(', ');
         note(`proposal ${first}-${last} under ${ballot.round}: ${calls}`);
+        const isAway = world.index !== this.#system.plan.global?.oneRegion;
+        if (isAway && message.calls.some(({ key }) => key.startsWith(oneRegionPrefix)))
+          sometimes.saw('default swap among ordinary writes proposed in another region');
         const place = `${partition} ${message.era} ${first}`;
         if (this.#differs(`ballot ${place} ${calls}`, `${ballot.id}`)) sometimes.saw('global proposal repeated');
         if (this.#differs(`proposal ${place}`, calls)) sometimes.saw('global proposal replaced');

@@ -13,7 +13,7 @@ const passiveOptions: ReadonlySet<string> = new Set(['global', 'splits', 'placem
 
 export const globalCalls: Option = {
   name: 'global',
-  help: 'real clients make global calls in up to five regions, while regions are partitioned, evicted, rebuilt and restored, and the voters change (I37)',
+  help: 'real clients make global calls in up to five regions, while regions are partitioned, evicted, rebuilt and restored, and the voters change (I3, I37)',
   kind: 'workload',
   chance: 0.06,
   cannotTolerate: {
@@ -107,7 +107,11 @@ function draw(plan: Plan, drawing: Drawing): Plan {
   return {
     ...plan,
     faults: new Set([...plan.faults, ...(hasSurvivors ? ['disksLost' as const] : [])]),
-    global: section,
+    global: {
+      ...section,
+      defaultChance: randomPick(random, [0, 0.5, 0.5, 1]),
+      oneRegion: randomInt(random, 0, changes.founders - 1),
+    },
   };
 }
 

@@ -2,6 +2,8 @@ import type { RegionChanges, TopologyShape } from '../plan-regions.ts';
 
 /** The keys that only global calls write. */
 export const prefix = 'global/';
+/** The keys that the clients of one region write with default calls. */
+export const oneRegionPrefix = 'global-in-one-region/';
 export const yearMs: number = 365 * 24 * 3_600_000;
 
 export interface GlobalPlan extends RegionChanges {
@@ -23,6 +25,10 @@ export interface GlobalPlan extends RegionChanges {
   readonly skewMsMax: number;
   /** How far the clock of the last region's client is ahead. */
   readonly clientAheadMs: number;
+  /** The probability that a condition on a hot key is a default swap or a transaction, and names no `regions`. */
+  readonly defaultChance?: number;
+  /** The index of the region whose clients mix default swaps with ordinary calls (I3). */
+  readonly oneRegion?: number;
 }
 
 declare module '../plan.ts' {

@@ -12,7 +12,8 @@ import { Calls, type Turn } from './calls.ts';
 import { Clocks } from './clocks.ts';
 import { History, type WriteInput } from './history.ts';
 import { MessageObserver } from './messages.ts';
-import { prefix, yearMs, type GlobalPlan } from './plan.ts';
+import { OneRegionCalls } from './one-region.ts';
+import { oneRegionPrefix, prefix, yearMs, type GlobalPlan } from './plan.ts';
 import { TimedCuts } from './timed-cuts.ts';
 import { VoterChanges } from './voter-changes.ts';
 
@@ -44,10 +45,9 @@ const actions = [
 
 /**
  * The `--global` workload (I37). Real clients make global calls on a few hot keys and race for new names, beside ordinary
- * transactions on other keys. After the faults, every call must complete, and all regions race for one more name.
+ * transactions on other keys. The clients of one region also mix default swaps with ordinary writes (I3). After the faults, every call must complete, and all regions race for one more name.
  */
 export class GlobalRun implements Workload {
-  callCount = 0;
   readonly #system: System;
   readonly #plan: GlobalPlan;
   readonly #random: SeededRandom;
@@ -57,10 +57,12 @@ export class GlobalRun implements Workload {
   readonly #messages: MessageObserver;
   readonly #history: History;
   readonly #calls: Calls;
+  readonly #oneRegion: OneRegionCalls | null;
   /** The last race has a history of its own, because I37 holds for new keys even after it was void. */
   readonly #lastHistory: History;
   /** For each region, the number of its committed changes that the history has. */
   readonly #seenCounts: Map<World, number> = new Map();
+  #callCount = 0;
   #nextValue = 1;
   #nextName = 1;
   #convergedAt = Number.MAX_SAFE_INTEGER;
@@ -81,18 +83,29 @@ export class GlobalRun implements Workload {
     this.#history = new History(system);
     this.#lastHistory = new History(system);
     this.#calls = this.#callsIn(this.#history);
+    const world = plan.oneRegion === undefined ? undefined : system.worlds[plan.oneRegion];
+    const isStopped = (): boolean => this.#isStopped || system.queue.nowMs > loadMsMax;
+    this.#oneRegion =
+      world === undefined ? null : new OneRegionCalls(system, { plan, world, callers: this.#callers, isStopped });
+  }
+
+  get callCount(): number {
+    return this.#callCount + (this.#oneRegion?.callCount ?? 0);
   }
 
   get violations(): RunViolation[] {
-    return [this.#messages, this.#history, this.#lastHistory, this.#callers].flatMap(({ violations }) => violations);
+    return [this.#messages, this.#history, this.#lastHistory, this.#oneRegion?.history, this.#callers].flatMap(
+      (part) => part?.violations ?? [],
+    );
   }
 
   get unknown(): string[] {
-    return this.#history.unknown;
+    return [...this.#history.unknown, ...(this.#oneRegion?.history.unknown ?? [])];
   }
 
   play(): void {
     for (const world of this.#system.worlds) this.#callers.spawn(this.#live(world));
+    this.#oneRegion?.start(this.#random.fork());
     this.#watchFeeds();
   }
 
@@ -117,6 +130,7 @@ export class GlobalRun implements Workload {
       const turn = { caller: randomPick(this.#random, this.#present), key, random: this.#random, isBlocking: true };
       this.#callers.spawn(this.#calls.read('global', turn).then(() => {}));
     }
+    if (this.#oneRegion !== null) this.#callers.spawn(this.#oneRegion.readAll());
     await this.#callers.idle();
   }
 
@@ -127,6 +141,7 @@ export class GlobalRun implements Workload {
     this.#readFeeds();
     this.#history.judge({ ...judging, untilMs: voidFromMs });
     this.#lastHistory.judge({ ...judging, untilMs: Infinity });
+    this.#oneRegion?.history.judge({ ...judging, untilMs: Math.min(voidFromMs, this.#oneRegion.voidFromMs) });
     if (voidFromMs === Infinity) this.#checkLedgers();
     if (this.#callers.openCount === 0) await this.#callers.close();
     if (this.violations.length === 0) await this.#checkRetention();
@@ -147,7 +162,7 @@ export class GlobalRun implements Workload {
       for (;;) {
         await caller.process.sleep(randomInt(random, 1, loopsPerRegion * this.#plan.thinkMsMax));
         if (this.#isStopped || world.isGone || this.#system.queue.nowMs > loadMsMax) return;
-        this.callCount++;
+        this.#callCount++;
         await this.#step({
           caller,
           key: this.#drawKey(random),
@@ -206,7 +221,7 @@ export class GlobalRun implements Workload {
     const others = this.#present.filter((other) => other !== caller);
     if (others.length === 0 || randomChance(random, 0.5)) return;
     const turn = { caller: randomPick(random, others), key, random: random.fork(), isBlocking: false };
-    this.callCount++;
+    this.#callCount++;
     this.#callers.spawn(this.#calls.read(randomPick(random, ['global', 'majority']), turn).then(() => {}));
   }
 
@@ -247,8 +262,8 @@ export class GlobalRun implements Workload {
   async #race(): Promise<void> {
     const calls = this.#callsIn(this.#lastHistory);
     const { queue, plan } = this.#system;
-    // The horizon follows a majority's clocks and never falls (docs/global.md). If they were ahead by more than the retention, only a
-    // client whose clock is as far ahead can write.
+    // The horizon follows a majority's clocks and never falls (docs/global.md). If they are ahead by more than the retention, a
+    // client must be so far off that its node corrects it. If they have also been set back since, no client can write until they catch up.
     const spoiledMs = startWallMs + queue.nowMs + (plan.timing.sessionIdleMs ?? Infinity);
     this.#isHorizonAhead = this.#clocks.countReaching(spoiledMs) >= this.#voters.majorityMin;
     const claim = async (usual: Caller, random: SeededRandom): Promise<void> => {
@@ -260,6 +275,7 @@ export class GlobalRun implements Workload {
       let result = await write();
       // A retention of 1.5 s can end while a restarted region waits for heartbeats, as with the seed 515229066.
       if (result === null && queue.nowMs >= retainedMs) result = await write();
+      if (result === null && this.#isHorizonAhead && plan.faults.has('clockJump')) return;
       if (result === null || result.outcome === 'notApplied') {
         const message = `after the faults, a global write in ${caller.world.region} is ${result?.outcome ?? 'undecided'}`;
         this.#callers.violations.push({ invariant: 'liveness', message });
@@ -280,11 +296,16 @@ export class GlobalRun implements Workload {
     for (const world of this.#system.worlds) {
       const { committed } = world.observer;
       for (const { key, value, version } of committed.slice(this.#seenCounts.get(world))) {
-        const history = key === lastName ? this.#lastHistory : this.#history;
-        if (key.startsWith(prefix) && value !== null) history.saw({ key, value, version, where: world.region });
+        if (value !== null) this.#historyOf(key)?.saw({ key, value, version, where: world.region });
       }
       this.#seenCounts.set(world, committed.length);
     }
+  }
+
+  #historyOf(key: string): History | undefined {
+    if (key.startsWith(oneRegionPrefix)) return this.#oneRegion?.history;
+    if (key === lastName) return this.#lastHistory;
+    return key.startsWith(prefix) ? this.#history : undefined;
   }
 
   /** No outcome outlasts a short retention (I26), unless a clock that was far ahead has postdated it. */

@@ -71,7 +71,7 @@ export class GuardsRun implements Workload {
     const [fleet, attempts, sites, { system, random }] = [this.#fleet, this.#attempts, this.#sites, this.#run];
     const { minRolloutMs, cutsOff, thinkMsMax } = this.#plan;
     for (const world of system.worlds) {
-      const { db } = await fleet.connect(world, random, { failover: false });
+      const { db } = await fleet.connect(world, random, { failover: false, scope: 'region' });
       sites.push({ world, db });
       // A region that has never recorded history refuses a purge.
       await db.setHistory(true);

@@ -117,7 +117,7 @@ export class Member {
     const { name, ttlMs, keep } = this.#options.lock;
     const watched = { get: db.get.bind(db), swap: db.swap.bind(db), watch: db.watch.bind(db), lease: this.#lease };
     while (!this.#isStopped) {
-      const hold = await lock(watched, name, { ttlMs });
+      const hold = await lock(watched, name, { ttlMs, scope: 'region' });
       onHold(hold);
       await (keep?.(hold) ?? process.sleep(randomInt(random, 500, 4_000)));
       await hold.release();

@@ -140,7 +140,9 @@ it('in every region, a global protection lets only global calls and a bypass cha
   expect(await cluster.finish(a.swap('name/ana', '1', null, global))).toMatchObject({ outcome: 'applied' });
   expect(await cluster.finish(b.swap('name/ana', '2', null, global))).toMatchObject({ valid: false, value: '1' });
   const refusal = { code: 'PROTECTED', definite: true, details: { reason: 'not-global' } };
-  await expect(cluster.finish(b.swap('name/ana', '2', '1', { regions: 'all' }))).rejects.toMatchObject(refusal);
+  const regional = { scope: 'region', regions: 'all' } as const;
+  await expect(cluster.finish(b.swap('name/ana', '2', '1', regional))).rejects.toMatchObject(refusal);
+  expect(await cluster.finish(b.swap('name/ana', '2', '1'))).toMatchObject({ outcome: 'applied' });
   await expect(cluster.finish(b.delete('name/ana'))).rejects.toMatchObject(refusal);
   expect(await cluster.finish(b.set('name/ana', '3', { bypass: 'ticket 7' }))).toMatchObject({ outcome: 'applied' });
   expect(await cluster.finish(b.delete('name/ana', global))).toMatchObject({ outcome: 'applied' });

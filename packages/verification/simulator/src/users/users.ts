@@ -166,6 +166,8 @@ export class Users {
     const db = await connectWith(process, {
       endpoints,
       connectTimeoutMs: 120_000,
+      // The checkers judge each region by itself. `--global` and `--voters` check the default scope.
+      scope: 'region',
       // These users make few calls, so let even a low call rate open a direct connection to the leader.
       timing: { shortcutEveryMs },
       onWarning: (message) => {

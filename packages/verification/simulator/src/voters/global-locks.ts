@@ -1,25 +1,26 @@
 import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
 import { SkerryError, type Client } from '@skerry/client';
-import { election, type Election, type Hold } from '@skerry/recipes';
-import type { ClientListeners } from '@skerry/testing/internal';
+import { election, type Election, type Hold, type Waiting } from '@skerry/recipes';
+import type { ClientListeners, Machine } from '@skerry/testing/internal';
+import { membersOf } from '../age/replicas.ts';
 import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
-import { ignoreRejected, type Callers } from './callers.ts';
+import type { Callers } from './callers.ts';
 import { RoamingProcess } from './roaming-process.ts';
 
 const contendersMax = 3;
 const checkEveryMs = 20;
-const tokenKey = 'skerry/election/e@global/token';
-/**
- * A fencing token above every timestamp. Once it is stored, only the protocol can make tokens increase, not the clocks.
- */
-const highToken = 'f'.padEnd(28, '0');
+/** The final check must succeed on any working links. */
+const finalTtlMs = 10_000;
 
 interface Contender {
   readonly name: string;
   readonly process: RoamingProcess;
   db: Client | null;
+  /** It doubles whenever the links are too slow for it. */
+  ttlMs: number;
 }
 
 interface Tenure {
@@ -33,7 +34,7 @@ interface GlobalLocksOptions {
   readonly random: SeededRandom;
   /** The regions in which contenders may run. */
   readonly homes: readonly World[];
-  /** The default is the longest TTL that the plan allows. */
+  /** The default is a few round trips between the regions, so that a short run has many holders. */
   readonly ttlMs?: number;
   /** Multiplies the time between the faults of the contenders. */
   readonly faultPace?: number;
@@ -58,14 +59,14 @@ export class GlobalLocks {
     this.#system = system;
     this.#random = random;
     this.#faultPace = faultPace;
-    this.#ttlMs = ttlMs ?? system.plan.timing.globalLockTtlMsMax ?? 1_000;
+    this.#ttlMs = ttlMs ?? Math.max(randomPick(random, [300, 1_000]), Math.ceil(10 * system.plan.link.delayMs.max));
     const delayMs = { min: 0.5, max: randomPick(random, [2, this.#ttlMs / 25]) };
     this.#contenders = randomShuffle(random, [...homes])
       .slice(0, randomInt(random, 2, contendersMax))
       .map((home) => {
         const clockRate = randomPick(random, [0.91, 1, 1.1]);
         const process = new RoamingProcess(system, { doors, home, random: random.fork(), delayMs, clockRate });
-        return { name: `the contender in ${home.region}`, process, db: null };
+        return { name: `the contender in ${home.region}`, process, db: null, ttlMs: this.#ttlMs };
       });
   }
 
@@ -93,6 +94,8 @@ export class GlobalLocks {
     const isIdle = (): boolean => this.#runningCount === 0;
     await callers.until(isIdle, 'a campaign for the global lock is still open');
     if (!isIdle()) return;
+    const members = (): Machine[] => membersOf(this.#system.worlds.filter(({ isGone }) => !isGone));
+    await callers.until(() => members().every(isFinalized), 'the upgrade is not finalized');
     this.#startFinalCheck();
     await callers.until(isIdle, 'a new campaign for the global lock is still open');
   }
@@ -108,7 +111,7 @@ export class GlobalLocks {
         this.#fail(`${observer.name} sees ${JSON.stringify(leader)}, not ${token}`);
     };
     const check = async (): Promise<void> => {
-      const tenure = this.#begin(candidate, await electionOf(candidate).campaign({ ttlMs: this.#ttlMs }));
+      const tenure = this.#begin(candidate, await electionOf(candidate).campaign({ ttlMs: finalTtlMs }));
       await expectLeader(tenure.hold.token);
       this.#open.delete(tenure);
       if (!(await tenure.hold.release())) this.#fail(`${candidate.name} lost the lock without a fault`);
@@ -123,11 +126,9 @@ export class GlobalLocks {
 
   async #compete(contender: Contender, random: SeededRandom): Promise<void> {
     const { process } = contender;
-    const db = await process.connect();
-    contender.db = db;
-    if (randomChance(random, 0.5)) await db.multi(tokenKey).set(highToken, { blocking: false }).catch(ignoreRejected);
+    contender.db = await process.connect();
     while (!this.#isHealed) {
-      const hold = await electionOf(contender).campaign({ ttlMs: this.#ttlMs }).catch(ignoreUnknownRegion);
+      const hold = await this.#campaign(contender, random);
       if (hold !== null) {
         const tenure = this.#begin(contender, hold);
         const endMs = this.#system.queue.nowMs + this.#ttlMs * randomPick(random, [0.1, 0.5, 2, 5]);
@@ -141,12 +142,35 @@ export class GlobalLocks {
     }
   }
 
+  /** Returns null if the campaign has ended for a reason that the product documents. */
+  async #campaign(contender: Contender, random: SeededRandom): Promise<Hold | null> {
+    const { plan, worlds, sometimes } = this.#system;
+    const tooShort = new AbortController();
+    const onWait = ({ reason }: Waiting): void => {
+      if (reason === 'ttlTooShort') tooShort.abort();
+    };
+    try {
+      const options = { ttlMs: contender.ttlMs, signal: tooShort.signal, onWait };
+      return await electionOf(contender, randomChance(random, 0.5)).campaign(options);
+    } catch (error) {
+      if (!(error instanceof SkerryError)) throw error;
+      // A region that has lost its data does not know the cluster version either.
+      const mayBeOld = plan.finalizeShare !== undefined || worlds.some(({ firstLife }) => firstLife !== null);
+      if (error.code === 'ABORTED' && tooShort.signal.aborted) contender.ttlMs *= 2;
+      else if (error.code === 'UPGRADE_FIRST' && mayBeOld) sometimes.saw('global lock refused before finalization');
+      else throw error;
+      return null;
+    }
+  }
+
   #begin(contender: Contender, hold: Hold): Tenure {
-    const { queue, trace, sometimes } = this.#system;
+    const { queue, trace, sometimes, plan } = this.#system;
     const tenure = { contender, hold, sinceMs: queue.nowMs };
     const last = this.#last;
     trace.line(`${contender.name} leads with token ${hold.token}`);
     sometimes.saw('global lock acquired');
+    if (queue.nowMs < (plan.finalizeShare ?? 0) * plan.safetyMs)
+      this.#fail(`${describe(tenure)} holds the lock before the upgrade is finalized`);
     if (last !== null && hold.token <= last.hold.token) this.#fail(`${describe(tenure)} follows ${describe(last)}`);
     if ([...this.#open].some((one) => one.contender.process.isPaused))
       sometimes.saw('global lock taken from a paused holder');
@@ -213,19 +237,11 @@ export class GlobalLocks {
   }
 }
 
-function electionOf({ db, name }: Contender): Election {
-  return election(db as Client, 'e', name, { scope: 'global' });
+/** Until the client has learned of the finalization, the default is a regional election, which I20 does not cover. */
+function electionOf({ db, name }: Contender, prefersDefault = true): Election {
+  return election(db as Client, 'e', name, prefersDefault && db?.scope === 'global' ? {} : { scope: 'global' });
 }
 
 function describe({ contender, hold, sinceMs }: Tenure): string {
   return `${contender.name} (token ${hold.token}, since ${Math.round(sinceMs)} ms)`;
-}
-
-/**
- * Ignores `REGION_UNKNOWN`. A region that has evicted a majority of the voters does not give its clients their
- * addresses.
- */
-function ignoreUnknownRegion(error: unknown): null {
-  if (error instanceof SkerryError && error.code === 'REGION_UNKNOWN') return null;
-  throw error;
 }

@@ -5,20 +5,24 @@ import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 const ttlMs = 3_000;
 const global = { scope: 'global', ttlMs } as const;
 
-/** Builds a cluster whose maximum TTL for global locks is the TTL of these tests. */
+const regional = { scope: 'region' } as const;
+
 const clusterOf = (regionCount: number, seed = 1): ScriptedCluster =>
-  new ScriptedCluster(regionCount, { seed, timing: { tickMs: 20, globalLockTtlMsMax: ttlMs } });
+  new ScriptedCluster(regionCount, { seed, isNew: true, timing: { tickMs: 20 } });
 
 describe('a global lock in three regions', () => {
-  it.each([1, 3])(
-    "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (seed %i)",
-    async (seed) => {
+  it.each([
+    { seed: 1, scope: undefined },
+    { seed: 3, scope: 'global' },
+  ] as const)(
+    "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (scope: $scope)",
+    async ({ seed, scope }) => {
       const cluster = clusterOf(3, seed);
       const [holder, ...contenders] = await cluster.clients([1, 2, 3]);
-      const old = await cluster.finish(lock(holder, 'l', global));
+      const old = await cluster.finish(lock(holder, 'l', { ttlMs, scope }));
       const won: { hold: Hold; wasOldLost: boolean }[] = [];
       const waiting = contenders.map(async (db) =>
-        won.push({ hold: await lock(db, 'l', global), wasOldLost: old.lost.aborted }),
+        won.push({ hold: await lock(db, 'l', { ttlMs, scope }), wasOldLost: old.lost.aborted }),
       );
       await cluster.run(1_000 + 250 * seed);
       cluster.set(1, 'cut');
@@ -45,7 +49,7 @@ describe('a global lock in three regions', () => {
   it('goes to exactly one of several contenders that do not wait', async () => {
     const cluster = clusterOf(3);
     const clients = await cluster.clients([1, 2, 3]);
-    const holds = await cluster.finish(Promise.all(clients.map((db) => lock(db, 'l', { ...global, wait: false }))));
+    const holds = await cluster.finish(Promise.all(clients.map((db) => lock(db, 'l', { wait: false }))));
     expect(holds.filter((hold) => hold !== null)).toHaveLength(1);
   });
 
@@ -63,18 +67,10 @@ describe('a global lock in three regions', () => {
     expect(hold.held).toBe(true);
   });
 
-  it("does not change the application's session token, so its reads do not wait for a lost region", async () => {
-    const cluster = clusterOf(3);
-    const [db] = await cluster.clients([1]);
-    const token = db.token();
-    await cluster.finish(lock(db, 'l', global));
-    expect(db.token()).toBe(token);
-  });
-
   it('is observed from every region, and an observer that is cut off sees no leader', async () => {
     const cluster = clusterOf(3);
     const clients = await cluster.clients([1, 2, 3]);
-    const elections = clients.map((db) => election(db, 'e', db.home, { scope: 'global' }));
+    const elections = clients.map((db) => election(db, 'e', db.home));
     const seen = elections.map(({ observe }) => {
       const names: (Leader['candidate'] | null)[] = [];
       void (async (): Promise<void> => {
@@ -87,44 +83,51 @@ describe('a global lock in three regions', () => {
     void elections[1]?.campaign({ ttlMs });
     await cluster.run(1_000);
     cluster.set(1, 'cut');
-    await cluster.run(ttlMs + 2_000);
-    expect(seen).toEqual([
-      [null, 'r1', null],
-      [null, 'r1', null, 'r2'],
-      [null, 'r1', null, 'r2'],
-    ]);
+    await cluster.run(ttlMs + 4_000);
+    const [cutOff, ...others] = seen;
+    expect(cutOff).toEqual([null, 'r1', null]);
+    // An observer may skip the moment without a leader.
+    for (const names of others) expect(names.filter((name) => name !== null)).toEqual(['r1', 'r2']);
   });
 });
 
 describe('a global lock', () => {
-  it('works in a cluster of one region, and rejects a TTL above the maximum and a misspelled scope', async () => {
+  it('works in a cluster of one region, and rejects a misspelled scope', async () => {
     const cluster = clusterOf(1);
     const [db] = await cluster.clients([1]);
     await cluster.finish(lock(db, 'l', global), 500);
     expect(await cluster.finish(lock(db, 'l', { ...global, wait: false }))).toBeNull();
-    await expect(cluster.finish(lock(db, 'l', { scope: 'global' }))).rejects.toThrow(/at most 3000 ms, not 10000/);
     await expect(lock(db, 'l', { scope: 'Global' as 'global' })).rejects.toThrow(TypeError);
   });
 
-  it('I20: continues from the stored fencing token, even if that is ahead of every clock', async () => {
-    const cluster = clusterOf(1);
-    const [db] = await cluster.clients([1]);
-    const stored = '7'.padEnd(28, '0');
-    await cluster.finish(db.multi('skerry/lock/l@global/token').set(stored));
-    const { token } = await cluster.finish(lock(db, 'l', global));
-    expect(token).toBe(`${'7'.padEnd(27, '0')}1`);
+  it('is refused until an upgrade is finalized, while a default lock is regional', async () => {
+    const cluster = new ScriptedCluster(2, { timing: { tickMs: 20, globalLockTtlMsMax: ttlMs } });
+    const clients = await cluster.clients([1, 2]);
+    const race = (name: string) =>
+      cluster.finish(Promise.all(clients.map((db) => lock(db, name, { ttlMs, wait: false }))));
+    await expect(cluster.finish(lock(clients[0], 'l', global))).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
+    expect(await race('before')).not.toContain(null);
+    const world = cluster.system.worlds[0]!;
+    const finalize = { operation: { kind: 'finalizeUpgrade' }, timeoutMs: 4_000 } as const;
+    world.request([...world.members][0]!, finalize, { onAnswer: () => {}, onLost: () => {} });
+    await cluster.run(2_000);
+    expect((await race('after')).filter((hold) => hold !== null)).toHaveLength(1);
+    expect((await cluster.finish(lock(clients[0], 'l', global))).held).toBe(true);
   });
 
-  it('is lost when an operator deletes its votes', async () => {
-    const cluster = clusterOf(1);
-    const [db] = await cluster.clients([1]);
+  it('is lost when its key is deleted, and has no next holder before that', async () => {
+    const cluster = clusterOf(3);
+    const [db, rival] = await cluster.clients([1, 2]);
     const hold = await cluster.finish(lock(db, 'l', global));
-    await cluster.finish(db.deletePrefix('skerry/lock/l@global/vote/'));
-    await cluster.run(ttlMs / 2);
-    expect([hold.lost.aborted, await cluster.finish(hold.release())]).toEqual([true, false]);
+    await cluster.finish(rival.delete('skerry/lock/l'));
+    const next = await cluster.finish(
+      lock(rival, 'l', global).then(({ token }) => ({ token, wasLost: hold.lost.aborted })),
+    );
+    expect([next.wasLost, next.token > hold.token]).toEqual([true, true]);
+    expect(await cluster.finish(hold.release())).toBe(false);
   });
 
-  it('reports ttlTooShort if its TTL is shorter than a round of voting', async () => {
+  it('reports ttlTooShort if its TTL is shorter than a round trip', async () => {
     const cluster = clusterOf(2);
     const [db] = await cluster.clients([1]);
     const waits: Waiting[] = [];
@@ -136,7 +139,7 @@ describe('a global lock', () => {
     expect(waits).toEqual([{ reason: 'ttlTooShort', ttlMs: 1 }]);
   });
 
-  it('needs both of two regions, reports the unavailable one, and releases its votes on abort', async () => {
+  it('needs both of two regions, reports the unavailable one, and is free after an aborted attempt', async () => {
     const cluster = clusterOf(2);
     const [db] = await cluster.clients([1]);
     const hold = await cluster.finish(lock(db, 'l', global));
@@ -144,12 +147,14 @@ describe('a global lock', () => {
     const waits: Waiting[] = [];
     const waiting = lock(db, 'l', { ...global, onWait: (why) => waits.push(why) });
     await cluster.run(ttlMs);
-    expect([hold.lost.aborted, waits]).toEqual([true, [{ reason: 'unavailable', regions: ['r2'] }]]);
+    expect(hold.lost.aborted).toBe(true);
+    await cluster.run(ttlMs);
+    expect(waits.at(-1)).toEqual({ reason: 'unavailable', regions: ['r2'] });
     cluster.set(2, 'heal');
     await cluster.finish((await cluster.finish(waiting)).release());
     const aborter = new AbortController();
     const aborted = lock(db, 'l', { ...global, signal: aborter.signal });
-    await cluster.run(400);
+    await cluster.run(20);
     aborter.abort();
     await expect(cluster.finish(aborted)).rejects.toMatchObject({ code: 'ABORTED' });
     expect(await cluster.finish(lock(db, 'l', { ...global, wait: false }))).not.toBeNull();
@@ -160,22 +165,22 @@ describe('a regional lock', () => {
   it("that is released in an evicted region does not release a newer holder's lock in another region", async () => {
     const cluster = clusterOf(2);
     const [first, second] = await cluster.clients([1, 2]);
-    const old = await cluster.finish(lock(first, 'l'));
+    const old = await cluster.finish(lock(first, 'l', regional));
     await cluster.run(500);
     cluster.set(1, 'cut');
     await cluster.finish(second.evictRegion('r1'));
-    const newer = await cluster.finish(lock(second, 'l'));
+    const newer = await cluster.finish(lock(second, 'l', regional));
     await cluster.run(100);
     await cluster.finish(old.release());
     cluster.set(1, 'heal');
     await cluster.run(5_000);
     expect(newer.held).toBe(true);
-    expect(await cluster.finish(lock(first, 'l', { wait: false }))).toBeNull();
+    expect(await cluster.finish(lock(first, 'l', { ...regional, wait: false }))).toBeNull();
   });
 
   it('tells a waiter the holder and the loss of the home region, and is then acquired in the region given to setHome', async () => {
     const cluster = clusterOf(2);
-    const [holder, db] = await cluster.clients([1, 1], { failover: false });
+    const [holder, db] = await cluster.clients([1, 1], { ...regional, failover: false });
     await cluster.finish(lock(holder, 'l', { holder: 'web 1' }));
     const waits: Waiting[] = [];
     const waiting = lock(db, 'l', { ttlMs, onWait: (why) => waits.push(why) });

@@ -61,10 +61,11 @@ export class ReplicatedWrites {
   ): Promise<void> {
     const write = this.#visibleTo(options.regions).at(-1);
     if (write === undefined) return;
-    // A swap that expects no key must be refused.
+    // A swap that expects no key must be refused, in either scope.
     const isSwap = randomChance(random, 0.3);
+    const scope = this.#nextKey % 2 === 0 ? 'region' : undefined;
     const response = await (isSwap
-      ? db.swap(write.key, 'v', null, options)
+      ? db.swap(write.key, 'v', null, { ...options, scope })
       : db.get(write.key, { ...options, catchUpMs: 0 }));
     if (response.timeout && response.outcome !== 'applied') return;
     const isMissing = isSwap ? response.outcome === 'applied' : response.value === null;

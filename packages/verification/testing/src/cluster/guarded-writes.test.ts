@@ -13,7 +13,7 @@ describe.each([8, 9])('at cluster version 0.%i', (release) => {
 
   beforeAll(async () => {
     cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 }, partitions: 2, release });
-    [eu, us] = [await cluster.connect('eu'), await cluster.connect('us')];
+    [eu, us] = [await cluster.connect('eu', { scope: 'region' }), await cluster.connect('us')];
     return () => cluster.close();
   });
 

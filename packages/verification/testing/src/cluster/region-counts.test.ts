@@ -49,12 +49,13 @@ describe("with `regions: 'all'`", () => {
 
 describe("with `regions: 'majority'`", () => {
   const majority = { regions: 'majority' } as const;
+  const regional = { ...majority, scope: 'region' } as const;
   const reads: Readonly<Record<string, (db: Client) => Promise<unknown>>> = {
     get: async (db) => (await db.get('k', majority)).value,
     list: async (db) => (await db.list('k', majority)).entries[0]?.value,
-    swap: async (db) => (await db.swap('k', 'other', null, majority)).value,
+    swap: async (db) => (await db.swap('k', 'other', null, regional)).value,
     'failed condition': async (db) =>
-      (await db.txn({ if: [{ key: 'k', version: null }], else: [{ get: 'k' }] }, majority)).results[0]?.value,
+      (await db.txn({ if: [{ key: 'k', version: null }], else: [{ get: 'k' }] }, regional)).results[0]?.value,
     set: async (db) => (await db.setOf('set').values(majority)).value?.join(),
   };
 

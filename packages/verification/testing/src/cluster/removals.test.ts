@@ -106,7 +106,7 @@ describe('while the other region responds', () => {
       us.delete('far', { regions: 1 }),
       local.delete('far'),
       us.delete('none', { consistent: false }),
-      us.txn({ if: [{ key: 'far', version: null }], then: [{ delete: 'far' }] }),
+      us.txn({ if: [{ key: 'far', version: null }], then: [{ delete: 'far' }] }, { scope: 'region' }),
       us.deletePrefix('far', { regions: 1 }),
     ];
     expect(await timeOf(Promise.all(calls))).toBe(0);

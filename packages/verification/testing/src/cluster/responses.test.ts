@@ -4,7 +4,7 @@ import { afterAll, expect, expectTypeOf, test } from 'vitest';
 import { startVirtualCluster } from './virtual-cluster.ts';
 
 const cluster = await startVirtualCluster({ regions: { eu: 3, us: 1 }, latencyMs: 20 });
-const db = await cluster.connect('eu', { failover: false, timeoutMs: undefined });
+const db = await cluster.connect('eu', { failover: false, scope: 'region', timeoutMs: undefined });
 afterAll(() => cluster.close());
 
 const text = expect.any(String) as string;
@@ -51,7 +51,7 @@ test('only a call that may have blocking: false can return a timeout', async () 
 });
 
 test('resolve returns the value of a refused swap as text, unless it is asked for bytes', async () => {
-  const far = await cluster.connect('us', { region: 'eu', failover: false });
+  const far = await cluster.connect('us', { region: 'eu', failover: false, scope: 'region' });
   const ticketOf = async (current: string | Uint8Array): Promise<string> => {
     await db.set('resolved', current);
     const abort = new AbortController();

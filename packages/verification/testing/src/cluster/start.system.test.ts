@@ -22,10 +22,10 @@ test('a timeout takes its real time, also right after the test has blocked the p
   expect(performance.now() - startMs).toBeGreaterThan(150);
 });
 
-test('by default, two regions both win a race of swaps, and a call to another region takes a round trip', async () => {
+test('by default, two regions both win a race of regional swaps, and a call to another region takes a round trip', async () => {
   const { cluster, db } = await start({ regions: { eu: 1, us: 1 } });
   const us = await cluster.connect('us');
-  const swaps = await Promise.all([db.swap('k', 'eu', null), us.swap('k', 'us', null)]);
+  const swaps = await Promise.all([db, us].map((client) => client.swap('k', client.home, null, { scope: 'region' })));
   expect(swaps.map(({ outcome }) => outcome)).toEqual(['applied', 'applied']);
   await db.inRegion('us').get('k');
   for (const call of [() => db.inRegion('us').get('k'), () => db.set('k', 'v', { regions: 'all' })]) {

@@ -148,7 +148,7 @@ describe('in one region', () => {
 test('a session reads its sale in another region, or is told that the region is behind', async () => {
   const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 }, partitions: 2 });
   onTestFinished(() => cluster.close());
-  const eu = await cluster.connect('eu');
+  const eu = await cluster.connect('eu', { scope: 'region' });
   await eu.boundedCounter('stock/tea').add(10);
   await cluster.converged();
   cluster.cut('eu', 'us');
