@@ -6,8 +6,8 @@ import json, sys, time, uuid
 from example import call, watch
 
 
-def post(path, body):
-    return json.loads(call("POST", f"{path}?timeout=5000", json.dumps(body).encode()))
+def post(path, body, query=""):
+    return json.loads(call("POST", f"{path}?timeout=5000{query}", json.dumps(body).encode()))
 
 
 def sell(order, amount):
@@ -22,7 +22,7 @@ def sell(order, amount):
         "else": [{"read": "stock/tea", "type": "boundedCounter"}],
     }
     for _ in range(20):
-        response = post("/v1/txn", sale)
+        response = post("/v1/txn", sale, "&scope=region")  # Only a region can decide a condition on several keys.
         stock = response["results"][0].get("view", {"total": "0"})
         if response["succeeded"]:
             return f"sold {amount}, {stock['total']} left"

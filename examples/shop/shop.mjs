@@ -31,12 +31,12 @@ export class Shop {
     this.#now = now;
   }
 
-  /** Stocks the products that are new. Call it in one region only, because conditions hold only within a region. */
+  /** Stocks the products that are new. Call it in one region only, because each region decides this condition by itself. */
   async fillShelves() {
     for (const [product, amount] of Object.entries(initialStock)) {
       const key = `shop/stock/${product}`;
       const fill = { if: [{ key, value: null }], then: [{ boundedCounter: key, add: amount }] };
-      await this.#db.txn(fill, majority);
+      await this.#db.txn(fill, { ...majority, scope: 'region' });
     }
   }
 
@@ -45,8 +45,8 @@ export class Shop {
     await this.#limitRate(`address/${address}`);
     checkCredentials(name, password);
     const hash = await hashPassword(password);
-    // Two regions can both win a majority swap, but only one can win a global swap.
-    const { outcome } = await this.#db.swap(`shop/user/${name}`, hash, null, { regions: 'global' });
+    // A swap has one winner in all regions.
+    const { outcome } = await this.#db.swap(`shop/user/${name}`, hash, null);
     if (outcome === 'refused') throw new ShopError(409, `The name ${name} is taken.`);
     return this.#startSession(name);
   }
@@ -106,14 +106,15 @@ export class Shop {
     const name = await this.#beginAction(token);
     check(id, /^[\w-]{1,64}$/, 'An order ID has 1 to 64 letters, digits or hyphens.');
     const existing = await this.#db.get(`shop/order/${name}/${id}`);
-    const { region } = existing.value === null ? await this.#placeOrder(name, id) : existing;
+    const { region } = existing.value === null ? await this.#placeOrder(name, id, existing.region) : existing;
     // Only the region that committed the order can confirm it, even if this client has failed over since.
     const { valid } = await this.#db.inRegion(region).replicated({ blocking: false, timeoutMs: 2_000 });
     return { id, confirmed: valid };
   }
 
-  async #placeOrder(name, id) {
-    const items = await this.#cart(name);
+  async #placeOrder(name, id, region) {
+    // A consistent read returns only what the region has committed, so the transaction finds these items.
+    const items = (await this.#db.map(`shop/cart/${name}`).get()).value ?? {};
     const products = Object.keys(items);
     if (products.length === 0) throw new ShopError(409, 'Your cart is empty.');
     const key = `shop/order/${name}/${id}`;
@@ -128,7 +129,8 @@ export class Shop {
     };
     for (const pauseMs of [0, 200, 400, 800]) {
       await sleep(pauseMs);
-      const response = await this.#db.txn(sale);
+      // A regional condition never fails over by itself, so this names the region that serves the shop now.
+      const response = await this.#db.inRegion(region).txn(sale, { scope: 'region' });
       if (!response.short?.length) return response;
       // This region's share is too small, and it has requested more from the others.
       const soldOut = (await this.stock()).find(({ product, total }) => total < items[product]);

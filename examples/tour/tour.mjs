@@ -7,11 +7,10 @@ const us = await connect({ endpoints: ['ws://127.0.0.1:7210'] }); // region-2
 const visits = async (db) => Number((await db.counter('tour/visits').get({ consistent: false })).value);
 await eu.deletePrefix('tour/', { regions: 'all' });
 
-// Each call chooses its strength: one node, one region, or all regions.
+// A write needs one node or one region. A condition has one winner in all regions.
 await eu.set('tour/mode', 'draft', { consistent: false });
 await eu.set('tour/mode', 'fast');
-await eu.replicated({ regions: 'all' }); // an ordinary write in transit could overwrite a global one
-const swaps = await Promise.all([eu, us].map((db) => db.swap('tour/mode', 'slow', 'fast', { regions: 'global' })));
+const swaps = await Promise.all([eu, us].map((db) => db.swap('tour/mode', 'slow', 'fast')));
 console.log('winners of two swaps:', swaps.filter(({ outcome }) => outcome === 'applied').length);
 
 // region-1 loses its links and its quorum.

@@ -11,7 +11,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     tombstoneKeepMs:
       'Minimum retention of tombstones. A write that arrives after collection can restore a deleted key.',
     globalLockTtlMsMax:
-      'Longest TTL of a global lock, and the shortest interval between changes of the voting regions. Use the same value on all nodes.',
+      'Shortest interval between changes of the voting regions, and the longest TTL of the global lock of a 0.8 client. Use the same value on all nodes.',
     replaceAfterMs: 'With `replication` set, how long a node can be down before its replicas are rebuilt elsewhere.',
   },
   limits: {
@@ -32,7 +32,10 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     historyAgeMs: 'How long a change stays in the history.',
     historyBytesMax:
       'Size limit of the history, divided equally among the partitions. The largest prefixes lose their oldest changes first.',
-    idempotencyBytesMax: 'Size of the stored results at which a node refuses writes with a new `Idempotency-Key`.',
+    idempotencyBytesMax:
+      'Size limit of the stored results of writes with an `Idempotency-Key`. Above half of it, each token may add only 1/64 of it through each node.',
+    globalOutcomeBytesMax:
+      'Size limit of the outcomes of global writes without an `Idempotency-Key`. Above half of it, the oldest are dropped early, but never within five minutes.',
     blindTombstonesMax:
       'Maximum tombstones per partition that deletes of absent keys leave while a region does not respond.',
     receiptCountMax: 'Number of recent receipts retained per partition.',

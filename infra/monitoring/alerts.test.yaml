@@ -258,6 +258,20 @@ tests:
             exp_annotations:
               summary: 'north: a NATS stream cannot be written or read; skerry status shows the cause'
               runbook_url: docs/operations.md#skerrynatsstreamunavailable
+  - name: outcomes near their limit fire one alert for each region, but those that are dropped early fire none
+    interval: 1m
+    input_series:
+      - { series: 'skerry_outcome_budget_used_ratio{region="north",node="a"}', values: '0.8x5' }
+      - { series: 'skerry_outcome_budget_used_ratio{region="north",node="b"}', values: '0.9x5' }
+      - { series: 'skerry_outcome_budget_used_ratio{region="south",node="c"}', values: '0.52x5' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryOutcomeBudget
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north }
+            exp_annotations:
+              summary: 'north: the stored outcomes of writes take 90% of their limit'
+              runbook_url: docs/operations.md#skerryoutcomebudget
   - name: timestamps in the future fire one alert for each region, but a small lead fires none
     interval: 1m
     input_series:

@@ -208,6 +208,14 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: timestamps are {{ $value | humanizeDuration }} in the future'
           runbook_url: docs/operations.md#skerrytimestampsahead
+      - alert: SkerryOutcomeBudget
+        # A busy cluster stays at 0.5, where it starts to drop the outcomes of global writes early.
+        expr: max by (region) (skerry_outcome_budget_used_ratio) > 0.75
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: the stored outcomes of writes take {{ $value | humanizePercentage }} of their limit'
+          runbook_url: docs/operations.md#skerryoutcomebudget
       - alert: SkerryLeaseOverdue
         expr: max by (region) (skerry_lease_overdue_seconds) > 10
         for: 1m

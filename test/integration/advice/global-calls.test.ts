@@ -1,5 +1,6 @@
 /* The advice of docs/recipes.md and docs/global.md on global writes that arrive after their caller has given up. */
 import { SkerryError, type Client } from '@skerry/client';
+import { update } from '@skerry/recipes';
 import { simulate } from '@skerry/testing';
 import { proxyOf } from '@skerry/testing/internal';
 import { describe, expect, test } from 'vitest';
@@ -7,7 +8,6 @@ import { blocksOf, global, orTimeout, regions, run, sectionOf, start, type Three
 
 interface Recipes {
   claim(name: string, userId: string): Promise<boolean>;
-  update<State>(key: string, initial: State, change: (state: State) => void): Promise<void>;
   pay(name: string, paymentId: string, amount: number): Promise<boolean>;
   book(show: string, bookingId: string, seats: number): Promise<boolean>;
   cancel(show: string, bookingId: string): Promise<void>;
@@ -17,7 +17,7 @@ const code = ['Unique names', 'Sequence numbers', 'Payments', 'Seats'].map(
   (heading) => blocksOf('recipes.md', heading, 'js')[0],
 );
 const recipesOf = (db: Client): Promise<Recipes> =>
-  run(`${code.join('')} return { claim, update, pay, book, cancel };`, { db });
+  run(`${code.join('')} return { claim, pay, book, cancel };`, { db, update });
 
 /** Cuts eu off just before its next swap, which eu logs and delivers after the cut. Returns the error of `call`. */
 async function timeOutInEu(parts: ThreeRegions, call: (db: Client) => Promise<unknown>): Promise<SkerryError> {
@@ -44,7 +44,7 @@ describe('a claim that has timed out, and is repeated and released in another re
     const { ticket } = await timeOutInEu(parts, async (db) => (await recipesOf(db)).claim('ana', 'u1'));
     if (isResolved) expect(await cluster.finish(us.resolve(ticket!))).toMatchObject({ outcome: 'notApplied' });
     expect(await cluster.finish((await recipesOf(us)).claim('ana', 'u1'))).toBe(true);
-    await cluster.finish(us.swap('name/ana', null, 'u1', global));
+    await cluster.finish(us.swap('name/ana', null, 'u1'));
     await deliverLateWrite(parts);
     expect((await cluster.finish(us.get('name/ana', global))).value).toBe(owner);
   });
@@ -55,7 +55,7 @@ describe('a release that has timed out, after which its user claims the name aga
     const parts = await start();
     const { cluster, us } = parts;
     const { claim } = await recipesOf(us);
-    const release = (db: Client): Promise<unknown> => db.swap('name/ana', null, 'u1', global);
+    const release = (db: Client): Promise<unknown> => db.swap('name/ana', null, 'u1');
     await cluster.finish(claim('ana', 'u1'));
     await timeOutInEu(parts, release);
     await cluster.finish(release(us));
@@ -99,10 +99,13 @@ describe('a payment that has timed out, and is repeated in another region and sp
   ] as const)('%s', async ([, keptCount, balance]) => {
     const parts = await start();
     const { cluster, us } = parts;
-    const { update, pay } = await recipesOf(us);
+    const { pay } = await recipesOf(us);
     const spend = async (id: string): Promise<void> => {
       expect([await pay('ana', `in-${id}`, 25), await pay('ana', `out-${id}`, -25)]).toEqual([true, true]);
-      await update('account/ana', { paid: [] }, ({ paid }) => void paid.splice(0, paid.length - keptCount));
+      await update(us, 'account/ana', (current) => {
+        const account = JSON.parse(current!) as { paid: string[] };
+        return JSON.stringify({ ...account, paid: account.paid.slice(account.paid.length - keptCount) });
+      });
     };
     await cluster.finish(spend('1'));
     await timeOutInEu(parts, async (db) => (await recipesOf(db)).pay('ana', 'in-2', 25));
@@ -140,7 +143,7 @@ test('a claim with a deadline lasts while it is renewed, and has one successor a
   const renewal = /Renew it with `(.*?)`/.exec(sectionOf('global.md', 'Deadlines'))?.[1];
   const expiresInMs = 20_000;
   const take = async (db: Client, me: string): Promise<boolean> =>
-    (await db.swap('job', me, null, { ...global, expiresInMs })).outcome === 'applied';
+    (await db.swap('job', me, null, { expiresInMs })).outcome === 'applied';
   const race = (): Promise<boolean[]> => cluster.finish(Promise.all([take(us, 'us'), take(ap, 'ap')]));
   expect(await cluster.finish(take(eu, 'eu'))).toBe(true);
   for (let count = 0; count < 3; count++) {

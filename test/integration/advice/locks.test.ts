@@ -1,12 +1,16 @@
 /* The advice of docs/recipes.md on holders that outlive their locks. */
 import type { Client, ConnectOptions } from '@skerry/client';
-import { election, lock, type Hold } from '@skerry/recipes';
+import { election, lock, update, type Hold } from '@skerry/recipes';
 import { simulate } from '@skerry/testing';
 import { describe, expect, test } from 'vitest';
 import { blocksOf, lineOf, run, start } from './page.ts';
 
 const [guardedWrite] = blocksOf('recipes.md', 'Fencing tokens', 'ts');
-const write = (db: Client, hold: Hold): Promise<boolean> => run(`${guardedWrite} return succeeded;`, { db, hold });
+const write = (db: Client, hold: Hold): Promise<boolean> =>
+  run<boolean>(`${guardedWrite} return true;`, { db, hold, update }).catch((error: unknown) => {
+    if (error instanceof Error && error.message === 'the lock has a later holder') return false;
+    throw error;
+  });
 
 describe('two processes of lock.mjs in different regions', () => {
   const [program] = blocksOf('recipes.md', 'Locks', 'js');
@@ -30,26 +34,28 @@ describe('two processes of lock.mjs in different regions', () => {
 
   test('never work at the same time under faults', () => simulateBoth(program));
 
-  test('work at the same time without the option region', async () => {
-    await expect(simulateBoth(program.replace("region: 'region-1',", ''))).rejects.toThrow('the steps alternate');
+  test('work at the same time with the scope region', async () => {
+    const regional = program.replace("'report'", "'report', { scope: 'region' }");
+    await expect(simulateBoth(regional)).rejects.toThrow('the steps alternate');
   });
 });
 
-test('the transaction with a fencing token succeeds until the lock expires, and never afterward', async () => {
-  const { cluster } = await start();
-  const connect = (): Promise<Client> => cluster.connect('eu', { region: 'eu', failover: false });
-  const [first, second] = [await connect(), await connect()];
-  const paused = await cluster.finish(lock(first, 'report'));
+test('a write with a fencing token succeeds until the next holder has written, in any region', async () => {
+  const { cluster, eu, us } = await start({}, 30_000);
+  const paused = await cluster.finish(lock(eu, 'report'));
   await cluster.advance(25_000);
-  expect(await write(first, paused)).toBe(true);
+  expect(await cluster.finish(write(eu, paused))).toBe(true);
 
-  const resume = cluster.disconnect(first);
-  const late = write(first, paused);
-  const next = await cluster.finish(lock(second, 'report'));
-  resume();
-  expect([await cluster.finish(late), await write(second, next)]).toEqual([false, true]);
-  await next.release();
-  expect([await write(first, paused), await write(second, next)]).toEqual([false, false]);
+  cluster.cut('eu');
+  const next = await cluster.finish(lock(us, 'report'));
+  expect(await cluster.finish(write(us, next))).toBe(true);
+  // The first holder's region still shows its own token.
+  const late = write(eu, paused);
+  await cluster.advance(1_000);
+  cluster.heal();
+  expect(await cluster.finish(late)).toBe(false);
+  await cluster.finish(next.release());
+  expect(await cluster.finish(write(eu, paused))).toBe(false);
 });
 
 describe('after the eviction of a region whose clock was ahead', () => {
@@ -70,14 +76,15 @@ describe('after the eviction of a region whose clock was ahead', () => {
   });
 });
 
-test('a guarded write of an evicted region arrives after the next holder has missed it', async () => {
+test('a write under a regional lock of an evicted region arrives after the next holder has missed it', async () => {
   const { cluster, eu, us } = await start();
   cluster.cut('eu');
-  expect(await write(eu, await cluster.finish(lock(eu, 'report')))).toBe(true);
+  await cluster.finish(lock(eu, 'report', { scope: 'region' }));
+  await eu.set('report/status', 'done');
   cluster.stop('eu');
   await cluster.advance(5_000);
   await cluster.finish(us.evictRegion('eu'));
-  await cluster.finish(lock(us, 'report'));
+  await cluster.finish(lock(us, 'report', { scope: 'region' }));
   expect((await us.get('report/status')).value).toBeNull();
   cluster.heal();
   await cluster.restart('eu');

@@ -1,5 +1,6 @@
 /* The warnings of docs/backup.md on what a restore brings back, with the code of the pages that promise finality. */
 import type { Client } from '@skerry/client';
+import { update } from '@skerry/recipes';
 import { describe, expect, test } from 'vitest';
 import { TestCli } from '../../../packages/apps/cli/src/testing/test-cli.ts';
 import { backupsOf, restoreKeys } from '../bad-writes/backups.ts';
@@ -17,7 +18,7 @@ const code = `${['Unique names', 'Sequence numbers'].map((heading) => blocksOf('
   const logIn = async () => { ${lineOf(session, 'log in')} };
   const logOut = async () => { ${lineOf(session, 'log out')} };
   return { claim, nextNumber, logIn, logOut };`;
-const shopOf = (db: Client): Promise<Shop> => run(code, { db });
+const shopOf = (db: Client): Promise<Shop> => run(code, { db, update });
 const stockOf = (db: Client): ReturnType<Client['boundedCounter']> => db.boundedCounter('stock/tea');
 
 /** Saves a backup, after which the user logs out, 2 of 10 items are sold, number 2 is drawn and a name is claimed. */

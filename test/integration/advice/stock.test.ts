@@ -13,10 +13,10 @@ describe('a sale that is repeated', () => {
     for (const db of clients) await db.boundedCounter('stock/tea').add(10, { regions: 'all' });
   }
 
-  test('takes the stock once under faults, with failover: false', async () => {
+  test('takes the stock once under faults', async () => {
     let timeoutCount = 0;
     await simulate({ regions: { eu: 3, us: 1 }, partitions: 2, runs: 15, seed: 1 }, async (cluster) => {
-      const eu = await cluster.connect('us', { region: 'eu', timeoutMs: 5_000, failover: false });
+      const eu = await cluster.connect('us', { region: 'eu', timeoutMs: 5_000 });
       const us = await cluster.connect('us');
       await stockUp([eu, us]);
       await cluster.withFaults(async () => {
@@ -28,18 +28,17 @@ describe('a sale that is repeated', () => {
   });
 
   test.for([
-    ['takes the stock twice if its client has failed over', true, 4n],
-    ['waits for its region with failover: false', false, 2n],
-  ] as const)('%s', async ([, failover, count]) => {
+    ['takes the stock twice if a client of another region repeats it', 'us', 4n],
+    ['waits for its region, although its client has failed over', 'eu', 2n],
+  ] as const)('%s', async ([, repeater, count]) => {
     const { cluster, eu, us } = await start();
     await cluster.finish(stockUp([eu, us]));
-    const db = await cluster.connect('eu', { timeoutMs: 5_000, failover });
     cluster.cut('eu');
-    await sell(db);
+    await sell(eu);
     cluster.stop('eu');
     cluster.heal();
     await cluster.advance(5_000);
-    await cluster.finish(orTimeout(sell(db)));
+    await cluster.finish(orTimeout(sell({ eu, us }[repeater])));
     await cluster.restart('eu');
     await cluster.converged();
     expect(await sold(us)).toBe(count);

@@ -19,7 +19,7 @@ declare const assert: typeof import('node:assert/strict');
 declare const schema: import('zod').ZodType<{ port: number }>;
 declare const endpoints: string[], receipt: string | undefined;
 declare const errorRate: () => number, isServing: () => boolean, restartWith: (values: unknown) => Promise<void>;
-declare const update: (key: string, initial: object, change: (state: any) => unknown) => Promise<unknown>;
+declare const update: typeof import('@skerry/recipes').update, lock: typeof import('@skerry/recipes').lock;
 declare module 'age-encryption';
 declare module '@openfeature/*';
 `;

@@ -8,7 +8,7 @@ import session from 'express-session';
 
 export const regions = { eu: 1, us: 1, ap: 1 };
 
-const majority = { regions: 'majority' };
+const regionalMajority = { scope: 'region', regions: 'majority' };
 const connect = (cluster) => Promise.all(['eu', 'us'].map((region) => cluster.connect(region, { timeoutMs: 5_000 })));
 
 /** Returns null if the call has failed in a way that a request handler would report as "try again". */
@@ -22,9 +22,9 @@ async function orNull(call) {
 }
 
 async function underGlobalLock(db, name, run) {
-  const hold = await lock(db, name, { scope: 'global' });
+  const hold = await lock(db, name);
   try {
-    return await run({ ...majority, signal: hold.lost });
+    return await run({ ...regionalMajority, signal: hold.lost });
   } finally {
     await hold.release();
   }
@@ -72,7 +72,7 @@ const logouts = (storeOf) => async (cluster) => {
 };
 
 export const wrong = {
-  'a sign-up by a majority swap under a global lock': signUps((db, userId) =>
+  'a sign-up by a regional swap under a global lock': signUps((db, userId) =>
     underGlobalLock(db, 'name/ana', (options) => swapName(db, userId, options)),
   ),
   'a payment under a global lock': payments(
@@ -92,7 +92,8 @@ export const wrong = {
     set: async (id, data) => {
       const key = `session/${id}`;
       const guard = 'visits' in data ? [{ key, version: null, relation: '>' }] : [];
-      await db.txn({ if: guard, then: [{ set: key, value: JSON.stringify(data), expiresInMs: 3_600_000 }] });
+      const then = [{ set: key, value: JSON.stringify(data), expiresInMs: 3_600_000 }];
+      await db.txn({ if: guard, then }, { scope: 'region' });
     },
     destroy: (id) => db.delete(`session/${id}`),
   })),

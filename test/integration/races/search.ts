@@ -15,8 +15,9 @@ interface Result {
 }
 
 const recipes = blocksOf('js', 'docs/recipes.md')
-  .filter((block) => !block.startsWith('import '))
-  .join('\n');
+  .filter((block) => !block.includes('await connect('))
+  .join('\n')
+  .replaceAll(/^import .*/gm, '');
 
 async function resultsOf(search: Search, ...args: (string | number)[]): Promise<Result[]> {
   const lines = (await search(...args.map(String), '--recipes', recipes)).trim().split('\n');
@@ -27,7 +28,7 @@ async function resultsOf(search: Search, ...args: (string | number)[]): Promise<
 export async function expectRacesFound(search: Search, seeds: readonly number[]): Promise<void> {
   const results = await resultsOf(search, 'wrong', 200, ...seeds);
   const names = new Set(results.map(({ name }) => name));
-  expect(names.size).toBe(8);
+  expect(names.size).toBe(10);
   for (const name of names) {
     const failures = results.flatMap((result) => (result.name === name ? (result.failure ?? []) : []));
     expect(failures.length, name).toBeGreaterThanOrEqual(0.9 * seeds.length);
@@ -40,6 +41,6 @@ export async function expectRacesFound(search: Search, seeds: readonly number[])
 
 export async function expectNoRaces(search: Search, runs: number): Promise<void> {
   const results = await resultsOf(search, 'right', runs, 1);
-  expect(results).toHaveLength(5);
+  expect(results).toHaveLength(7);
   for (const { name, failure } of results) expect(failure, name).toBeNull();
 }

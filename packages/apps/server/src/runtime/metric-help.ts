@@ -125,6 +125,10 @@ export const metricGroups: readonly MetricGroup[] = [
       housekeeping_stalled_seconds:
         'The longest stall of expiry, collection or trimming in the partitions that this node leads; 0 without a stall.',
       history_bytes: 'Size of the history.',
+      idempotency_bytes: 'Size of the stored results of writes with an Idempotency-Key.',
+      global_outcome_bytes: 'Size of the stored outcomes of global writes without an Idempotency-Key.',
+      outcome_budget_used_ratio:
+        'The larger of the used shares of limits.idempotencyBytesMax and limits.globalOutcomeBytesMax. At 1, new writes of that kind are refused.',
       snapshots_sending: 'Snapshots being sent.',
       snapshot_sent_bytes_total: 'Snapshot bytes sent.',
     },

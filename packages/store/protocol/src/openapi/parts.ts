@@ -50,6 +50,13 @@ export const regionsOrGlobal: JsonObject = query(
   'How many regions a consistent request waits for. Up to the number of voting regions, only those count. The default is 1. ' +
     'With global, the request is linearizable across all regions, and cannot use a lease.',
 );
+export const scope: JsonObject = query(
+  'scope',
+  { ...text, enum: ['region', 'global'] },
+  'Where a condition has one winner. By default, that is the whole cluster, which needs a majority of the voting regions. ' +
+    'With region, this region decides by itself, and each other region can have a winner too. With several regions, a condition that ' +
+    'involves several keys, a lease or a merging type needs region.',
+);
 export const skipSchema: JsonObject = query(
   'skipSchema',
   flag,
@@ -99,7 +106,7 @@ export const idempotencyKey: JsonObject = {
   in: 'header',
   schema: { ...text, minLength: 1 },
   description:
-    'A unique value, such as a UUID. Requests with the same token, target key and value take effect once in this region, within 24 hours by default. A different request with the same value fails with 422.',
+    'A unique value, such as a UUID. Requests with the same token, target key and value take effect once in this region, or for a global write in all regions, within 24 hours by default. A different request with the same value fails with 422.',
 };
 export const lease: JsonObject = query(
   'lease',
@@ -200,6 +207,24 @@ export const writeAnswers: Readonly<Record<string, JsonObject>> = {
   },
 };
 
+/** The errors of a write that can have a condition, or be global. */
+export const conditionErrors: Readonly<Record<string, JsonObject>> = {
+  400: problem('SCOPE_REQUIRED if only a region can decide the condition, or another invalid request.'),
+  503: problem(
+    'NO_MAJORITY if a regional condition depends on an undecided global write while the region is cut off, or another temporary error.',
+  ),
+  504: problem('TIMEOUT. For a global write without a majority, the detail names the missing regions.'),
+  507: problem('OUTCOMES_FULL if the stored outcomes of writes have reached their limit, or STORAGE_FULL.'),
+};
+
+export const deadlinePassed: JsonObject = problem(
+  'DEADLINE_PASSED if the value of a global write had expired before the write was decided, or another conflict.',
+);
+
+function problem(description: string): JsonObject {
+  return { description, content: { 'application/problem+json': { schema: reference('Problem') } } };
+}
+
 export function operation(
   operationId: string,
   summary: string,
@@ -208,7 +233,7 @@ export function operation(
 ): JsonObject {
   const all: Readonly<Record<string, JsonObject>> = {
     ...responses,
-    default: { description: 'An error.', content: { 'application/problem+json': { schema: reference('Problem') } } },
+    default: problem('An error.'),
   };
   const headers = {
     'Skerry-Region': region,
