@@ -27,3 +27,22 @@ test("a map's field is restored under the map's current deadline, and never afte
   for (const one of [record, olderRecord]) expect(await cluster.finish(restore(eu, one, {}))).toBe('gone');
   expect((await eu.map('k').get()).value).toBeNull();
 });
+
+test('a cut-off region restores a discarded value and a discarded delete', async () => {
+  const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
+  onTestFinished(() => cluster.close());
+  const [eu, us] = [await cluster.connect('eu'), await cluster.connect('us')];
+  await eu.set('deleted', 'old');
+  await cluster.converged();
+  cluster.cut('eu');
+  await eu.set('replaced', 'eu');
+  await cluster.finish(eu.delete('deleted'));
+  cluster.moveClock(1_000);
+  for (const key of ['deleted', 'replaced']) await us.set(key, 'us');
+  cluster.heal();
+  await cluster.converged();
+  cluster.cut('eu');
+  for (const record of (await eu.conflicts('', { as: 'bytes' })).entries)
+    expect(await cluster.finish(restore(eu, record, {}))).toBe('applied');
+  expect((await eu.list('')).entries).toMatchObject([{ key: 'replaced', value: 'eu' }]);
+});

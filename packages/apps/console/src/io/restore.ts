@@ -1,4 +1,12 @@
-import type { BypassOptions, Client, Conflict, RestoreOptions, UpdateOptions, ValueChange } from '@skerry/client';
+import {
+  inCurrentRegion,
+  type BypassOptions,
+  type Client,
+  type Conflict,
+  type RestoreOptions,
+  type UpdateOptions,
+  type ValueChange,
+} from '@skerry/client';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
 import { contentVersionOf, restoredDeadline } from '@skerry/protocol';
 import { readEntry, readKey } from './keys.ts';
@@ -33,11 +41,17 @@ export async function restore(db: Client, record: Record, bypass: BypassOptions)
   const stored = await readEntry(db, key, { consistent: true, withExpired: true });
   const current = stored?.expired === true ? null : stored;
   const remove = async (version: string | null): Promise<string> =>
-    (await db.txn().if({ key, version }).then({ delete: key }).commit(bounded)).outcome;
+    (
+      await db
+        .txn()
+        .if({ key, version })
+        .then({ delete: key })
+        .commit({ ...bounded, ...inCurrentRegion })
+    ).outcome;
   if (loser === null) return remove(current && contentVersionOf(current));
   if (loser.type === 'register') {
     if (hasPassed) return 'expired';
-    const options = { ...bounded, expiresAtMs: loserExpiresAtMs ?? null };
+    const options = { ...bounded, ...inCurrentRegion, expiresAtMs: loserExpiresAtMs ?? null };
     // Compare-and-swap protects a concurrent write from being overwritten.
     return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
   }

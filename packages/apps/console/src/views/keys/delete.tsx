@@ -1,3 +1,4 @@
+import { inCurrentRegion } from '@skerry/client';
 import { contentVersionOf, isSameEntry } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
@@ -31,7 +32,7 @@ export function Delete({
           .txn()
           .if({ key: name, version: asked && contentVersionOf(asked) })
           .then({ delete: name })
-          .commit({ ...bypass, blocking: false, timeoutMs: 5_000 }),
+          .commit({ ...bypass, ...inCurrentRegion, blocking: false, timeoutMs: 5_000 }),
       );
       const { outcome, succeeded } = result;
       if (outcome === 'notApplied' || outcome === 'undecided') setProblem(outcomeTexts[outcome]);

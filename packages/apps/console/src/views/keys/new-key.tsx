@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { RuleNotices } from '../../parts/rules.tsx';
 import { Shown } from '../../parts/shown.tsx';
-import { type Draft, saveDraft } from './editor/draft.ts';
+import { type Draft, saveDraft, type SaveMode } from './editor/draft.ts';
 import { Editor } from './editor/editor.tsx';
 
 interface NewKeyProps {
@@ -23,8 +23,8 @@ export function NewKey({ database, onMade }: NewKeyProps): JSX.Element {
     setOpen(false);
     summary.current?.focus();
   };
-  const save = async (): Promise<void> => {
-    if (!(await saveDraft(await database(), draft)))
+  const save = async (mode: SaveMode): Promise<void> => {
+    if (!(await saveDraft(await database(), draft, mode)))
       throw new Error('The key already exists. Select it to edit its value.');
     close();
     onMade(draft.key);

@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Content, contentOf, lineEndsOf } from '../../model/value.ts';
 import { ContentOf } from '../../parts/content.tsx';
 import { Secret } from '../../parts/secret.tsx';
-import { type Draft, saveDraft } from './editor/draft.ts';
+import { type Draft, saveDraft, type SaveMode } from './editor/draft.ts';
 import { Editor } from './editor/editor.tsx';
 import type { OpenKey } from './open-key.ts';
 
@@ -29,8 +29,8 @@ export function RegisterEditor({ name, region, databases, entry, isSecret, refre
     });
     setEdited(true);
   };
-  const save = async (saved: Draft): Promise<void> => {
-    const isSaved = await saveDraft(await database(), saved).finally(refresh);
+  const save = async (saved: Draft, mode: SaveMode): Promise<void> => {
+    const isSaved = await saveDraft(await database(), saved, mode).finally(refresh);
     if (!isSaved) throw new Error('The edit was not saved because the key changed in the meantime.');
     setDraft(null);
   };
@@ -61,7 +61,7 @@ export function RegisterEditor({ name, region, databases, entry, isSecret, refre
         <Editor
           {...{ draft, database, conflictButtons }}
           onChange={setDraft}
-          save={() => save(draft)}
+          save={(mode) => save(draft, mode)}
           onCancel={() => setDraft(null)}
         />
       )}

@@ -109,7 +109,7 @@ function statusText(
       return `Cutting the links of ${region}, writing, and killing its nodes…`;
     case 'killed':
       return leader === undefined
-        ? `${region} was killed. The other applications wait for the leader’s votes to expire…`
+        ? `${region} was killed. The other applications wait for the leader’s lock to expire…`
         : `${region} was killed. The application in ${leader} leads, and no operator was needed.`;
   }
 }

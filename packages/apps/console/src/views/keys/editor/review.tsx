@@ -6,7 +6,7 @@ import { Secret } from '../../../parts/secret.tsx';
 import { Shown } from '../../../parts/shown.tsx';
 import { Diff } from '../../history/diff.tsx';
 import type { Check } from './check.ts';
-import { type Draft, valueOf } from './draft.ts';
+import { type Draft, NoMajorityError, type SaveMode, valueOf } from './draft.ts';
 import { notJsonText, warningsText } from './findings.tsx';
 
 interface ReviewProps {
@@ -14,29 +14,34 @@ interface ReviewProps {
   readonly check: Check;
   readonly onChange: (draft: Draft) => void;
   /** Saves the draft. If it rejects, the review shows the error. */
-  readonly save: () => Promise<void>;
+  readonly save: (mode: SaveMode) => Promise<void>;
   readonly onBack: () => void;
 }
 
 /** The last step of an edit: the diff, a message for the history, and the button that saves. */
 export function Review({ draft, check, onChange, save, onBack }: ReviewProps): JSX.Element {
   const [isSaving, setSaving] = useState(false);
-  const [problem, setProblem] = useState('');
+  const [failure, setFailure] = useState<{ readonly error: unknown } | null>(null);
   const heading = useRef<HTMLHeadingElement>(null);
   // Focus the heading and not the message field, where a repeated Enter would save.
   useLayoutEffect(() => heading.current?.focus(), []);
   const value = valueOf(draft);
   const bytes = useMemo(() => new TextEncoder().encode(value), [value]);
-  const submit = async (): Promise<void> => {
+  const submit = async (mode: SaveMode): Promise<void> => {
     setSaving(true);
-    setProblem(await save().then(() => '', whyOf));
+    setFailure(
+      await save(mode).then(
+        () => null,
+        (error: unknown) => ({ error }),
+      ),
+    );
     setSaving(false);
   };
   return (
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        if (!isSaving) void submit();
+        if (!isSaving) void submit('checked');
       }}
     >
       <h3 ref={heading} tabIndex={-1}>
@@ -78,9 +83,18 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
           onInput={({ currentTarget }) => onChange({ ...draft, message: currentTarget.value })}
         />
       </label>
-      {problem !== '' && (
+      {failure !== null && (
         <p role="alert" class="between violated">
-          <Shown text={problem} />
+          <Shown text={whyOf(failure.error)} />
+        </p>
+      )}
+      {failure?.error instanceof NoMajorityError && (
+        <p class="between">
+          This region can save it without checking for other changes. It replaces the current value, and when the
+          regions reconnect, the latest write wins.{' '}
+          <button type="button" aria-disabled={isSaving} onClick={() => void (isSaving || submit('blind'))}>
+            Overwrite in this region
+          </button>
         </p>
       )}
       <p class="buttons">

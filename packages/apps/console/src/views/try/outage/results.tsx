@@ -84,8 +84,8 @@ export function Terms({ terms }: { readonly terms: readonly Term[] }): JSX.Eleme
       <h2 id="outage-leaders">Where the leader goes</h2>
       <Table caption="Leaders of the global election" columns={termColumns} rows={terms} keyOf={({ token }) => token} />
       <p class="hint">
-        The leader needs the votes of a majority of the regions. Its votes expire {secondsText(electionTtlMs / 1_000)}{' '}
-        after their last renewal, and another candidate then takes over with a higher fencing token.
+        The leader needs a majority of the regions. Its lock expires {secondsText(electionTtlMs / 1_000)} after their
+        last renewal, and another candidate then takes over with a higher fencing token.
       </p>
     </section>
   );
