@@ -343,7 +343,8 @@ async function reportTypedError(
   terminal.err(`${visible(shown(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`))}\n`);
   if (error.ticket !== null)
     terminal.err(`The write may have been applied. To get the outcome, run: skerry resolve ${error.ticket}\n`);
-  if (error.code === 'TIMEOUT') return exitCode.timeout;
+  // A call that knows that it lacks a majority only skips the wait for its timeout.
+  if (error.code === 'TIMEOUT' || error.code === 'NO_MAJORITY') return exitCode.timeout;
   if (!error.definite) return exitCode.failure;
   if (isViolation) return exitCode.refused;
   const { httpStatus } = errorEntry(error.code);

@@ -114,6 +114,8 @@ export class ClientConnection implements RequestOwner {
   #hasReservedCancel = false;
   /** False for a client of 0.8. */
   #isCurrentClient = false;
+  /** True once the client has announced the features of 0.8, and no later ones. */
+  isPreviousClient = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -361,6 +363,7 @@ export class ClientConnection implements RequestOwner {
       case 'features':
         if (isOutdatedClient(message.features)) return this.goodbye('PROTOCOL_VERSION', outdatedClient);
         this.#isCurrentClient ||= message.features.includes(removalsFeature);
+        this.isPreviousClient = !this.#isCurrentClient;
         if (message.features.includes(pacingFeature))
           this.#outbox.startPacing(message.features.includes(smallPiecesFeature));
         this.#announceFeatures();

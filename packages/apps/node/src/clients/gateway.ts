@@ -123,6 +123,10 @@ export class ClientGateway implements ConnectionHost {
     return this.#connections.size;
   }
 
+  get previousClientCount(): number {
+    return [...this.#connections].filter(({ isPreviousClient }) => isPreviousClient).length;
+  }
+
   start(): void {
     this.#refusing = false;
     this.#notReadyGoodbye = null;

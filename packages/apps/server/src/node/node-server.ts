@@ -500,6 +500,7 @@ export class NodeServer {
       configuredRegions: configuredRegions(config),
       notReady: this.#node.notReadyReason?.detail ?? null,
       clients: this.#node.gateway.connectionCount,
+      previousClients: this.#node.gateway.previousClientCount,
       connectedPeers: this.#mesh?.connected() ?? [],
       cut: this.#mesh?.cutNodes() ?? [],
       link: config.link,

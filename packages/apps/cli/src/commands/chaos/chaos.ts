@@ -52,7 +52,8 @@ const settledTimeoutMs = 60_000;
 const descriptions: Readonly<Record<NodeAction, string>> = {
   kill: 'kill nodes (SIGKILL); they stay down until restarted',
   restart: 'restart nodes with their existing data, or start nodes that are down',
-  rebuild: "move the nodes' data aside and restart them, so that they rebuild from their peers",
+  rebuild:
+    "move the nodes' data aside and restart them, so that they rebuild from their peers, or else from other regions",
   pause: 'pause nodes (SIGSTOP); their connections stay open but they do not respond',
   resume: 'resume paused nodes (SIGCONT)',
 };

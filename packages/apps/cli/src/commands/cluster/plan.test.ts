@@ -228,8 +228,9 @@ test('no message shows the password of NATS', () => {
 });
 
 test.each<[string, ClusterPlan, string[]]>([
-  ['three machines in each region', plan([north, south]), []],
-  ['NATS with TLS', overNats(['tls://a']), []],
+  ['three machines in each of three regions', plan([north, south, 'west=w1,w2,w3']), []],
+  ['two regions', plan([north, south]), ['only north and south vote']],
+  ['NATS with TLS', overNats(['tls://a']), ['only north and south vote']],
   ['one node', plan(['a=h']), ['a has one node']],
   ['an even number of nodes', plan(['a=h1,h2,h3,h4']), ['a has 4 nodes, which tolerate no more failures than 3']],
   ['a shared machine', plan(['a=h1,h1:7120,h2']), ['nodes of a share a machine']],
@@ -239,7 +240,7 @@ test.each<[string, ClusterPlan, string[]]>([
   [
     'NATS servers in two regions',
     withOwnNats(['north=h1,h2', 'south=h3'], { regions: [north, south] }),
-    ['losing north would leave 1 of 3 NATS servers'],
+    ['only north and south vote', 'losing north would leave 1 of 3 NATS servers'],
   ],
 ])('a cluster with %s gets the warnings that apply to it', (_, cluster, warnings) => {
   expect(planWarnings(cluster)).toEqual(warnings.map((text) => expect.stringContaining(text)));

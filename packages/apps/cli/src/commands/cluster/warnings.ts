@@ -1,4 +1,5 @@
 import { isLoopbackHost } from '@skerry/base';
+import { twoVotersWarning } from '../../shared/regions/conditions.ts';
 import { machineOf, natsServersOf, serversOf, type ClusterPlan, type PlannedRegion } from './plan.ts';
 
 /** Describes the parts of a plan that work, but are unlikely to be intended in production. */
@@ -8,6 +9,7 @@ export function planWarnings(plan: ClusterPlan): string[] {
   const local = servers.filter(({ address }) => isLoopbackHost(address.host)).map(({ name }) => name);
   if (local.length > 0 && local.length < servers.length)
     warnings.push(`other machines cannot reach the loopback address of ${local.join(', ')}`);
+  if (plan.regions.length === 2) warnings.push(twoVotersWarning(plan.regions.map(({ name }) => name)));
   return [...warnings, ...majorityWarnings(plan)];
 }
 

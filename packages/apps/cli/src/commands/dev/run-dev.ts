@@ -123,7 +123,9 @@ export async function runDev(
   const started = await startControl(async (order) => {
     if (order.action === 'add') return growth.add(order.region);
     if (order.action === 'remove') return growth.remove(order.node);
-    await supervisor.act(order.action, order.node);
+    const [sole] = fleet.regions.find(({ nodes }) => nodes.length === 1 && nodes[0]?.name === order.node)?.nodes ?? [];
+    if (order.action === 'rebuild' && sole !== undefined) await rebuildRegion(sole, fleet.regions, supervisor);
+    else await supervisor.act(order.action, order.node);
     return {};
   });
   control = started.control;
@@ -269,6 +271,14 @@ function nodeTable(regions: readonly DevRegion[], options: DevOptions): string {
 
 async function untilAborted(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
+}
+
+/** The only node of a region has no peer to rejoin, so its region starts empty, and copies the data of the other regions. */
+async function rebuildRegion(node: DevNode, regions: readonly DevRegion[], supervisor: Supervisor): Promise<void> {
+  if (regions.length === 1)
+    throw new CliError(`${node.name} is the only node of the cluster, so no other node has its data`, exitCode.refused);
+  const { setDataAside } = await import('../server/rebuild.ts');
+  await supervisor.restart(node.name, () => void setDataAside(node.dataDir));
 }
 
 const realParts: DevParts = { launch: launchServer, isReady: isReadyByStatus, askMembers: fetchMembersFromStatus };

@@ -87,6 +87,15 @@ export class Supervisor {
     this.#options.onChange();
   }
 
+  /** Restarts a node, and calls `whileStopped` in between. */
+  async restart(name: string, whileStopped: () => void): Promise<void> {
+    const node = this.#find(name);
+    await node.stop(this.#options.stopGraceMs);
+    whileStopped();
+    node.start([]);
+    this.#options.onChange();
+  }
+
   #register(node: DevNode): NodeProcess {
     const { launch, onCrash, onChange } = this.#options;
     const onExit = (exit: NodeExit): void => {

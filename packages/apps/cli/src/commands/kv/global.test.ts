@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { takeDown } from '../../testing/faults.ts';
 import { startCli } from '../../testing/test-cli.ts';
 
 const global = '--wait-regions global';
@@ -54,9 +55,9 @@ describe(global, () => {
   });
 
   test.each([
-    ['kv ls', 'Only kv get, kv set, kv del and kv swap can be global.'],
-    ['kv expire k 1h', 'Only kv get, kv set, kv del and kv swap can be global.'],
-    ['counter add k 1', 'Only kv get, kv set, kv del and kv swap can be global.'],
+    ['kv ls', 'Only kv get, kv set, kv del, kv swap and kv txn can be global.'],
+    ['kv expire k 1h', 'Only kv get, kv set, kv del, kv swap and kv txn can be global.'],
+    ['counter add k 1', 'Only kv get, kv set, kv del, kv swap and kv txn can be global.'],
     ['kv del k --prefix --yes', 'applies to one key, not to --prefix'],
     ['kv set k other --local', 'cannot be combined with --local'],
     ['kv get k --revision 1', 'applies only to get, set, delete and swap of one plain value'],
@@ -66,5 +67,52 @@ describe(global, () => {
     const { code, err } = await cli.line(`${line} ${global}`);
     expect(err).toContain(reason);
     expect([code === 0, await cli.pairs()]).toEqual([false, ['k=v']]);
+  });
+});
+
+describe.each([
+  ['kv swap', (value: string) => `kv swap k ${value} --absent`],
+  ['kv txn', (value: string) => `kv txn {"if":[{"key":"k","version":null}],"then":[{"set":"k","value":"${value}"}]}`],
+])('%s', (_, claim) => {
+  test('has one winner by default, and does not warn when another region serves it', async () => {
+    const cli = await startCli({ nodes: [1, 1, 1] });
+    cli.cluster.cut('region-1');
+    cli.region = 'region-2';
+    expect(await cli.line(`${claim('a')} --home region-1`)).toMatchObject({
+      code: 0,
+      err: expect.not.stringContaining('this response comes from'),
+    });
+    cli.region = 'region-3';
+    for (const flags of ['--scope global', global]) expect((await cli.line(`${claim('b')} ${flags}`)).code).toBe(2);
+  });
+
+  test('names the missing region when it times out, and works there with --scope region', async () => {
+    const cli = await startCli({ nodes: [1, 1] });
+    await takeDown(cli, 'region-2');
+    await cli.cluster.advance(10_000);
+    expect(await cli.line(`${claim('a')} --timeout 2s --no-failover`)).toMatchObject({
+      code: 3,
+      err: expect.stringMatching(/^timeout, not applied.*\n.*but region-2 is unreachable.*\nwith --scope region/),
+    });
+    expect(await cli.line(`${claim('b')} --scope region`)).toMatchObject({ code: 0 });
+    expect(await cli.text('k')).toBe('b');
+  });
+});
+
+test('a condition on several keys is a usage error without --scope region, so it is not mistaken for a failed condition', async () => {
+  const cli = await startCli({ nodes: [1, 1] });
+  const line = 'kv txn {"if":[{"key":"a","version":null}],"then":[{"set":"b","value":"v"}]}';
+  expect(await cli.line(line)).toMatchObject({ code: 1, err: expect.stringMatching(/SCOPE_REQUIRED.*--scope region/) });
+  expect((await cli.line(`${line} --scope region`)).code).toBe(0);
+});
+
+test('a regional swap that depends on an undecided global write exits like a timeout', async () => {
+  const cli = await startCli({ nodes: [1, 1] });
+  await cli.line('kv swap k first --absent');
+  cli.cluster.cut('region-1');
+  expect((await cli.line('kv swap k second first --timeout 10s')).err).toContain('undecided');
+  expect(await cli.line('kv swap k third first --scope region --timeout 2s')).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('NO_MAJORITY'),
   });
 });

@@ -35,6 +35,8 @@ import {
 import { directWrite } from '../../shared/invocation/direct-write.ts';
 import { expiryOptions, withExpiry, type ExpiryFlags } from '../../shared/invocation/expiry-flags.ts';
 import { printSwap, printValue, printWrite } from '../../shared/invocation/print-responses.ts';
+import { isGlobalCondition, scopeOption, withScope, type ScopeFlags } from '../../shared/invocation/scope.ts';
+import { explainGlobalTimeout } from '../../shared/waiting/call-reason.ts';
 import { deleteCommand } from './delete.ts';
 import { expireCommand } from './expire.ts';
 import { exportCommand } from './export.ts';
@@ -50,8 +52,8 @@ export function kvCommand(context: CliContext): Command {
   const kv = new Command('kv').addHelpText(
     'after',
     `
-Reads and writes are linearizable within the region. With --local, a single node serves the request without a quorum,
-and a write returns a receipt that you can use to learn when it is committed.
+Reads and writes are linearizable within the region, and a swap has one winner in the whole cluster. With --local, a
+single node serves the request without a quorum, and a write returns a receipt that tells you when it is committed.
 
 Examples:
   skerry kv set app/mode fast
@@ -155,7 +157,7 @@ Examples:
 
 function swapCommand(context: CliContext): Command {
   const command = withSkipSchema(
-    withMessage(withBypass(withWaitRegions(withDeadline(withConnection(new Command('swap')))))),
+    withMessage(withBypass(withScope(withWaitRegions(withDeadline(withConnection(new Command('swap'))))))),
   )
     .description('compare and swap: set a key only if it has the expected value; exit code 2 if it does not')
     .argument('<key>')
@@ -169,16 +171,20 @@ function swapCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
+A swap has one winner in the whole cluster, so with several regions it needs a majority of the voting regions. With
+--scope region, the home region decides by itself, also while it is cut off, and every other region can have a winner too.
+
 Examples:
   skerry kv swap color green red              set to green if it is red
   skerry kv swap color --if red green         the same, with --if
-  skerry kv swap color red --absent
-  skerry kv swap name/ana 7 --absent --wait-regions global
+  skerry kv swap name/ana 7 --absent          claim a unique name
+  skerry kv swap till/3 open closed --scope region
   skerry kv swap color green --delete
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
   return onInvocation<
     CallFlags<Regions> &
+      ScopeFlags &
       MessageFlags &
       SchemaFlags &
       ExpiryFlags &
@@ -205,16 +211,19 @@ Examples:
       );
       const newValue = flags.delete === true ? null : first;
       const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
-      const result = invocation.checkOrigin(
-        await invocation.db.swap(key, newValue, oldValue, {
-          ...keyCallOptions(flags, invocation.terminal),
-          ...messageOption(flags),
-          ...schemaOption(flags),
-          ...bypassOption(flags),
-          ...expiryOptions(flags),
-        }),
-      );
-      return printSwap(invocation, result, { key, expected: oldValue });
+      const result = await invocation.db.swap(key, newValue, oldValue, {
+        ...keyCallOptions(flags, invocation.terminal),
+        ...scopeOption(flags),
+        ...messageOption(flags),
+        ...schemaOption(flags),
+        ...bypassOption(flags),
+        ...expiryOptions(flags),
+      });
+      const isGlobal = isGlobalCondition(invocation.db, flags);
+      invocation.checkOrigin(isGlobal ? { ...result, region: null } : result);
+      const code = await printSwap(invocation, result, { key, expected: oldValue });
+      if (isGlobal) await explainGlobalTimeout(invocation, result);
+      return code;
     }),
   );
 }

@@ -159,11 +159,13 @@ test.each([[['backup']], [['backup', '--ttl', '0', '--', 'true']]])('skerry lock
   expect(run.code).toBe(1);
 });
 
-test('in a cluster of several regions, skerry lock runs nothing without --home or --global', async () => {
+test('in a cluster of several regions, a regional lock runs nothing without --home', async () => {
   const cli = await startCli({ nodes: [1, 1] });
-  expect(await cli.line('lock job -- false')).toMatchObject({
+  expect(await cli.line('lock job --scope region -- false')).toMatchObject({
     code: 2,
-    err: expect.stringMatching(/another region at the same time.*--global.*--home region-1/),
+    err: expect.stringMatching(/another region at the same time.*Omit --scope region.*--home region-1/),
   });
-  expect(await cli.line('lock job --home region-1 -- true')).toEqual({ code: 0, out: '', err: '' });
+  expect(await cli.line('lock job --scope region --global -- true')).toMatchObject({ code: 1, out: '' });
+  cli.cluster.cut('region-1');
+  expect(await cli.line('lock job --scope region --home region-1 -- true')).toEqual({ code: 0, out: '', err: '' });
 });

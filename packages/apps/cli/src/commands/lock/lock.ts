@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { lock, type Hold, type Waiting } from '@skerry/recipes';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { runLockedCommand } from './locked-command.ts';
 import { visible } from '../../shared/output/format.ts';
@@ -13,13 +13,14 @@ import {
   type CliContext,
   type Invocation,
 } from '../../shared/invocation/command.ts';
+import { isGlobalCondition, withScope, type ScopeFlags } from '../../shared/invocation/scope.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 const tokenName = 'SKERRY_LOCK_TOKEN';
 /** The grace period between SIGTERM and SIGKILL. */
 const graceMs = 5_000;
 
-interface LockFlags extends ConnectionFlags {
+interface LockFlags extends ConnectionFlags, ScopeFlags {
   readonly global?: true;
   readonly wait: boolean;
   readonly timeout?: number;
@@ -27,54 +28,56 @@ interface LockFlags extends ConnectionFlags {
 }
 
 export function lockCommand(context: CliContext): Command {
-  const command = withConnection(new Command('lock'))
+  const command = withScope(withConnection(new Command('lock')))
     .argument('<name>', 'lock name')
     .argument('<command...>', 'command to run and its arguments, after --')
-    .option('--global', 'exclude holders in all regions; needs a majority of the voting regions')
+    .addOption(new Option('--global', 'the same as --scope global').implies({ scope: 'global' }))
     .option('--no-wait', 'exit immediately with code 2 if the lock is held')
     .option(
       '--timeout <ms>',
       'exit with code 3 if the lock is not acquired within this many milliseconds',
       parseDuration,
     )
-    .option('--ttl <ms>', 'lease TTL: how long the lock stays held after its holder disappears', parseDuration, 10_000)
+    .option('--ttl <ms>', 'how long the lock stays held after its holder disappears', parseDuration, 10_000)
     .addHelpText(
       'after',
       `
-With --global, the lock has one holder across all regions, and stays available while a minority of them is down. Its
---ttl can be at most timing.globalLockTtlMsMax (default 15000). It does not protect Skerry's own keys, because the next
-holder can miss a write of the previous one. Each name of a global lock leaves a permanent key.
+The lock has one holder across all regions, and stays available while a minority of the voting regions is down. It does
+not protect Skerry's own keys, because a next holder in another region can miss a write of the previous one.
 
-Without --global, the lock provides mutual exclusion only within one region, and waits while that region is down. If the
-cluster has several regions, it needs --home, which must be the same for every contender. A global and a regional lock
-with the same name do not exclude each other.
+With --scope region, the lock provides mutual exclusion only within one region. It works while that region is cut off,
+and waits while it is down. If the cluster has several regions, it needs --home, which must be the same for every
+contender. Until an upgrade from 0.8 is finalized, that is also the default. Give all contenders the same scope.
 
 The command receives a fencing token in SKERRY_LOCK_TOKEN. Each later holder's token is greater, compared as a string.
 Pass the token to the protected resource, and have the resource reject lower tokens.
 
 On SIGHUP, SIGINT, SIGQUIT or SIGTERM, skerry sends SIGTERM to all of the command's processes, and SIGKILL 5 seconds
 later. It releases the lock once they have all exited. If the lock cannot be renewed, skerry also stops the command,
-before the lease expires and another client can acquire the lock.
+before the lock expires and another client can acquire the lock.
 
 The exit code is that of the command: 128 plus the signal number if a signal killed it, or 126 or 127 if it could not be
 run. The exit code is 1 if the lock was lost while the command was running. After SIGINT (Ctrl-C), skerry ends by that
 signal, so that a calling script stops too.
 
 Examples:
-  skerry lock backup --home region-1 --no-wait -- tar czf /var/backups/etc.tgz /etc
-  skerry lock --global migrate -- ./migrate.sh`,
+  skerry lock migrate -- ./migrate.sh
+  skerry lock backup --scope region --home region-1 --no-wait -- tar czf /var/backups/etc.tgz /etc`,
     );
   return onInvocationUntilTimeout<LockFlags>(context, command, async (invocation, flags, [name = '', ...words]) => {
     const { terminal } = invocation;
+    if (flags.global === true && flags.scope === 'region')
+      throw new CliError('--global cannot be combined with --scope region');
     terminal.trapAllSignals();
-    if (flags.global !== true && invocation.home === null && invocation.isDevCluster !== true)
+    const isGlobal = isGlobalCondition(invocation.db, flags);
+    if (!isGlobal && invocation.home === null && invocation.isDevCluster !== true)
       await requireOneRegion(invocation, flags);
-    if (flags.global === true && invocation.home !== null) await requireKnownHome(invocation, flags);
+    if (isGlobal && invocation.home !== null) await requireKnownHome(invocation, flags);
     const hold = await take(invocation, name, { ...flags, onReported: () => context.endWaitNotices?.() });
     // The command's own output follows.
     context.endWaitNotices?.();
     if (typeof hold === 'number') return hold;
-    // Stop the command when the lease is about to expire without renewal. The next holder may start soon, and the
+    // Stop the command when the lock is about to expire without renewal. The next holder may start soon, and the
     // command needs time to exit.
     const endangered = new AbortController();
     const marginMs = Math.min(graceMs, flags.ttl / 4);
@@ -93,7 +96,7 @@ Examples:
     clearInterval(timer);
     const isFreed = await release(hold, flags.ttl);
     if (isFreed && !endangered.signal.aborted) return code;
-    const silent = flags.global === true ? 'a majority of the regions' : 'the region';
+    const silent = isGlobal ? 'a majority of the regions' : 'the region';
     const why = isFreed ? `${silent} did not respond, and the lock may have been lost` : 'the lock was lost';
     terminal.err(`skerry: ${why} before the command finished\n`);
     return exitCode.failure;
@@ -123,10 +126,11 @@ async function requireOneRegion(invocation: Invocation, flags: LockFlags): Promi
   const { db } = invocation;
   const regions = await regionsOf(invocation, Math.min(flags.timeout ?? Infinity, 1_000));
   const count = regions.length > 0 ? regions.filter(({ state }) => state !== 'evicted').length : db.knownRegions.length;
-  if (count > 1)
+  const remedy = flags.scope === 'region' ? 'Omit --scope region' : 'Finalize the upgrade (skerry upgrade status)';
+  if (count > 1 && !isGlobalCondition(db, flags))
     throw new CliError(
       `refused: this lock would exclude only clients of ${db.home}, so the command could run in another region at the same time. ` +
-        `Use --global, or accept a regional lock with --home ${db.home}, and give every contender the same --home`,
+        `${remedy}, or accept a regional lock with --home ${db.home}, and give every contender the same --home`,
       exitCode.refused,
     );
 }
@@ -134,9 +138,7 @@ async function requireOneRegion(invocation: Invocation, flags: LockFlags): Promi
 function describe(waiting: Waiting, name: string): string {
   if (waiting.reason === 'held') return visible(`${waiting.holder ?? 'another client'} holds the lock ${name}`);
   if (waiting.reason === 'ttlTooShort')
-    return visible(
-      `the votes for the lock ${name} expire before a majority has confirmed them; raise --ttl (${waiting.ttlMs} ms)`,
-    );
+    return visible(`the lock ${name} expires before a majority has confirmed it; raise --ttl (${waiting.ttlMs} ms)`);
   const { regions, detail } = waiting;
   if (detail !== undefined) return visible(`the lock ${name} needs the voting regions, but ${detail}`);
   return visible(
@@ -148,7 +150,7 @@ function describe(waiting: Waiting, name: string): string {
 async function take(
   { db, terminal }: Invocation,
   name: string,
-  { global, wait, timeout, ttl, onReported }: LockFlags & { readonly onReported: () => void },
+  { scope, wait, timeout, ttl, onReported }: LockFlags & { readonly onReported: () => void },
 ): Promise<Hold | number> {
   const deadline = new AbortController();
   const cancelTimer = timeout === undefined ? undefined : db.runtime.setTimer(timeout, () => deadline.abort());
@@ -158,13 +160,12 @@ async function take(
     onReported();
     if (waiting.reason === 'held') obstacle = describe(waiting, name);
     const remedy =
-      global === true && waiting.reason === 'unavailable' && waiting.detail === undefined
+      (scope ?? db.scope) === 'global' && waiting.reason === 'unavailable' && waiting.detail === undefined
         ? `. ${visible(wayOut(waiting.regions, true))}`
         : '';
     if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}${remedy}\n`);
     if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
   };
-  const scope = global === true ? 'global' : 'region';
   const holder = `${hostname()} (pid ${process.pid})`;
   try {
     const hold = await lock(db, name, { scope, holder, wait, ttlMs: ttl, signal, onWait });
@@ -181,7 +182,7 @@ async function take(
 }
 
 /**
- * Releases the lock, and returns false if it was already lost. Waits at most `ttlMs`, because by then the lease has
+ * Releases the lock, and returns false if it was already lost. Waits at most `ttlMs`, because by then the lock has
  * expired anyway.
  */
 async function release(hold: Hold, ttlMs: number): Promise<boolean> {

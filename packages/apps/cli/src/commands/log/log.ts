@@ -16,8 +16,8 @@ export function logCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-Each record is printed by only one call, even if calls run concurrently. The command waits for a quorum.
-With -o json, a record that is not UTF-8 is printed as {"valueBase64": …}.
+Each record is printed by only one call, even if calls run concurrently. The command waits for a quorum, and with
+several regions for a majority of them. With -o json, a record that is not UTF-8 is printed as {"valueBase64": …}.
 
 Example:
   skerry log last this-machine /var/log/dpkg.log`,

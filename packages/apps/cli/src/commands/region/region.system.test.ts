@@ -288,6 +288,18 @@ describe('region add, evict and remove', () => {
     expect([code, err.includes('If region-4 was removed there')]).toEqual([0, isWarned]);
   });
 
+  test.each([
+    [1, '', [true, true]],
+    [1, ' --non-voting', [true, false]],
+    [2, '', [false, false]],
+  ])(
+    'add to %i regions%s explains conditions for the second region, and warns of two voters',
+    async (count, flag, said) => {
+      const { err } = await (await start(count)).line(`region add region-4 ${peer}${flag}`);
+      expect([err.includes('SCOPE_REQUIRED'), err.includes('only region-1 and region-4 vote')]).toEqual(said);
+    },
+  );
+
   test('add needs --peer with direct links, but not over NATS', async () => {
     const [direct, nats] = [await start(1, { link: 'direct' }), await start(1, { link: 'nats' })];
     expect(await direct.line('region add region-4')).toMatchObject({

@@ -10,7 +10,7 @@ import { locate, type AdminConnection } from '../../shared/cluster/admin.ts';
 import { formatJson, visible } from '../../shared/output/format.ts';
 import { evictionPreview, regionsOnceSettled } from './eviction.ts';
 import { lockPrefixesOf, reassignmentText } from '../../shared/regions/lock-rules.ts';
-import { warnOfMissingLockRegion, warnOfUnseenRemoval, warnOfUnnamedRegions } from './warnings.ts';
+import { explainConditions, warnOfMissingLockRegion, warnOfUnseenRemoval, warnOfUnnamedRegions } from './warnings.ts';
 import { readinessProblems } from './not-up.ts';
 import { requestOwnRegion } from '../../shared/regions/own-region.ts';
 import { fewRegionsMax, regionSummary } from '../../shared/regions/summary.ts';
@@ -81,7 +81,7 @@ Columns:
   UNCONFIRMED  writes of this region that the other region has not confirmed; an outage of this region would lose them
   OLDEST       the age of the oldest of those writes
   CLOCK        how far the other region's clock is ahead
-  VOTER        whether the region counts for majorities and global locks, as the connected region knows it
+  VOTER        whether the region counts for majorities, swaps and locks, as the connected region knows it
   VIA          the regions that relay the traffic of an indirect region, nearest first
   FROM         with --all: the region whose view the row shows
 
@@ -124,13 +124,16 @@ function addCommand(context: CliContext): Command {
       "comma-separated peer addresses of the region's nodes, as ws://host:port; not needed over NATS",
       collectList,
     )
-    .option('--non-voting', 'do not count the region for majorities and global locks')
+    .option('--non-voting', 'do not count the region for majorities, swaps and locks')
     .option('--force', forceHelp)
     .addHelpText(
       'after',
       `
 Start the new region first, and run this command in a region that its setting regions names. All other regions then
 learn of it, and no node restarts.
+
+From the second region on, swaps and locks need a majority of the voting regions, and conditions that only a region can
+decide need the scope region. Two voting regions both have to be up, so add a third, or pass --non-voting.
 
 The command prints done once the voting regions match the new region's role, and otherwise says why they do not yet. A
 non-voter needs no such change, so done does not mean that it is connected. Run skerry region wait to check that.`,
@@ -146,6 +149,7 @@ non-voter needs no such change, so done does not mean that it is connected. Run 
         ...callOptions(flags, invocation.terminal),
         ...role,
       });
+      await explainConditions(invocation);
       await warnOfMissingLockRegion(invocation);
       await warnOfUnnamedRegions(invocation, nameOf(name), adminConnectionOf(context, invocation));
       await warnOfUnseenRemoval(invocation, nameOf(name));
@@ -156,7 +160,7 @@ non-voter needs no such change, so done does not mean that it is connected. Run 
 
 function setVotingCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('set-voting')))
-    .description('decide whether a region counts for majorities and global locks')
+    .description('decide whether a region counts for majorities, swaps and locks')
     .argument('<region>')
     .addArgument(new Argument('<voting>').choices(['true', 'false']))
     .option('--force', forceHelp)

@@ -10,7 +10,7 @@ const changeMsMax = 3_000;
 
 export const forceWarning: string =
   'Warning: the voters were changed without a majority. Reads with regions may miss earlier writes with regions, and a ' +
-  'global lock may have two holders.\n';
+  'global lock may have two holders, or a swap two winners.\n';
 
 /** Returns null if the region has no quorum to confirm the voters. */
 export async function votersOf({ db, terminal }: Invocation): Promise<Voters | null> {

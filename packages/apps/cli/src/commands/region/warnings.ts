@@ -3,6 +3,20 @@ import { isTypedError } from '../../shared/base/typed-error.ts';
 import type { Invocation } from '../../shared/invocation/command.ts';
 import { visible } from '../../shared/output/format.ts';
 import { locate, type AdminConnection } from '../../shared/cluster/admin.ts';
+import { severalRegionsNote, twoVotersWarning } from '../../shared/regions/conditions.ts';
+
+/** After `region add`: says what a second region changes for applications, and warns if exactly two regions will vote. */
+export async function explainConditions({ db, terminal }: Invocation): Promise<void> {
+  const regions = await db.regions({ signal: terminal.interrupted }).catch((error: unknown): RegionStatus[] => {
+    // The region has been added whatever else went wrong.
+    if (isTypedError(error)) return [];
+    throw error;
+  });
+  if (regions.length === 2) terminal.err(`${severalRegionsNote}\n`);
+  const voters = regions.filter(({ state, nonVoting }) => state !== 'evicted' && nonVoting !== true);
+  const names = voters.toSorted((a, b) => Number(b.state === 'self') - Number(a.state === 'self'));
+  if (names.length === 2) terminal.err(`Warning: ${twoVotersWarning(names.map(({ region }) => region))}\n`);
+}
 
 /** After `region add`: warns that keys without a rule get no locks through the etcd and Consul APIs. */
 export async function warnOfMissingLockRegion({ db, terminal }: Invocation): Promise<void> {

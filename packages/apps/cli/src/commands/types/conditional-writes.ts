@@ -32,7 +32,7 @@ export async function createTogether(
 
 /**
  * A consistent delete tests and deletes in one transaction, so that `existed` is exact. Both branches delete, because an
- * expired value counts as absent, and a late extension could still bring it back. A transaction cannot be quorum-less or global.
+ * expired value counts as absent, and a late extension could still bring it back. Such a transaction cannot be quorum-less or global.
  */
 export async function deleteKey(
   { db, checkOrigin }: ClientInvocation,

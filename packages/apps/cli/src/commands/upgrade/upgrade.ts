@@ -50,12 +50,13 @@ Examples:
 
 function statusCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('status'))).description(
-    'show the cluster version, and the release of every node and region',
+    'show the cluster version, the release of every node and region, and the connected clients of 0.8',
   );
   return onAdminInvocation(context, command, async (invocation, connection) => {
     const { status } = await survey(invocation, connection);
-    if (invocation.output === 'json') invocation.terminal.out(formatJson(status));
-    else invocation.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
+    const previousClients = await countPreviousClients(invocation, connection);
+    if (invocation.output === 'json') invocation.terminal.out(formatJson({ ...status, previousClients }));
+    else invocation.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}${previousClientsText(previousClients)}`);
     return exitCode.valid;
   });
 }
@@ -135,6 +136,37 @@ async function survey(invocation: Invocation, connection: AdminConnection): Prom
   const obstacles = newest.status.state === 'finalized' ? obstaclesToNewerRelease(newest.status) : [];
   if (obstacles.length === 0) return { ...newest, isOutdated: false };
   return { ...newest, status: { ...newest.status, state: 'waiting', obstacles }, isOutdated: true };
+}
+
+/** The connections from clients of 0.8 to one node. */
+interface PreviousClients {
+  readonly region: string;
+  readonly node: string;
+  /** Null if the node is unreachable, or runs 0.8 itself. */
+  readonly count: number | null;
+}
+
+async function countPreviousClients({ db }: Invocation, connection: AdminConnection): Promise<PreviousClients[]> {
+  const regions = (await db.regions({ signal: connection.signal })).filter(({ state }) => state !== 'evicted');
+  return Promise.all(
+    regions.flatMap(({ region, state, nodes }) =>
+      nodes.map(async (member) => {
+        const located = state === 'down' ? null : await locate({ ...member, region }, connection);
+        const status = located === null || 'problem' in located ? {} : located.status;
+        return { region, node: member.node, count: (status as { previousClients?: number }).previousClients ?? null };
+      }),
+    ),
+  );
+}
+
+function previousClientsText(nodes: readonly PreviousClients[]): string {
+  const total = nodes.reduce((sum, { count }) => sum + (count ?? 0), 0);
+  if (total === 0) return '';
+  const places = nodes.flatMap(({ region, node, count }) => (count ? `${count} to ${node} of ${region}` : []));
+  return (
+    `Connections from clients of 0.8: ${visible(places.join(', '))}.\n` +
+    'Upgrade those clients. Their conditions are regional by default, and their global locks fail once the upgrade is finalized.\n'
+  );
 }
 
 /** Compares the digits as numbers, so that 0.10 follows 0.9. */

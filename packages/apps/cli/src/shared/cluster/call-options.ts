@@ -1,6 +1,6 @@
 import type { RegionCount } from '@skerry/client';
 
-/** Only `kv get`, `set`, `del` and `swap` accept `'global'`. */
+/** Only `kv get`, `set`, `del`, `swap` and `txn` accept `'global'`. */
 export type Regions = RegionCount | 'global';
 
 /** The client's options as a command's flags set them. Every call returns its timeout, which the command prints, and can be interrupted. */

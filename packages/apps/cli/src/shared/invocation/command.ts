@@ -154,7 +154,8 @@ export function withGlobal(command: Command): Command {
 }
 
 function parseRegionCount(text: string, names = 'majority, all'): RegionCount {
-  if (text === 'global') throw new InvalidArgumentError('Only kv get, kv set, kv del and kv swap can be global.');
+  if (text === 'global')
+    throw new InvalidArgumentError('Only kv get, kv set, kv del, kv swap and kv txn can be global.');
   if (text === 'majority' || text === 'all') return text;
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
   throw new InvalidArgumentError(`It must be ${names} or a positive integer.`);

@@ -9,7 +9,7 @@ const commands = (await listCommands()).filter(({ command }) => command.commands
 /** The commands that write keys directly, with arguments that make them write. */
 const directWrites: Readonly<Record<string, string>> = {
   'kv set': 'k v',
-  'kv swap': 'k v --absent',
+  'kv swap': 'k v --absent --scope region',
   'kv txn': '{"then":[{"counter":"k","add":1}]}',
   'kv del': 'k',
   'kv expire': 'k 1h',
@@ -120,7 +120,7 @@ test('the warning of a region that is down changes no output, and is left out if
   const { version, stamp } = await cli.db.get('k');
   expect([quiet.err, code, err]).toEqual(['', 0, expect.stringMatching(warning)]);
   expect(JSON.parse(out)).toEqual({ ...JSON.parse(quiet.out), version, stamp });
-  expect(await cli.line('kv swap k v --absent')).toMatchObject({
+  expect(await cli.line('kv swap k v --absent --scope region')).toMatchObject({
     code: 2,
     err: expect.not.stringContaining('Warning'),
   });

@@ -14,7 +14,7 @@ beforeAll(async () => {
 test.each([
   'kv get k',
   'kv set a v',
-  'kv swap b v --absent',
+  'kv txn {"then":[{"set":"b","value":"v"}]}',
   'kv del c',
   'kv del c --local',
   'kv del c/ --prefix --yes',

@@ -1,6 +1,9 @@
 import type { Client, OpenCall, Voters } from '@skerry/client';
 import type { RegionStatus } from '@skerry/protocol';
 import { lagMsMax } from '../cluster/lag.ts';
+import type { Answered } from '../cluster/results.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { visible } from '../output/format.ts';
 
 /** A healthy node responds to these requests well within this time. */
 const question = { timeoutMs: 1_000 };
@@ -23,6 +26,24 @@ export async function whyCallWaits(db: Client, call: OpenCall): Promise<string> 
   const down = namesOf(regions, isDown);
   const context = down.length === 0 ? '' : `, and cannot reach ${down.join(', ')}`;
   return `${status.node} has not finished the request "${call.operation.kind}"${context}; see skerry status`;
+}
+
+/** Follows the timeout of a global condition with the voting regions that it has waited for, if they are too many for a majority. */
+export async function explainGlobalTimeout(
+  { db, terminal, output }: Invocation,
+  { timeout, outcome }: Pick<Answered, 'timeout' | 'outcome'>,
+): Promise<void> {
+  if (!timeout || outcome === 'applied' || output === 'json') return;
+  const [regions, voters] = await Promise.all([
+    db.regions(question).catch(() => []),
+    db.voters({ ...question, blocking: false }).catch(() => null),
+  ]);
+  if (voters === null) return;
+  const down = namesOf(regions, isDown).filter((name) => voters.voters.some(({ region }) => region === name));
+  if (voters.version > 0 && 2 * down.length < voters.voters.length) return;
+  terminal.err(`${visible(whyRegionsAreMissing('global', regions, voters))}\n`);
+  if (outcome === 'notApplied')
+    terminal.err('with --scope region, one region decides by itself, but another region can then win too\n');
 }
 
 function whyRegionsAreMissing(

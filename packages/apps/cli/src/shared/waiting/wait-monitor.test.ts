@@ -77,24 +77,26 @@ test.each([
   );
 });
 
-test('a global lock without a majority names the missing region and the way out', async () => {
+test('a default swap without a majority names the missing region', async () => {
   const cli = await startCli({ nodes: [1, 1] });
   await takeDown(cli, 'region-2');
-  const [, errors] = await errorsOf(cli, 'lock --global job -- true');
+  const [, errors] = await errorsOf(cli, 'kv swap k v --absent');
+  expect(errors).toMatch(/^Waiting: the call needs a majority of the voting regions, but region-2 is unreachable/);
+});
+
+test('a default lock without a majority names the missing region and the way out', async () => {
+  const cli = await startCli({ nodes: [1, 1] });
+  await takeDown(cli, 'region-2');
+  const [, errors] = await errorsOf(cli, 'lock job -- true');
   expect(errors).toMatch(/^waiting: the lock job needs region-2.*skerry region evict region-2 --force\n$/);
 });
 
-test('a global lock repeats why the first voters are not agreed, and blames no region that responds', async () => {
+test('a global lock repeats why the first voters are not agreed', async () => {
   const pending = 'south has not connected';
-  const [, errors] = await errorsOf(await startCli({ nodes: [1, 1] }), 'lock --global job -- true', (db) =>
-    proxyOf(db, {
-      inRegion: (region) => {
-        const there = db.inRegion(region);
-        return proxyOf(there, {
-          voters: async (options) => ({ ...(await there.voters(options)), version: 0, pending }),
-        });
-      },
-    }),
+  const cli = await startCli({ nodes: [1, 1] });
+  await takeDown(cli, 'region-2');
+  const [, errors] = await errorsOf(cli, 'lock --global job -- true', (db) =>
+    proxyOf(db, { voters: async (options) => ({ ...(await db.voters(options)), version: 0, pending }) }),
   );
   expect(errors).toBe(`waiting: the lock job needs the voting regions, but ${pending}\n`);
 });
