@@ -103,6 +103,8 @@ describe('skerry dev with several regions', () => {
       dev,
       'lock',
       'l',
+      '--scope',
+      'region',
       '--home',
       'region-1',
       '--endpoint',
@@ -142,9 +144,9 @@ describe('skerry dev with several regions', () => {
       endpoints: dev.nodes().flatMap(({ name, client }) => (name === 'region-3-1' ? client : [])),
     });
     onTestFinished(() => holder.close());
-    const held = await lock(holder, 'backup', { ttlMs: 2_000 });
+    const held = await lock(holder, 'backup', { scope: 'region', ttlMs: 2_000 });
     const backUp = (): Promise<CommandResult> =>
-      at(1, 'lock', 'backup', '--home', 'region-1', '--no-wait', '--', 'true');
+      at(1, 'lock', 'backup', '--scope', 'region', '--home', 'region-1', '--no-wait', '--', 'true');
     await vi.waitFor(async () => expect(await backUp()).toMatchObject({ code: 2 }), patience);
 
     expect(await runOn(dev, 'chaos', 'stop-region', 'region-3')).toMatchObject({ code: 0 });

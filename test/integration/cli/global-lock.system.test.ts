@@ -26,11 +26,11 @@ async function connectTo(region: number, options: Partial<ConnectOptions> = {}):
   return db;
 }
 
-test('skerry lock --global is refused while a client in another region holds the lock, and skerry lock without --global needs --home', async () => {
-  const hold = await lock(await connectTo(1), 'job', { scope: 'global', holder: 'web-1' });
+test('skerry lock is refused while a client in another region holds the lock, and needs --home only with --scope region', async () => {
+  const hold = await lock(await connectTo(1), 'job', { holder: 'web-1' });
   const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> =>
     dev.skerry('lock', 'job', '--endpoint', urlOf(2), ...words, '--', 'printenv', 'SKERRY_LOCK_TOKEN');
-  expect(await skerry('--global', '--no-wait')).toEqual({
+  expect(await skerry('--no-wait')).toEqual({
     code: 2,
     out: '',
     err: 'refused: web-1 holds the lock job\n',
@@ -39,14 +39,18 @@ test('skerry lock --global is refused while a client in another region holds the
   const next = await skerry('--global');
   expect(next.code).toBe(0);
   expect(next.out.trim() > hold.token).toBe(true);
-  expect((await skerry('--global', '--ttl', '16000')).err).toMatch(/at most 15000 ms, not 16000/);
-  expect(await skerry('--global', '--home', 'region-9')).toEqual({
+  expect(await skerry('--ttl', '1m')).toMatchObject({ code: 0, err: '' });
+  expect(await skerry('--home', 'region-9')).toEqual({
     code: 2,
     out: '',
     err: expect.stringContaining('no region named region-9 is known') as string,
   });
-  expect(await skerry()).toMatchObject({ code: 2, out: '', err: expect.stringContaining('--home region-2') as string });
-  expect(await skerry('--home', 'region-2')).toMatchObject({ code: 0, err: '' });
+  expect(await skerry('--scope', 'region')).toMatchObject({
+    code: 2,
+    out: '',
+    err: expect.stringContaining('--home region-2') as string,
+  });
+  expect(await skerry('--scope', 'region', '--home', 'region-2')).toMatchObject({ code: 0, err: '' });
 });
 
 test('a token that is limited to the prefix of a lock can take that global lock and no other', async () => {

@@ -34,7 +34,7 @@ const iterators: Record<string, Open> = {
     const { receipt } = await cluster.finish(db.set('k', 'v', { consistent: false }));
     return db.receipt(receipt!).changes(options);
   },
-  'a regional observe': (db, options) => election(db, 'e', 'me').observe(options),
+  'a regional observe': (db, options) => election(db, 'e', 'me', { scope: 'region' }).observe(options),
   'a global observe': (db, options) => election(db, 'e', 'me', { scope: 'global' }).observe(options),
   'config.watch': async (db, options, cluster) => {
     const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;

@@ -124,7 +124,7 @@ describe('after a failover to a region that lacks a write of this client', () =>
     ['delete', (db) => db.delete('k')],
     ['a quorum-less delete', (db) => db.delete('k', { consistent: false })],
     ['set', (db) => db.set('k', 'new')],
-    ['swap', (db) => db.swap('k', null, 'old')],
+    ['a regional swap', (db) => db.swap('k', null, 'old', { scope: 'region' })],
     ['txn', (db) => db.txn({ then: [{ delete: 'k' }] })],
   ])('a read of the key that %s wrote throws BEHIND until it is written again', async ([, write]) => {
     const { cluster, db } = await failedOver(write);
@@ -139,7 +139,7 @@ describe('after a failover to a region that lacks a write of this client', () =>
   test.for<[string, (db: Client) => Promise<unknown>]>([
     ['delete', (db) => db.delete('unseen')],
     ['deletePrefix', (db) => db.deletePrefix('unseen')],
-    ['swap', (db) => db.swap('unseen', null, 'old')],
+    ['regional swap', (db) => db.swap('unseen', null, 'old', { scope: 'region' })],
     ['txn', (db) => db.txn({ then: [{ delete: 'unseen' }] })],
   ])(
     'so does a key that the client had never read before its %s, until another client writes it',

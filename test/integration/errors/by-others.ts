@@ -1,4 +1,5 @@
-import { startVirtualCluster } from '@skerry/testing/internal';
+import type { Client } from '@skerry/client';
+import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
 import { connect } from '../../../packages/store/client/src/index.ts';
 import type { ErrorCode } from '../../../packages/store/protocol/src/index.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
@@ -170,6 +171,18 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
+  OUTCOMES_FULL: [
+    {
+      what: 'a second Idempotency-Key on a node that may store the result of one',
+      on: { config: { limits: { idempotencyBytesMax: 1 } } },
+      provoke: async ({ httpUrl }) => {
+        const put = (key: string) => ({ method: 'PUT', headers: { 'idempotency-key': key }, body: 'v' });
+        await fetch(`${httpUrl}/v1/kv/k`, put('one'));
+        return problemOf(`${httpUrl}/v1/kv/k`, put('two'));
+      },
+      counted,
+    },
+  ],
   FAULT_INJECTION_OFF: [
     {
       what: 'a request to partition a node that has fault injection disabled',
@@ -180,6 +193,44 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
           body: '{"peers":["b"]}',
         }),
       counted: 'admin_request_errors_total',
+    },
+  ],
+};
+
+/** Returns the code with which a call in the first of two regions rejects, in virtual time. */
+async function rejectionInTwoRegions(call: (db: Client, cluster: VirtualCluster) => Promise<unknown>): Promise<string> {
+  const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
+  return rejectionOf(cluster.finish(call(await cluster.connect('eu'), cluster))).finally(() => cluster.close());
+}
+
+/** The errors of conditions, which need several regions. */
+export const byRegions: Partial<Record<ErrorCode, readonly Provocation[]>> = {
+  SCOPE_REQUIRED: [
+    {
+      what: 'a condition on one key with a write of another',
+      provoke: () =>
+        rejectionInTwoRegions((db) => db.txn({ if: [{ key: 'a', version: null }], then: [{ delete: 'b' }] })),
+      counted: null,
+    },
+  ],
+  DEADLINE_PASSED: [
+    {
+      what: 'a global swap whose value has expired by the time of its evaluation',
+      provoke: () => rejectionInTwoRegions((db) => db.swap('k', 'v', null, { expiresAtMs: Date.UTC(2020, 0) })),
+      counted: null,
+    },
+  ],
+  NO_MAJORITY: [
+    {
+      what: 'a regional swap of a key with an undecided global write, in a cut-off region',
+      provoke: () =>
+        rejectionInTwoRegions(async (db, cluster) => {
+          await db.swap('k', 'first', null);
+          cluster.cut('eu');
+          await db.swap('k', 'second', 'first', { blocking: false, timeoutMs: 10_000 });
+          return db.swap('k', 'third', 'first', { scope: 'region' });
+        }),
+      counted: null,
     },
   ],
 };

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { errorCodes, type ErrorCode } from '../../../packages/store/protocol/src/index.ts';
 import { byConnection } from './by-connection.ts';
-import { byClient, byHttp } from './by-others.ts';
+import { byClient, byHttp, byRegions } from './by-others.ts';
 import { byReplica } from './by-replica.ts';
 import { ErrorNode, type NodeOptions } from './node.ts';
 import type { Provocation } from './provocation.ts';
@@ -10,6 +10,7 @@ const provocations: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ...byReplica,
   ...byConnection,
   ...byHttp,
+  ...byRegions,
   ...byClient,
 };
 

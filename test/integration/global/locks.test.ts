@@ -9,13 +9,11 @@ async function start(): Promise<VirtualCluster> {
   return cluster;
 }
 
-test('a global lock fails with REGION_UNKNOWN if the client has discover: false and knows only one region', async () => {
+test('a default lock excludes other regions, even if its client has discover: false and knows only one', async () => {
   const cluster = await start();
-  const db = await cluster.connect('eu', { discover: false });
-  await expect(cluster.finish(lock(db, 'job', { scope: 'global' }))).rejects.toMatchObject({
-    code: 'REGION_UNKNOWN',
-    detail: expect.stringContaining('needs a majority of the voting regions') as string,
-  });
+  const [db, other] = [await cluster.connect('eu', { discover: false }), await cluster.connect('us')];
+  const [hold, second] = await cluster.finish(Promise.all([db, other].map((one) => lock(one, 'job', { wait: false }))));
+  expect([hold, second].filter((one) => one !== null)).toHaveLength(1);
 });
 
 test('when a region dies, a global election gets a new leader automatically, and a regional lock waits until setHome names another region', async () => {
@@ -25,7 +23,7 @@ test('when a region dies, a global election gets a new leader automatically, and
     await cluster.connect('us'),
     await cluster.connect('eu'),
   ];
-  const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name, { scope: 'global' });
+  const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name);
   const old = await cluster.finish(elect(first, 'first').campaign({ ttlMs: 3_000 }));
   const waits: Waiting[] = [];
   const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
@@ -37,10 +35,10 @@ test('when a region dies, a global election gets a new leader automatically, and
   expect(token > old.token).toBe(true);
   expect(await cluster.finish(elect(survivor, 'observer').leader())).toEqual({ candidate: 'second', token });
 
-  const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
+  const regional = lock(survivor, 'report', { scope: 'region', onWait: (waiting) => waits.push(waiting) });
   await cluster.advance(30_000);
   expect(waits.at(-1)).toEqual({ reason: 'unavailable', regions: ['eu'] });
   survivor.setHome('us');
   expect((await cluster.finish(regional)).held).toBe(true);
-  expect(await cluster.finish(lock(second, 'report', { wait: false }))).toBeNull();
+  expect(await cluster.finish(lock(second, 'report', { scope: 'region', wait: false }))).toBeNull();
 });

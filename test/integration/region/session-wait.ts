@@ -44,7 +44,11 @@ const json = async (response: Promise<Response>): Promise<Body> => (await (await
 function swapOverHttp({ http, key }: Session, headers: Record<string, string> = {}): Promise<Body> {
   const body = JSON.stringify({ newValue: 'swapped', oldValue: 'neither' });
   return json(
-    http(`kv/${key}/swap`, { method: 'POST', headers: { 'content-type': 'application/json', ...headers }, body }),
+    http(`kv/${key}/swap?scope=region`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...headers },
+      body,
+    }),
   );
 }
 
@@ -74,7 +78,8 @@ const calls: Readonly<Record<string, (session: Session) => Promise<Result>>> = {
   'conflicts over WebSocket': async ({ db, key }) => ofLedger(await db.conflicts(key)),
   'key watch over WebSocket': (session) => firstBatch(session, false),
   'prefix watch over WebSocket': (session) => firstBatch(session, true),
-  'refused swap over WebSocket': async ({ db, key }) => ofValue(await db.swap(key, 'swapped', 'neither')),
+  'refused swap over WebSocket': async ({ db, key }) =>
+    ofValue(await db.swap(key, 'swapped', 'neither', { scope: 'region' })),
   'transaction over WebSocket': async ({ db, key }) => {
     // The first key makes another partition the transaction's home.
     const home = ['a', 'b', 'c', 'd', 'e'].find((one) => partitionOf(one, 4) !== partitionOf(key, 4)) ?? '';

@@ -39,7 +39,11 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
 
   test('keep their history, authors, voters, leases, lock regions and access rules, which continue to work', async () => {
     // The settings still name the removed region, so the listings show whether its removal is remembered.
-    const cluster = cleanedUp(await Cluster.plan({ ...options, folder: unpack(fixture), launcher: inThisProcess }));
+    // After finalization, a global lock waits for as long as one of 0.8 may still be held.
+    const settings = { ...options.settings, timing: { globalLockTtlMsMax: 200 } };
+    const cluster = cleanedUp(
+      await Cluster.plan({ ...options, settings, folder: unpack(fixture), launcher: inThisProcess }),
+    );
     const regions = cluster.regions.slice(0, listings.length);
     // Each region migrates before the next one starts.
     for (const [index, region] of regions.entries()) {

@@ -1,8 +1,8 @@
 // The fixtures `release-VERSION-regions`, `format-9-finalized`, `format-9-directory` and `format-9-lives`: regions of one node, with every feature in use that stores state of its own.
 import { join } from 'node:path';
 import { connect as ownConnect } from '@skerry/client';
-import { lock } from '@skerry/recipes';
-import { binOf, loadConnect, type Release } from '../../support/harness/builds.ts';
+import { lock as ownLock } from '@skerry/recipes';
+import { binOf, loadConnect, loadLock, type Release } from '../../support/harness/builds.ts';
 import { askOnce } from '../../scenarios/lib/kept-extras.ts';
 import { skerryBin } from '../../support/harness/cli.ts';
 import { withCluster, type Cluster, type ClusterOptions } from '../../support/harness/cluster.ts';
@@ -81,6 +81,7 @@ export async function recordLinkedRegions(fixture: string, release: Release | nu
 /** Resolves to the global lock's last fencing token. */
 async function fill(cluster: Cluster, release: Release | null, tokens: Recorded['tokens']): Promise<string> {
   const connect = release === null ? ownConnect : await loadConnect(release);
+  const lock = release === null ? ownLock : await loadLock(release);
   const open = (index: number, accessToken: string): ReturnType<typeof connect> =>
     connect({ endpoints: cluster.region(index).nodes.map(({ clientUrl }) => clientUrl), accessToken });
   const [deploy, alice, operator] = [

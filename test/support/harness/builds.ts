@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { connect } from '@skerry/client';
+import type { lock } from '@skerry/recipes';
 import { skerryBin } from './cli.ts';
 import { createTestDirectory, removeTestDirectory } from '../directories.mjs';
 import { packagePath } from '../package-path.mjs';
@@ -97,6 +98,11 @@ export async function importOf(release: Release, name: string, module: string): 
 /** Resolves to the `connect` function of a release's client library. */
 export async function loadConnect(release: Release): Promise<typeof connect> {
   return ((await importOf(release, 'client', 'index')) as { connect: typeof connect }).connect;
+}
+
+/** Resolves to the `lock` function of a release, which needs a client of the same release. */
+export async function loadLock(release: Release): Promise<typeof lock> {
+  return ((await importOf(release, 'recipes', 'index')) as { lock: typeof lock }).lock;
 }
 
 /** Resolves to the options with which a `Region` or `Cluster` runs only the programs of a release. */
