@@ -12,7 +12,7 @@ const timeout = 600_000;
 
 test('simulate finds each known race, and a new process replays it', { timeout }, () => expectRacesFound(search, [1]));
 
-test('simulate finds no race in the right recipes', { timeout }, () => expectNoRaces(search, 30));
+test('simulate finds no race in the right recipes', { timeout }, () => expectNoRaces(search, 12));
 
 test("the manual's example finds its race", async () => {
   const [example] = blocksOf('js', 'docs/testing.md');

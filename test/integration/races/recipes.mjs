@@ -153,7 +153,7 @@ async function jobs(call, cluster) {
   const problems = [];
   await inEachRegion(async (region) => {
     for (const period of [1, 2]) {
-      for (let isDone = false; !isDone; await cluster.sleep(300)) {
+      for (let isDone = false; !isDone;) {
         const wasReported = reported.has(period);
         isDone = await call(region, 'runOnce', 'report', period, async (hold) => {
           if (wasReported) problems.push(`the job of period ${period} ran after it was reported as done`);
@@ -165,6 +165,7 @@ async function jobs(call, cluster) {
         });
         if (isDone && !finished.has(period)) problems.push(`the job of period ${period} was skipped`);
         if (isDone) reported.add(period);
+        else await cluster.sleep(4_000);
       }
     }
   });
