@@ -8,6 +8,8 @@ import { reportingSilence, WaitReporter, type Waiting } from './waiting.ts';
 /** If this many holds in a row have expired before they began, the TTL is reported as too short. */
 const expiriesToReport = 3;
 const statusMsMax = 1_000;
+/** A waiter tries again after this long at the latest, because a lock can end without a change of its key. */
+const retryMsMax = 3_000;
 
 export function isGlobal(db: HoldDb, scope: Claim['scope']): boolean {
   return (scope ?? db.scope) === 'global';
@@ -46,7 +48,7 @@ async function takeGlobally(
   let [expiryCount, lastHolder] = [0, ''];
   for (;;) {
     const claim = { key, value: valueOf(randomHex(db.runtime.random, 12)), options };
-    const attempt = await reportingSilence(db.runtime, tryToAcquire(db, claim, signal), onSilence);
+    const attempt = await acquireReporting(db, claim, { signal, onSilence });
     if (attempt.kind === 'held') return attempt.hold;
     expiryCount = attempt.kind === 'expired' ? expiryCount + 1 : 0;
     if (expiryCount >= expiriesToReport) reporter.report({ reason: 'ttlTooShort', ttlMs });
@@ -56,7 +58,7 @@ async function takeGlobally(
     // The watched region can disagree with the decision for long, for example while it is cut off.
     const value = attempt.value === lastHolder ? undefined : attempt.value;
     lastHolder = attempt.value;
-    await untilChanged(db, key, { value, waitMs: ttlMs / 3, signal });
+    await untilChanged(db, key, { value, waitMs: Math.min(ttlMs / 3, retryMsMax), signal });
   }
 }
 
@@ -64,6 +66,26 @@ type Attempt =
   | { readonly kind: 'held'; readonly hold: Hold }
   | { readonly kind: 'refused'; readonly value: string }
   | { readonly kind: 'expired' };
+
+/** If `onSilence` throws, the attempt is given up, so that it leaves no hold that nobody releases. */
+async function acquireReporting(
+  db: Client,
+  claim: GlobalClaim,
+  { signal, onSilence }: Pick<HoldOptions, 'signal'> & { readonly onSilence: (isPending: () => boolean) => unknown },
+): Promise<Attempt> {
+  const failed = new AbortController();
+  const attempt = withAnySignal(signal === undefined ? [failed.signal] : [signal, failed.signal], (either) =>
+    tryToAcquire(db, claim, either),
+  );
+  try {
+    return await reportingSilence(db.runtime, attempt, onSilence);
+  } catch (error) {
+    failed.abort();
+    const late = await attempt.catch(() => null);
+    if (late?.kind === 'held') await late.hold.release();
+    throw error;
+  }
+}
 
 async function tryToAcquire(db: Client, claim: GlobalClaim, signal: AbortSignal | undefined): Promise<Attempt> {
   const { key, value, options } = claim;

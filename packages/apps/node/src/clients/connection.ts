@@ -1,4 +1,5 @@
 import {
+  continuesLock,
   decodeClientFrame,
   fromCurrentCaller,
   hasRemoval,
@@ -425,7 +426,8 @@ export class ClientConnection implements RequestOwner {
     const { requests, limits } = this.#host;
     const { requestId } = message;
     const isWatch = message.operation.kind === 'watch' || message.operation.kind === 'changes';
-    const openMax = (isRenewal(message.operation) ? renewalSlack : 1) * limits.requestsOpenMax;
+    const hasSlack = isRenewal(message.operation) || continuesLock(message.operation);
+    const openMax = (hasSlack ? renewalSlack : 1) * limits.requestsOpenMax;
     if (this.#hasReservedCancel && !this.#wantsFeatures) {
       this.goodbye('PROTOCOL_VERSION', outdatedClient);
     } else if (this.#source.find(requestId) !== null) {

@@ -295,6 +295,11 @@ export class HttpDispatcher {
   ): Promise<Answer> {
     const [scope = 'region', regions] = [this.#scopes.get(reply), this.#regions.get(reply)];
     const { operation, timeoutMs } = given;
+    if (scope === 'global' && (regions ?? 'global') !== 'global' && !isConditionalWrite(operation))
+      throw new HttpError(
+        'BAD_REQUEST',
+        'without a condition, scope=global cannot be combined with a count of regions',
+      );
     const hasOneWinner = scope !== 'region' && regions !== 'global' && isConditionalWrite(operation);
     const request = hasOneWinner
       ? { ...given, operation: { ...operation, oneWinner: { waitsFor: regions ?? 1 } } }

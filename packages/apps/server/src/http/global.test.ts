@@ -58,3 +58,32 @@ test('a global write with a ttl is refused before its lease is granted', async (
   const { body } = await harness.call('PUT', '/v1/kv/k?regions=global&ttl=1m', { body: 'v' });
   expect([body, harness.requests]).toMatchObject([{ detail: expect.stringContaining('use expiresIn') }, []]);
 });
+
+const create = { body: 'v', headers: { 'if-none-match': '*' } };
+
+test.each([
+  ['', true, 'global', true],
+  ['', false, undefined, true],
+  ['?scope=global', false, 'global', true],
+  ['?scope=region', true, undefined, false],
+])('a conditional PUT with "%s", where conditions are global: %s', async (query, isGlobal, regions, hasOneWinner) => {
+  harness.hasGlobalConditions = isGlobal;
+  await harness.call('PUT', `/v1/kv/k${query}`, create);
+  expect(harness.requests.map((one) => [one.regions, 'oneWinner' in one.operation])).toEqual([[regions, hasOneWinner]]);
+});
+
+test('a condition is repeated as a global call if a second region has just joined', async () => {
+  const { reply } = harness;
+  harness.reply = (request) =>
+    request.regions === 'global' ? reply(request) : { kind: 'error', code: 'SCOPE_REQUIRED', detail: '' };
+  await harness.call('PUT', '/v1/kv/k', create);
+  expect(harness.requests.map(({ regions }) => regions)).toEqual([undefined, 'global']);
+});
+
+test.each(['scope=region&regions=global', 'scope=global&regions=all', 'scope=global&ttl=1m', 'scope=world'])(
+  'a PUT with %s is refused',
+  async (query) => {
+    const { body } = await harness.call('PUT', `/v1/kv/k?${query}`, { body: 'v' });
+    expect([body, harness.requests]).toMatchObject([{ code: 'BAD_REQUEST' }, []]);
+  },
+);

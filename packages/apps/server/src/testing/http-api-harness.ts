@@ -22,6 +22,7 @@ export class HttpApiHarness {
   /** Produces the core's response. Null leaves the request open. */
   reply: (request: ClientRequest) => Answer | null;
   life = 0;
+  hasGlobalConditions = false;
   seen: Seen = { version: 0, partitions: [] };
   clusterVersion: number = currentRelease;
   readonly api: HttpApi;
@@ -61,7 +62,7 @@ export class HttpApiHarness {
       life: () => this.life,
       seen: () => this.seen,
       hasOtherRegions: () => false,
-      hasGlobalConditions: () => false,
+      hasGlobalConditions: () => this.hasGlobalConditions,
       clusterVersion: () => this.clusterVersion,
       log: silentLog(),
       countRequest: () => {},

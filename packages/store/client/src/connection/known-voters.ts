@@ -19,8 +19,3 @@ export function isMistakenlyAlone({ version, regions }: AnnouncedVoters, known: 
   if (known === undefined || regions.length !== 1) return false;
   return version <= known.version && known.regions.some((region) => region !== regions[0]);
 }
-
-/** True if the node's region is the only voter of its cluster. */
-export function isAlone(reported: AnnouncedVoters | null, known: AnnouncedVoters | undefined): boolean {
-  return reported?.regions.length === 1 && !isMistakenlyAlone(reported, known);
-}

@@ -30,7 +30,7 @@ import {
 } from '@skerry/protocol';
 import type { Host } from '../host.ts';
 import type { TokenSocket } from './access-token.ts';
-import { isAlone, newestVoters } from './known-voters.ts';
+import { isMistakenlyAlone, newestVoters } from './known-voters.ts';
 import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
 import { Pacer } from './pacer.ts';
 import { TokenRenewal } from './token-renewal.ts';
@@ -421,7 +421,10 @@ export class Link {
       cluster.voters = newestVoters(cluster.voters, this.voters);
       if (this.#hasGlobalConditions !== null)
         cluster.hasGlobalConditions =
-          this.#hasGlobalConditions || (cluster.hasGlobalConditions === true && !isAlone(this.voters, cluster.voters));
+          this.#hasGlobalConditions ||
+          (cluster.hasGlobalConditions === true &&
+            this.voters !== null &&
+            isMistakenlyAlone(this.voters, cluster.voters));
       this.#hasGlobalConditions = null;
     }
     if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);

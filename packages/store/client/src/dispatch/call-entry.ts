@@ -5,6 +5,7 @@ import {
   type Answer,
   type ControlOperation,
   type ErrorCode,
+  type KnownState,
   type Operation,
   type RegionCount,
   type RequestMessage,
@@ -45,6 +46,8 @@ export interface CallRequest extends Traits {
   readonly isGlobal?: boolean;
   /** True if a global call may leave a region that lacks a majority. */
   readonly mayMove?: boolean;
+  /** For a condition: the last ordinary write of a key that the client has made or read. */
+  readonly knownState?: ((key: string) => KnownState | null) | undefined;
   /** The node's admission queue whose credit the call uses; null if it needs none. */
   readonly queue: number | null;
   /** How long a read waits for the node to catch up with the session. Null selects the default (see `afterOf`). */
@@ -127,6 +130,8 @@ export class CallEntry implements Linked<CallEntry> {
   id: { readonly session: Session; readonly sequence: number } | null = null;
   /** A global write belongs to no session, and has this client ID of its own instead of `id`. */
   globalClient: ClientId | null = null;
+  /** The request's `knownState` at its first attempt as a global call, when the client's earlier writes of the key have ended. */
+  known: KnownState | null | undefined = undefined;
   /** How often a region could not serve this global call, the first one's error, and whether each lacked more than a majority. */
   regionRefusals: { readonly count: number; readonly first: ErrorAnswer; readonly areAllLasting: boolean } | null =
     null;

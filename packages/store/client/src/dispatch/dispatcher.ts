@@ -33,6 +33,7 @@ import {
   isOfRegion,
   missingMajorityOf,
   needsConditions,
+  withKnownState,
   withoutOneWinner,
 } from './global-refusals.ts';
 
@@ -466,7 +467,7 @@ export class Dispatcher {
     entry.awaited = after?.partitions ?? null;
     const attempt = { timeoutMs: action.timeoutMs, retry: action.retry, after };
     const current = this.#pendingNode.adapt(entry, entry.message(requestId, attempt));
-    const message = link.knowsConditions ? current : withoutOneWinner(current);
+    const message = link.knowsConditions ? withKnownState(current, entry) : withoutOneWinner(current);
     if (entry.awaited?.some((one) => route.views.regionMayLack(one)) === true) this.#alarm.at(this.#askForLoss(nowMs));
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);

@@ -1,6 +1,7 @@
 import {
   globalCallProblem,
   isConditionalWrite,
+  keyOfGlobalWrite,
   lockStepOf,
   missingMajorityText,
   type RequestMessage,
@@ -46,4 +47,15 @@ export function withoutOneWinner(message: RequestMessage): RequestMessage {
   if (!('oneWinner' in message.operation)) return message;
   const { oneWinner: _, ...operation } = message.operation;
   return { ...message, operation };
+}
+
+/** Adds what a region must have before it serves this global condition. */
+export function withKnownState(message: RequestMessage, entry: CallEntry): RequestMessage {
+  const { operation } = message;
+  if (entry.request.isGlobal !== true || !isConditionalWrite(operation) || operation.oneWinner === undefined)
+    return message;
+  if (entry.known === undefined) entry.known = entry.request.knownState?.(keyOfGlobalWrite(operation)) ?? null;
+  return entry.known === null
+    ? message
+    : { ...message, operation: { ...operation, oneWinner: { ...operation.oneWinner, known: entry.known } } };
 }

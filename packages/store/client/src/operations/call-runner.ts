@@ -4,7 +4,6 @@ import {
   bypassProblem,
   checkOperation,
   isConditionalWrite,
-  keyOfGlobalWrite,
   notAGlobalCall,
   parseGlobalTicket,
   ProtocolError,
@@ -146,6 +145,7 @@ export class CallRunner {
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount | undefined;
   readonly #scope: Scope | undefined;
+  readonly #knownState = (key: string): KnownState | null => this.#seen.knownState(key);
 
   constructor(regions: Regions, { seenKeysMax, scope, regions: regionCount, timeouts }: CallDefaults, host: Host) {
     this.#scope = scope;
@@ -276,7 +276,8 @@ export class CallRunner {
     return this.#regions.call(request, (result) => {
       // A write that was applied counts as seen, even if it then timed out.
       const answer = this.#keyResult(operation, result);
-      if (request.isGlobal === true && answer.outcome === 'applied') this.#seen.noteStrength(operation.key, true);
+      if (request.isGlobal === true && answer.outcome === 'applied')
+        this.#seen.wroteGlobally(operation.key, answer.version);
       checkInTime(request, result, this.timeouts.throws(options));
       return shape(answer);
     });
@@ -412,15 +413,15 @@ export class CallRunner {
   wrote(key: string, result: Versioned, kind: string): void {
     this.#seen.wroteIn(key, result.region);
     if (result.version !== null) this.#seen.note(key, result, true);
-    this.#seen.noteStrength(key, false);
+    this.#seen.wroteLocally(key);
     if (kind === 'delete') this.#seen.noteOwnDelete(key, result);
     else if (kind === 'set' || kind === 'swap') for (const listener of this.onSet) listener(key, result.version);
   }
 
   #scoped(write: ConditionalWrite, scope: Scope | undefined, regions: ScopeChoice['regions']): ScopedWrite {
     const { hasGlobalConditions } = this.#regions;
-    const known = (): KnownState | null => this.#seen.knownState(keyOfGlobalWrite(write));
-    return scopedWrite(write, { scope, clientScope: this.#scope, regions, hasGlobalConditions, known });
+
+    return scopedWrite(write, { scope, clientScope: this.#scope, regions, hasGlobalConditions });
   }
 
   #requestOf(
@@ -458,6 +459,7 @@ export class CallRunner {
       regions,
       isGlobal,
       mayMove,
+      knownState: scoped === null ? undefined : this.#knownState,
       timeoutMs: this.timeouts.remainingMs(options),
       outlastsOverload: this.timeouts.outlastsOverload(options),
       stepOf: options[stepOf],

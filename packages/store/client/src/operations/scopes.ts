@@ -1,11 +1,4 @@
-import {
-  globalCallProblem,
-  lockStepOf,
-  type ConditionalWrite,
-  type KnownState,
-  type RegionCount,
-  type Scope,
-} from '@skerry/protocol';
+import { globalCallProblem, lockStepOf, type ConditionalWrite, type RegionCount, type Scope } from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
 
 /* Decides where a conditional write is decided (I38). */
@@ -22,7 +15,6 @@ export interface ScopeChoice {
   readonly clientScope: Scope | undefined;
   readonly regions: RegionCount | 'global' | undefined;
   readonly hasGlobalConditions: boolean;
-  readonly known: () => KnownState | null;
 }
 
 export interface ScopedWrite {
@@ -47,8 +39,8 @@ export function scopedWrite(write: ConditionalWrite, choice: ScopeChoice): Scope
   if (scope === 'global' && problem !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail: problem });
   // The node refuses a write that is not global, if it should have been, and says why.
   const isGlobal = problem === null && (scope === 'global' || choice.hasGlobalConditions || lockStepOf(write) !== null);
-  const known = isGlobal ? choice.known() : null;
-  const operation = { ...write, oneWinner: { waitsFor: regions ?? 1, ...(known && { known }) } };
+
+  const operation = { ...write, oneWinner: { waitsFor: regions ?? 1 } };
   if (!isGlobal) return { operation, regions, placement: 'home' };
   return { operation, regions: 'global', placement: scope === 'global' ? 'any' : 'usual' };
 }

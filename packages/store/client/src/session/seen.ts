@@ -110,10 +110,17 @@ export class SeenVersions {
     return { version: compareText(deleted, known.version) > 0 ? deleted : known.version, isDeleted: true };
   }
 
-  /** Call this last for a write. */
-  noteStrength(key: string, isGlobal: boolean): void {
+  /** Call this for every write, and then {@link wroteGlobally} if it was global. */
+  wroteLocally(key: string): void {
     const known = this.#find(key);
-    if (known !== undefined && (isGlobal || known.isGlobal === true)) known.isGlobal = isGlobal;
+    if (known?.isGlobal === true) known.isGlobal = false;
+  }
+
+  /** `version` is null for a delete. An ordinary write may have followed the global one before its response. */
+  wroteGlobally(key: string, version: string | null): void {
+    const known = this.#find(key);
+    if (known !== undefined && (version === null ? known.isDeleted : known.version === version && !known.isDeleted))
+      known.isGlobal = true;
   }
 
   /** Call this before {@link note} for a write. It replaces what another region has shown, whichever version is later. */

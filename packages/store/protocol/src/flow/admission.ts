@@ -1,4 +1,4 @@
-import type { ControlOperation, Operation } from '@skerry/api';
+import { continuesLock, type ControlOperation, type Operation } from '@skerry/api';
 
 /**
  * The number of requests that a client may have open in a queue until the node grants credit.
@@ -21,6 +21,8 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'program':
       return operation.consistent ? firstPartitionQueue + (partition ?? 0) : localQueue;
     case 'swap':
+      // Like the renewal of a lease, that of a global lock must not wait behind the client's other calls.
+      return continuesLock(operation) ? null : firstPartitionQueue + (partition ?? 0);
     case 'restore':
     case 'txn':
     case 'purge':

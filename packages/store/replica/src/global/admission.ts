@@ -15,6 +15,7 @@ import { isAtLeast } from '../state/upgrades/cluster-version.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { majorityTimeMaxMs, majorityTimeMs } from './majority.ts';
 import { plainKeepMsMin } from './retention.ts';
+import { clientCreatedMs } from '../state/retries/retry-table.ts';
 
 /* What a node checks before it logs the request of a global write. */
 
@@ -28,19 +29,22 @@ const tooFarAhead: Answer = errorAnswer(
   "the ID of this global write is more than five minutes ahead of the cluster's clocks; correct the clock of the client",
 );
 
-/** Call it only while {@link majorityTimeMs} is known. */
-export function refusalOfTime(
+/** Tells a caller whose clock is off to repeat the write with a new ID. No duplicate of the request may exist, so only the receiving node may. */
+export function refusalOfSkew(
   replica: Replica,
   view: VoterView,
-  { request, timeMs }: { readonly request: ClientRequest; readonly timeMs: number },
+  { id, isCurrentCaller }: ClientRequest,
 ): Answer | null {
-  const [earliestMs, latestMs] = [majorityTimeMs(replica, view) ?? timeMs, majorityTimeMaxMs(replica, view)];
-  const canCorrect = request.isCurrentCaller === true && request.id?.retry === false;
-  if (canCorrect && (timeMs < earliestMs - skewMsMax || timeMs > latestMs + skewMsMax)) {
-    const detail = 'the ID of this global write must begin with the time of a majority of the regions';
-    return { kind: 'error', code: 'SESSION_EXPIRED', detail, details: { timeMs: earliestMs } };
-  }
-  return timeMs > latestMs + aheadMsMax ? tooFarAhead : null;
+  const earliestMs = majorityTimeMs(replica, view);
+  if (isCurrentCaller !== true || id?.retry !== false || earliestMs === null) return null;
+  const timeMs = clientCreatedMs(id.client);
+  if (timeMs >= earliestMs - skewMsMax && timeMs <= majorityTimeMaxMs(replica, view) + skewMsMax) return null;
+  const detail = 'the ID of this global write must begin with the time of a majority of the regions';
+  return { kind: 'error', code: 'SESSION_EXPIRED', detail, details: { timeMs: earliestMs } };
+}
+
+export function refusalOfFutureId(replica: Replica, view: VoterView, timeMs: number): Answer | null {
+  return timeMs > majorityTimeMaxMs(replica, view) + aheadMsMax ? tooFarAhead : null;
 }
 
 export function refusalOfRegionalLock({ operation }: ClientRequest): Refusal | null {

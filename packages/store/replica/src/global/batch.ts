@@ -163,8 +163,9 @@ export class Batch {
 
   #endLock(key: string, { token }: LockRecord, requested: Stamp): void {
     const stored = this.#valueOf(key);
-    this.#write(lockRecordKey(key), null, requested);
+    // A proposal can be committed in part. The record goes last, so that its expiry still ends whatever is left.
     if (stored !== null && equalStamps(valueStamp(stored), token)) this.#write(key, null, requested);
+    this.#write(lockRecordKey(key), null, requested);
   }
 
   #lockOf(key: string): ReturnType<typeof lockRecordIn> {

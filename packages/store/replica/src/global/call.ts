@@ -34,7 +34,7 @@ import { Task, type Steps } from './task.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 import { hasKeyState } from '../state/global/key-state.ts';
 import { isAtLeast } from '../state/upgrades/cluster-version.ts';
-import { isReadyFor, lacksKnownState, refusalOfTime } from './admission.ts';
+import { isReadyFor, lacksKnownState, refusalOfFutureId, refusalOfSkew } from './admission.ts';
 import { answerOfOutcome } from './outcome-answers.ts';
 
 /** A request is repeated after the retry interval, which doubles up to this many times. */
@@ -206,8 +206,9 @@ export class GlobalCall {
     yield () => majorityTimeMs(this.#replica, view) !== null;
     const id = this.#idOf(ticket);
     const isNew = find() === null && !this.#isLogged;
-    const misdated = isNew ? refusalOfTime(this.#replica, view, { request: this.#request, timeMs: id.timeMs }) : null;
-    if (misdated?.kind === 'error' && misdated.code === 'SESSION_EXPIRED') return this.#responder.answer(misdated);
+    const skewed = isNew && !this.#request.isForwarded ? refusalOfSkew(this.#replica, view, this.#request) : null;
+    if (skewed !== null) return this.#responder.answer(skewed);
+    const misdated = isNew ? refusalOfFutureId(this.#replica, view, id.timeMs) : null;
     if (misdated !== null) return this.#refuse(ticket, misdated);
     const isOver = (): boolean =>
       this.#replica.state.values.global.isCommitted(this.key, name) ||
@@ -297,7 +298,8 @@ export class GlobalCall {
 
   /** An earlier attempt may still be decided, so the ticket makes the error indefinite. */
   #refuse(ticket: GlobalTicket, refusal: Answer): void {
-    const isFirst = this.#request.id?.retry === false && ticket.idempotencyName === undefined && !this.#isLogged;
+    const { id, isForwarded } = this.#request;
+    const isFirst = id?.retry === false && ticket.idempotencyName === undefined && !this.#isLogged && !isForwarded;
     this.#responder.answer(isFirst ? refusal : Object.assign({ ticket: globalTicketText(ticket) }, refusal));
   }
 

@@ -187,7 +187,7 @@ describe('history 21: voters without an era', () => {
   });
 
   it.each(['r1', 'r3'])('get one by a ballot, although %s is down', (down) => {
-    const world = startedWithQuickVoters(3, { initialRelease: 8 });
+    const world = startedWithQuickVoters(3, { upgraded: ['r1', 'r2', 'r3'] });
     const before = setIn(world, 'r2');
     expect(before.era).toBeUndefined();
     world.stopRegion(down);
@@ -198,7 +198,7 @@ describe('history 21: voters without an era', () => {
   });
 
   it('choose one era if all regions ask for it at once, and none without a majority', () => {
-    const world = startedWithQuickVoters(3, { initialRelease: 8 });
+    const world = startedWithQuickVoters(3, { upgraded: ['r1', 'r2', 'r3'] });
     connectOnly(world);
     const claims = world.regions.map((region) => beginWrite(world, region, swap('k', region, null)));
     world.run(3_000);

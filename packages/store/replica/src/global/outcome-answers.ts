@@ -1,5 +1,6 @@
 import {
   isConditionalWrite,
+  lockStepOf,
   mergedConditionDetail,
   type Answer,
   type ClientRequest,
@@ -76,7 +77,9 @@ function resultOf(replica: Replica, outcome: DecidedOutcome, request: ClientRequ
 function currentRefusal(replica: Replica, key: string, request: ClientRequest | null): CommandResult {
   const { state } = replica;
   const live = valueAsOf(state.read(key)?.value ?? null, expiryTimeMs(replica));
-  const compares = request !== null && isConditionalWrite(request.operation) ? comparesOf(request) : [];
+  // A lock is refused for its record, whatever the value.
+  const isByValue = request !== null && isConditionalWrite(request.operation) && lockStepOf(request.operation) === null;
+  const compares = isByValue ? comparesOf(request) : [];
   if (compares.length > 0 && compares.every((one) => compareHolds(state, one, live))) return { kind: 'notApplied' };
   const stamp = live !== null && valueType(live) === 'register' ? valueVersion(live) : null;
   return { kind: 'refused', value: registerValue(live), stamp, ...deadlineFieldOf(live) };

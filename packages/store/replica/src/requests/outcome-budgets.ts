@@ -49,7 +49,8 @@ export class OutcomeBudgets {
   refusalOfKeyedWrite(request: ClientRequest): Refusal | null {
     const { idempotencyBytesMax } = this.#nodeContext.options.limits;
     const bytes = keyedOutcomeBytes(this.#replicas);
-    const usedBytes = 2 * bytes < idempotencyBytesMax ? 0 : this.#charge(request, resultBytes);
+    const isShared = 2 * bytes < idempotencyBytesMax || !isAtLeast(this.#nodeContext.versions.cluster, 9);
+    const usedBytes = isShared ? 0 : this.#charge(request, resultBytes);
     if (usedBytes <= resultBytes + idempotencyBytesMax / partsPerBudget)
       return this.#refusalOfKeyedBytes(bytes, request);
     const detail = `the results of writes with an Idempotency-Key take more than half of limits.idempotencyBytesMax (${idempotencyBytesMax}), and this token has used its share of the rest; raise the limit`;
@@ -64,8 +65,10 @@ export class OutcomeBudgets {
   #refusalOfKeyedBytes(bytes: number, { id }: ClientRequest): Refusal | null {
     const { idempotencyBytesMax } = this.#nodeContext.options.limits;
     if (bytes < (id?.retry === true ? 2 : 1) * idempotencyBytesMax) return null;
+    // A node of 0.8 may have forwarded the request, and does not know the newer code.
+    const code = isAtLeast(this.#nodeContext.versions.cluster, 9) ? 'OUTCOMES_FULL' : 'OVERLOADED';
     const detail = `the stored results of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
-    return { code: 'OUTCOMES_FULL', detail };
+    return { code, detail };
   }
 
   /** Returns the token's usage. Without access control, callers cannot be told apart, and have none. */

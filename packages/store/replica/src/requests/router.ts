@@ -41,7 +41,7 @@ import type { Refusal } from '../node/refusals.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 import { missingMajority } from '../global/majority.ts';
 import { noMajorityAnswer } from '../global/tickets.ts';
-import { refusalOfRegionalLock } from '../global/admission.ts';
+import { refusalOfRegionalLock, refusalOfSkew } from '../global/admission.ts';
 
 /** The delay before an unlimited wait or a read of a transaction is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
@@ -202,11 +202,19 @@ export class RequestRouter {
       refusalOfHalted(open, this.#nodeContext, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);
-    const isMovable = isGlobal && open.request.mayMove === true && open.partitions === null;
-    const missing = isMovable ? missingMajority(this.#firstPartition, this.#parts.voters.view) : null;
-    if (missing !== null) return open.answer(noMajorityAnswer(open.request, missing, false));
+    const early = isGlobal && open.partitions === null ? this.#answerOnArrival(open.request) : null;
+    if (early !== null) return open.answer(early);
     if (isGlobal) this.#regionStage.parkGlobal(open);
     if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
+  }
+
+  /** The responses to a global call that are definite only as long as it has not been forwarded. */
+  #answerOnArrival(request: SubRequest): Answer | null {
+    const { view } = this.#parts.voters;
+    const missing = request.mayMove === true ? missingMajority(this.#firstPartition, view) : null;
+    return missing === null
+      ? refusalOfSkew(this.#firstPartition, view, request)
+      : noMajorityAnswer(request, missing, false);
   }
 
   /** A contender of 0.8 reads its vote first, and gives up on this error. */

@@ -66,6 +66,7 @@ import { needsSpace } from '../writes/needs-space.ts';
 import { refusalOfLockedKeys } from '../expiry/validation.ts';
 import { OutcomeBudgets } from './outcome-budgets.ts';
 import { hasGlobalConditions } from '../state/global/dependent-commands.ts';
+import { holdsBackTxn, refusalOfExpiredRead } from './open-request-waits.ts';
 
 type Txn = Extract<WriteOperation, { kind: 'txn' }>;
 type RenewalOperation = Extract<ClientRequest['operation'], { kind: 'leaseKeepAlive' | 'renewLeases' }>;
@@ -203,6 +204,10 @@ export class ServeStage {
       case 'get':
       case 'read': {
         const replica = this.#partitionOfKey(open, operation.key);
+        const refusal = operation.consistent
+          ? refusalOfExpiredRead(replica, this.#parts.voters.view, operation.key)
+          : null;
+        if (refusal !== null) return refusal;
         const answer = keyReads.readImmediately(replica, operation);
         if (answer === null) keyReads.read(replica, operation, { timeoutMs, responder: open.responder() });
         else open.answer(answer);
@@ -327,6 +332,13 @@ export class ServeStage {
       this.#parts.transactions.resolve(id, this.#replicaOf(open).id, open, timeoutMs);
       return null;
     }
+    if (
+      given.kind === 'txn' &&
+      isGlobal &&
+      open.partitions === null &&
+      this.#holdsBack(open, { ...request, operation: given })
+    )
+      return null;
     const operation = withKnownDeadline(replica, request);
     if (operation.kind !== 'txn') return this.#write(open, operation, request);
     const guarded = request.guardsRemovals === true ? withGuardedRemovals(operation) : operation;
@@ -340,6 +352,14 @@ export class ServeStage {
       if (refusal !== null) return refusal;
     }
     return this.#write(open, withBareVersions(operation), request);
+  }
+
+  #holdsBack(open: OpenRequest, request: ClientRequest & { readonly operation: Txn }): boolean {
+    return holdsBackTxn(open, request, {
+      replicaOf: (key) => this.#replica(this.#nodeContext.slices.partitionOf(key)),
+      view: this.#parts.voters.view,
+      serve: (remaining) => this.serve(open, remaining),
+    });
   }
 
   #write(open: OpenRequest, operation: WriteOperation, request: ClientRequest): Refusal | null {

@@ -1,5 +1,12 @@
 import { clientId, partitionId, regionId, type ClientId } from '@skerry/base';
-import { globalTicketText, type Answer, type ConflictEntry, type Idempotency, type Operation } from '@skerry/api';
+import {
+  globalTicketText,
+  type Answer,
+  type ConflictEntry,
+  type Idempotency,
+  type OneWinner,
+  type Operation,
+} from '@skerry/api';
 import { encodeLinkFrame, type LinkMessage } from '../regions/frames/link-message.ts';
 import type { GlobalState, Mark } from '../state/global/global-state.ts';
 import type { GlobalMessage } from '../state/global/messages.ts';
@@ -296,4 +303,27 @@ export function runToStep(world: RegionsWorld, holder: string, step: WriteStep, 
   world.until(isReached, 20_000, `the step ${step}`);
   if (step === 'requested') world.run(30);
   world.passes = passes;
+}
+
+/** The write as a client of 0.9 sends it without a scope. */
+export function unscoped<T extends object>(write: T, oneWinner: OneWinner = { waitsFor: 1 }): T {
+  return { ...write, oneWinner };
+}
+
+/** Drops the messages to the region that carry a commit. It then learns of decisions only as proposals. */
+export function withholdCommits(world: RegionsWorld, region: string): void {
+  world.passes = (_, to, message) => to !== region || !carriesCommit(message);
+}
+
+/** Begins a write in a region that is not the holder's, and runs until r1 has committed it. That region does not get the commit. */
+export function decideUnheard(
+  world: RegionsWorld,
+  region: string,
+  write: Parameters<typeof beginWrite>[2],
+): GlobalWrite {
+  const { prefix } = markOf(world, 'r1');
+  withholdCommits(world, region);
+  const begun = beginWrite(world, region, unscoped(write));
+  world.until(() => markOf(world, 'r1').prefix > prefix, 20_000, 'the commit');
+  return begun;
 }

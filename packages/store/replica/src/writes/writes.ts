@@ -15,7 +15,7 @@ import {
   type WriteRequest,
 } from './waiting-writes.ts';
 import { Batcher, batchPolicies } from '../node/batcher.ts';
-import { awaitsOpenRequest, blockingKeyOf } from '../state/global/dependent-commands.ts';
+import { awaitsOpenRequest, blockedDetail, blockingKeyOf } from '../state/global/dependent-commands.ts';
 
 /**
  * Orders consistent writes after this node's pending quorum-less writes. A consistent write waits until those for its
@@ -222,8 +222,7 @@ export class Writes {
       const key = blockingKeyOf(this.#replica.state, decodeCommand(new ByteReader(write.command)));
       if (key === null && !others.some((later) => overtakes(later, write))) this.#release(write);
       if (key === null || missing === null) continue;
-      const detail = `the call depends on ${JSON.stringify(key)}, which has an undecided global write, and ${missing}; a set or a delete still works`;
-      write.refusal = { kind: 'noMajority', detail };
+      write.refusal = { kind: 'noMajority', detail: blockedDetail(key, missing) };
       this.#abandon(write);
     }
     this.#replica.nodeContext.schedule.markBusy(this.#replica.id);

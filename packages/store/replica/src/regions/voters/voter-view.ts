@@ -127,7 +127,7 @@ export class VoterView {
   /** False while a client of 0.8 may hold a global lock, which needs the votes of a majority (I20). */
   get hasEndedVotes(): boolean {
     const { own, set } = this;
-    if (!isUpgraded(this.firstPartition.state.header.clusterVersion)) return true;
+    if (!isUpgraded(this.#nodeContext.versions.cluster)) return true;
     const records = this.recentRecords().set(this.#nodeContext.options.region, own);
     return set.voters.filter(({ region }) => records.get(region)?.hasEndedVotes === true).length >= majorityOf(set);
   }

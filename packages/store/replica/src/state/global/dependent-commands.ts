@@ -26,6 +26,8 @@ export function hasGlobalConditions({ header }: Machine): boolean {
 
 function dependenciesOf(command: Command): readonly KeyInterval[] {
   if (command.kind === 'swap' || command.kind === 'setDeadline') return [{ key: command.key }];
+  if (command.kind === 'restore')
+    return command.mode === 'create' || command.mode === 'update' ? [{ key: command.key }] : [];
   if (command.kind === 'txn') return dependenciesOfTxn(command);
   if (command.kind === 'txnPrepare') return dependenciesOfTxn(command.txn);
   const accesses = command.kind === 'program' ? programAccesses(command.steps) : [];
@@ -33,9 +35,16 @@ function dependenciesOf(command: Command): readonly KeyInterval[] {
   return accesses.flatMap(({ action, interval }) => (action === 'read' ? [interval] : []));
 }
 
-type Txn = TxnCommand | Extract<Command, { readonly kind: 'txnPrepare' }>['txn'];
+type Txn = Pick<
+  TxnCommand | Extract<Command, { readonly kind: 'txnPrepare' }>['txn'],
+  'compares' | 'then' | 'otherwise'
+>;
 
-function dependenciesOfTxn({ compares, then, otherwise }: Txn): readonly KeyInterval[] {
+export function dependenciesOfTxn({ compares, then, otherwise }: Txn): readonly KeyInterval[] {
   const steps = [...then, ...otherwise].filter((step) => step.kind !== 'letIn');
   return steps.every(isReadStep) ? [] : [...compares, ...steps.filter(isReadStep)].map(({ key }) => ({ key }));
+}
+
+export function blockedDetail(key: string, missing: string): string {
+  return `the call depends on ${JSON.stringify(key)}, which has an undecided global write, and ${missing}; a set or a delete still works`;
 }

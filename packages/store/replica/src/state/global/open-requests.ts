@@ -10,10 +10,15 @@ export interface OpenRequest {
   readonly id: RequestId;
   /** The cluster time at which the request was last logged. */
   readonly loggedMs: number;
+  /** The cluster time at which it was first logged. */
+  readonly openedMs: number;
 }
 
-const storedLayout = record<{ readonly loggedMs: number; readonly request: GlobalRequest }>({
+type Times = Pick<OpenRequest, 'loggedMs' | 'openedMs'>;
+
+const storedLayout = record<Times & { readonly request: GlobalRequest }>({
   loggedMs: uint48,
+  openedMs: uint48,
   request: requestLayout,
 });
 
@@ -32,8 +37,8 @@ export class OpenRequests {
     this.#parts = parts;
     this.#prefix = range.from;
     for (const { value } of parts.store.scan(range)) {
-      const { request, loggedMs } = decoded(storedLayout, value);
-      this.#index(request as WriteRequest, loggedMs);
+      const { request, ...times } = decoded(storedLayout, value);
+      this.#index(request as WriteRequest, times);
     }
   }
 
@@ -66,6 +71,11 @@ export class OpenRequests {
     return [...this.#byKey.values()].flatMap((ofKey) => [...ofKey.values()]);
   }
 
+  /** Lowers a limit for the collection of tombstones. A delete that follows an open request must still be there to win against its commit. */
+  limitCollection(untilMs: number): number {
+    return this.all().reduce((limitMs, { openedMs }) => Math.min(limitMs, openedMs - 1), untilMs);
+  }
+
   requestOf({ key, id }: OpenRequest): GlobalRequest {
     const stored = this.#parts.store.get(this.#prefix + outcomeName(key, id.name));
     return decoded(storedLayout, assertPresent(stored, 'an open request is stored')).request;
@@ -73,9 +83,11 @@ export class OpenRequests {
 
   add(request: WriteRequest): void {
     const { store, header } = this.#parts;
-    const stored = encoded(storedLayout, { loggedMs: header.clusterMs, request }, 256 + (request.value?.length ?? 0));
+    const openedMs = this.#byKey.get(request.key)?.get(request.id.name)?.openedMs ?? header.clusterMs;
+    const times = { loggedMs: header.clusterMs, openedMs };
+    const stored = encoded(storedLayout, { ...times, request }, 256 + (request.value?.length ?? 0));
     store.defer(this.#prefix + outcomeName(request.key, request.id.name), stored);
-    this.#index(request, header.clusterMs);
+    this.#index(request, times);
   }
 
   close(key: string, name: string): void {
@@ -85,8 +97,8 @@ export class OpenRequests {
     this.#parts.store.deferDelete(this.#prefix + outcomeName(key, name));
   }
 
-  #index({ key, id }: WriteRequest, loggedMs: number): void {
+  #index({ key, id }: WriteRequest, times: Times): void {
     const ofKey = this.#byKey.get(key) ?? new Map<string, OpenRequest>();
-    this.#byKey.set(key, ofKey.set(id.name, { key, id, loggedMs }));
+    this.#byKey.set(key, ofKey.set(id.name, { key, id, ...times }));
   }
 }

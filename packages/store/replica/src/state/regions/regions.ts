@@ -457,7 +457,7 @@ export class Regions {
     if (!isRetaining && legacyTombstones.canDrop) legacyTombstones.drop(limit);
     const highest = this.#values.tombstones.collect(
       stable,
-      { untilMs: this.#header.clusterMs - keepMs, limit },
+      { untilMs: this.#values.global.open.limitCollection(this.#header.clusterMs - keepMs), limit },
       (key, record) => {
         this.#values.history.onCollected(key, record);
         this.#values.global.onCollected(record.value);
@@ -471,7 +471,7 @@ export class Regions {
   firstCollectable(untilMs: number): string | number | null {
     const { tombstones, legacyTombstones } = this.#values;
     if (legacyTombstones.canDrop && !retainsForEvicted(this.#header)) return this.#header.legacyTombstones.count;
-    return tombstones.firstCollectable(this.stablePositions(), untilMs);
+    return tombstones.firstCollectable(this.stablePositions(), this.#values.global.open.limitCollection(untilMs));
   }
 
   /** Identifies the first entries that every region has, and that {@link recordReports} would drop; null if there are none. */

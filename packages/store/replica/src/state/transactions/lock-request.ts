@@ -81,5 +81,6 @@ function clientLockRequest({ kind, id }: Extract<Command, { id: unknown }>, touc
 export function hasMovedKey({ owns }: Machine, command: Command): boolean {
   if (command.kind === 'txn')
     return [...command.compares, ...command.then, ...command.otherwise].some(({ key }) => !owns(key));
-  return 'key' in command && !owns(command.key);
+  // Both halves of a split have the open requests.
+  return 'key' in command && command.kind !== 'closeRequest' && !owns(command.key);
 }

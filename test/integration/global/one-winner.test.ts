@@ -1,0 +1,207 @@
+import type { Client } from '@skerry/client';
+import { election, lock, update } from '@skerry/recipes';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
+
+/* What applications see of conditions in three regions (I38). */
+
+const regions = ['eu', 'us', 'ap'];
+const roundTripMs = 80;
+const inRegion = { scope: 'region' } as const;
+const isMissing = { key: 'k', value: null } as const;
+
+let cluster: VirtualCluster;
+let clients: [Client, Client, Client];
+beforeEach(async () => {
+  cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 }, latencyMs: roundTripMs / 2 });
+  clients = [await cluster.connect('eu'), await cluster.connect('us'), await cluster.connect('ap')];
+  return () => cluster.close();
+});
+
+const failureOf = (call: Promise<unknown>): Promise<unknown> =>
+  cluster.finish(
+    call.then(
+      () => null,
+      (error) => error,
+    ),
+  );
+
+async function roundTripsOf(call: () => Promise<unknown>): Promise<number> {
+  const startMs = cluster.wallMs;
+  return cluster.finish(call().then(() => (cluster.wallMs - startMs) / roundTripMs));
+}
+
+/** Cuts only the links between nodes, and waits until the region has noticed. */
+async function cutReplication(region: string): Promise<void> {
+  cluster.cutReplication(region);
+  await cluster.advance(6_000);
+}
+
+describe('without a scope', () => {
+  test.each<[string, (db: Client) => Promise<boolean>]>([
+    ['a swap', async (db) => (await db.swap('k', db.home, null)).valid],
+    [
+      'a transaction on one key',
+      async (db) =>
+        (await db.txn({ if: [isMissing], then: [{ set: 'k', value: db.home }], else: [{ get: 'k' }] })).succeeded ===
+        true,
+    ],
+    ['a lock', async (db) => (await lock(db, 'k', { wait: false })) !== null],
+  ])('%s has one winner', async (_, claim) => {
+    const wins = await cluster.finish(Promise.all(clients.map(claim)));
+    expect(wins.filter(Boolean)).toHaveLength(1);
+  });
+
+  test('a transaction on two keys is refused, and names the option that allows it', async () => {
+    const txn = { if: [isMissing], then: [{ set: 'j', value: 'v' }] };
+    expect(await failureOf(clients[0].txn(txn))).toMatchObject({
+      code: 'SCOPE_REQUIRED',
+      message: expect.stringContaining("scope: 'region'"),
+    });
+    expect(await cluster.finish(clients[0].txn(txn, inRegion))).toMatchObject({ succeeded: true });
+  });
+
+  test('a swap fails without a majority, and names the missing regions, while its region still decides by itself', async () => {
+    const db = await cluster.connect('eu', { failover: false, timeoutMs: 2_000 });
+    await cutReplication('eu');
+    expect(await failureOf(db.swap('k', 'a', null))).toMatchObject({
+      code: 'TIMEOUT',
+      outcome: 'notApplied',
+      message: expect.stringMatching(/eu does not hear ap, us.*scope: 'region'/),
+    });
+    expect(await cluster.finish(db.swap('k', 'b', null, inRegion))).toMatchObject({ outcome: 'applied' });
+  });
+
+  test('a swap that was open when the cut began is undecided, and does not suggest its region', async () => {
+    const db = await cluster.connect('eu', { failover: false, timeoutMs: 8_000 });
+    cluster.cutReplication('eu');
+    expect(await failureOf(db.swap('k', 'a', null))).toMatchObject({
+      outcome: 'undecided',
+      message: expect.not.stringContaining('scope'),
+    });
+  });
+
+  test('a swap is decided in a region that was rebuilt empty', async () => {
+    await cluster.finish(clients[1].swap('k', 'a', null));
+    cluster.destroy('eu');
+    await cluster.finish(cluster.rebuild('eu'));
+    const db = await cluster.connect('eu');
+    expect(await cluster.finish(db.swap('k', 'b', null))).toMatchObject({ outcome: 'refused', value: 'a' });
+  });
+
+  test.each([-3_600_000, 3_600_000])(
+    "a swap is decided although its client's clock is off by %i ms",
+    async (offsetMs) => {
+      cluster.moveClock(offsetMs, 'eu');
+      await cluster.advance(2_000);
+      expect(await cluster.finish(clients[0].swap('k', 'a', null))).toMatchObject({ outcome: 'applied' });
+    },
+  );
+});
+
+describe('history 5: where a condition goes', () => {
+  test('a swap without failover waits for its restarting region', async () => {
+    const db = await cluster.connect('eu', { failover: false });
+    await cluster.finish(db.set('k', 'v'));
+    cluster.stop('eu');
+    const swapping = db.swap('k', 'x', 'v');
+    await cluster.advance(8_000);
+    await cluster.finish(cluster.restart('eu'));
+    expect(await cluster.finish(swapping)).toMatchObject({ outcome: 'applied', region: 'eu' });
+  });
+
+  test('a swap leaves a region without a majority, also after a global write of its key', async () => {
+    await cluster.finish(clients[0].swap('k', 'a', null));
+    await cutReplication('eu');
+    const { outcome, region } = await cluster.finish(clients[0].swap('k', 'b', 'a'));
+    expect([outcome, region === 'eu']).toEqual(['applied', false]);
+  });
+
+  test('it fails with BEHIND if the other region lacks a set of its client, even one that was not awaited', async () => {
+    await cutReplication('eu');
+    void clients[0].set('k', 'v');
+    expect(await failureOf(clients[0].swap('k', 'x', null))).toMatchObject({ code: 'BEHIND' });
+    expect(await cluster.finish(clients[1].get('k', { regions: 'global' }))).toMatchObject({ value: null });
+  });
+
+  test('a regional swap does not fail over', async () => {
+    cluster.stop('eu');
+    await cluster.finish(clients[0].set('moved', 'v'));
+    expect(await failureOf(clients[0].swap('k', 'a', null, { ...inRegion, timeoutMs: 5_000 }))).toMatchObject({
+      code: 'TIMEOUT',
+    });
+    expect(await cluster.finish(clients[1].get('k', { regions: 'global' }))).toMatchObject({ value: null });
+  });
+});
+
+test("history 13: the client's own conditions work in a cut-off region", async () => {
+  const db = await cluster.connect('eu', { failover: false, timeoutMs: 3_000 });
+  await cluster.finish(Promise.all(['a', 'p/1', 'p/2'].map((key) => db.set(key, 'v'))));
+  await cutReplication('eu');
+  await cluster.finish(db.deletePrefix('p/'));
+  expect(await cluster.finish(db.delete('a'))).toMatchObject({ outcome: 'applied' });
+  expect(await cluster.finish(db.list(''))).toMatchObject({ entries: [] });
+  expect(await cluster.finish(lock(db, 'l', { ...inRegion, wait: false }))).not.toBeNull();
+});
+
+describe('round trips', () => {
+  test('repeated swaps take one, an occasional one from elsewhere two, and a lock no more', async () => {
+    const [eu, us] = clients;
+    await cluster.advance(10_000);
+    const times = [];
+    for (let count = 0; count < 200; count++)
+      times.push(await roundTripsOf(() => us.swap('k', `${count + 1}`, count === 0 ? null : `${count}`)));
+    expect(times[0]).toBeLessThanOrEqual(3.3);
+    expect(times.toSorted((a, b) => a - b)[100]).toBeLessThanOrEqual(1.3);
+    expect(await roundTripsOf(() => eu.swap('k', 'x', '200'))).toBeLessThanOrEqual(2.3);
+    expect(await roundTripsOf(() => lock(eu, 'l'))).toBeLessThanOrEqual(2.5);
+  });
+
+  test('30 concurrent updates of one client end within a second', async () => {
+    const add = (db: Client): Promise<unknown> => update(db, 'k', (value) => `${Number(value) + 1}`);
+    const addMany = (db: Client): Promise<unknown> => Promise.all(Array.from({ length: 30 }, () => add(db)));
+    expect((await roundTripsOf(() => addMany(clients[1]))) * roundTripMs).toBeLessThan(1_000);
+    await cluster.finish(Promise.all(clients.map(addMany)));
+    expect(await cluster.finish(clients[0].get('k', { regions: 'global' }))).toMatchObject({ value: '120' });
+  });
+});
+
+describe('a default lock', () => {
+  test('is lost by a cut-off holder before the next one gets it, with a higher token', async () => {
+    const first = await cluster.finish(lock(clients[0], 'l', { ttlMs: 3_000 }));
+    const next = lock(clients[1], 'l').then((hold) => ({ hold, wasLost: first.lost.aborted }));
+    await cluster.advance(10_000);
+    expect(first.lost.aborted).toBe(false);
+    cluster.cut('eu');
+    const { hold, wasLost } = await cluster.finish(next);
+    expect([wasLost, hold.token > first.token]).toEqual([true, true]);
+  });
+
+  test('leaves no hold if `onWait` throws', async () => {
+    const db = await cluster.connect('eu', { failover: false });
+    await cutReplication('eu');
+    const onWait = (): void => {
+      throw new Error('gave up');
+    };
+    expect(await failureOf(lock(db, 'l', { onWait }))).toMatchObject({ message: 'gave up' });
+    cluster.heal();
+    await cluster.advance(5_000);
+    expect(await cluster.finish(lock(clients[1], 'l', { wait: false }))).not.toBeNull();
+  });
+
+  test('an election has one leader, and the next follows its resignation at once', async () => {
+    const leaders: string[] = [];
+    const terms = clients.map(async (db, at) => {
+      const hold = await election(db, 'e', regions[at]!).campaign();
+      leaders.push(regions[at]!);
+      return hold;
+    });
+    const hold = await cluster.finish(Promise.race(terms));
+    await cluster.advance(20_000);
+    expect(leaders).toHaveLength(1);
+    await cluster.finish(hold.release());
+    await cluster.advance(1_000);
+    expect(leaders).toHaveLength(2);
+    for (const term of terms) term.catch(() => null);
+  });
+});
