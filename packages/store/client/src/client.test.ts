@@ -90,6 +90,7 @@ describe('a transaction', () => {
         { kind: 'get', key: 'b' },
       ],
       otherwise: [{ kind: 'delete', key: 'c' }],
+      oneWinner: { waitsFor: 1 },
     });
     expect(second?.operation).toEqual(first?.operation);
     expect(first?.id).toMatchObject({ sequence: 1 });

@@ -410,15 +410,15 @@ export class Client extends TypedValues {
    */
   txn<B extends Blocking = undefined>(
     txn: Txn,
-    options?: WithBlocking<TxnOptions, B>,
+    options?: WithBlocking<WithGlobal<TxnOptions>, B>,
   ): Promise<Committed<TxnResponse, B>>;
-  txn(txn?: TypedTxn, options: TxnOptions = {}): TxnBuilder<unknown> | Promise<TxnResponse<unknown>> {
+  txn(txn?: TypedTxn, options: WithGlobal<TxnOptions> = {}): TxnBuilder<unknown> | Promise<TxnResponse<unknown>> {
     if (txn !== undefined) return this.#txn(txn, options);
     checkOptions('Without a transaction, txn()', options, names.noNames);
     return new TxnBuilder((parts, its) => this.#txn(parts, its));
   }
 
-  #txn(txn: TypedTxn, options: TxnOptions): Promise<TxnResponse<unknown>> {
+  #txn(txn: TypedTxn, options: WithGlobal<TxnOptions>): Promise<TxnResponse<unknown>> {
     return promised(() => {
       checkOptions('txn()', options, names.txnNames);
       checkTxnNames(txn);

@@ -116,13 +116,15 @@ async function tryToAcquire(db: Client, claim: GlobalClaim, signal: AbortSignal 
   }
 }
 
-async function whyUnavailable(db: Client): Promise<Waiting> {
+/** Returns null while the node has not yet noticed what is missing. */
+async function whyUnavailable(db: Client): Promise<Waiting | null> {
   const call = { timeoutMs: statusMsMax };
   try {
     const [regions, { version, voters, pending }] = await Promise.all([db.regions(call), db.voters(call)]);
     const isVoter = (name: string): boolean => version === 0 || voters.some(({ region }) => region === name);
     const missing = regions.filter(({ region, state }) => state !== 'self' && state !== 'up' && isVoter(region));
     const detail = version === 0 && pending !== null ? { detail: pending } : {};
+    if (missing.length === 0 && !('detail' in detail)) return null;
     return { reason: 'unavailable', regions: missing.map(({ region }) => region), ...detail };
   } catch {
     return { reason: 'unavailable', regions: [db.connection?.region ?? db.home] };

@@ -18,7 +18,7 @@ beforeEach(async () => {
   // The ticks of idle nodes would take most of the CPU time while a lease expires.
   const timing = { tickMs: 100, heartbeatTicks: 1, electionTicksMin: 4, electionTicksMax: 8 };
   cluster = await startVirtualCluster({ regions: { north: 1, south: 1 }, timing });
-  db = await cluster.connect('north');
+  db = await cluster.connect('north', { scope: 'region' });
   return () => cluster.close();
 });
 

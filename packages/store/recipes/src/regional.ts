@@ -69,16 +69,16 @@ export async function takeInRegion(
  * Like `AbortSignal.any`, but only for the duration of `run`. In Node.js 20, `AbortSignal.any` leaks a record in each
  * source signal.
  */
-export async function withAnySignal(
+export async function withAnySignal<T>(
   sources: readonly AbortSignal[],
-  run: (signal: AbortSignal) => Promise<void>,
-): Promise<void> {
+  run: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const any = new AbortController();
-  const abort = (): void => any.abort();
+  const abort = (): void => any.abort(sources.find(({ aborted }) => aborted)?.reason);
   for (const source of sources) source.addEventListener('abort', abort);
   if (sources.some(({ aborted }) => aborted)) abort();
   try {
-    await run(any.signal);
+    return await run(any.signal);
   } finally {
     for (const source of sources) source.removeEventListener('abort', abort);
   }

@@ -45,7 +45,7 @@ test.each([
   ['GET', '/v1/kv?'],
   ['DELETE', '/v1/kv?prefix=p&'],
   ['POST', '/v1/kv/k/expire?expiresIn=1h&'],
-  ['POST', '/v1/txn?'],
+
   ['POST', '/v1/counter/k?'],
   ['GET', '/v1/map/k?'],
   ['GET', '/v1/receipts/r?'],

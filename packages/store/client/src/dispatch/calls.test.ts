@@ -86,7 +86,13 @@ describe('the response to a call', () => {
     const swapped = track(db.swap('k', 'new', null));
     await cluster.host.settle();
     expect(swapped.value).toMatchObject({ valid: false, outcome: 'refused', value: 'other' });
-    expect(cluster.last.request.operation).toEqual({ kind: 'swap', key: 'k', newValue: bytes('new'), oldValue: null });
+    expect(cluster.last.request.operation).toEqual({
+      kind: 'swap',
+      key: 'k',
+      newValue: bytes('new'),
+      oldValue: null,
+      oneWinner: { waitsFor: 1 },
+    });
   });
 
   it('is a client-side error if a key or value has a lone surrogate', async () => {

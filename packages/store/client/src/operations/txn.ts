@@ -4,7 +4,7 @@ import { wrongKind } from '../arguments.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { registerExpiryOf } from '../expiry.ts';
 import type { Blocking, WithBlocking } from '../responses.ts';
-import type { TxnOptions } from '../types.ts';
+import type { TxnOptions, WithGlobal } from '../types.ts';
 import { checkOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
 import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
@@ -28,10 +28,10 @@ interface Fields {
  * The builder is not a promise, and awaiting it without `commit()` throws a `TypeError`.
  */
 export class TxnBuilder<Result = TxnResponse> {
-  readonly #run: (txn: Txn, options: TxnOptions) => Promise<unknown>;
+  readonly #run: (txn: Txn, options: WithGlobal<TxnOptions>) => Promise<unknown>;
   readonly #parts = { if: [] as TxnCompare[], then: [] as TxnStep[], else: [] as TxnStep[] };
 
-  constructor(run: (txn: Txn, options: TxnOptions) => Promise<Result>) {
+  constructor(run: (txn: Txn, options: WithGlobal<TxnOptions>) => Promise<Result>) {
     this.#run = run;
   }
 
@@ -60,7 +60,9 @@ export class TxnBuilder<Result = TxnResponse> {
   }
 
   /** Runs the transaction. */
-  commit<B extends Blocking = undefined>(options: WithBlocking<TxnOptions, B> = {}): Promise<Committed<Result, B>> {
+  commit<B extends Blocking = undefined>(
+    options: WithBlocking<WithGlobal<TxnOptions>, B> = {},
+  ): Promise<Committed<Result, B>> {
     return this.#run(this.#parts as Txn, options) as Promise<Committed<Result, B>>;
   }
 }
@@ -102,7 +104,11 @@ function verbOf(step: TxnStep): string {
 }
 
 /** Implements `Client.txn`. */
-export async function runTxn(calls: CallRunner, txn: TypedTxn, options: TxnOptions): Promise<TxnResponse<unknown>> {
+export async function runTxn(
+  calls: CallRunner,
+  txn: TypedTxn,
+  options: WithGlobal<TxnOptions>,
+): Promise<TxnResponse<unknown>> {
   const operation = txnOperation(txn);
   const result = await calls.ask(operation, options);
   const response = toTxnResponse(result);

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Client } from '../client.ts';
 import { applied, keyAnswer, track } from '../testing/fake-cluster.ts';
 import { got, missing, moved, moveTo, partition, seen, setUp } from '../testing/moved-client.ts';
+import { inCurrentRegion } from '../operations/scopes.ts';
 
 const partitions = [{ partition, positions: missing, dots: [] }];
 const txn = { kind: 'txn', timeout: false, outcome: 'applied', succeeded: true, results: [] } as const;
@@ -12,7 +13,7 @@ describe('a call to a node that lacks writes that the session has seen', () => {
     get: [got, (db) => db.get('k')],
     list: [{ kind: 'list', entries: [], next: null, timeout: false }, (db) => db.list('')],
     conflicts: [{ kind: 'conflicts', entries: [], next: null }, (db) => db.conflicts('')],
-    swap: [keyAnswer({ valid: false, outcome: 'refused' }), (db) => db.swap('k', 'v', null)],
+    swap: [keyAnswer({ valid: false, outcome: 'refused' }), (db) => db.swap('k', 'v', null, inCurrentRegion)],
     transaction: [txn, (db) => db.txn({ then: [{ get: 'k0' }, { get: 'k1' }, { get: 'k' }] })],
     'quorum-less write': [keyAnswer({}), (db) => db.set('k', 'v', { consistent: false })],
   };

@@ -14,7 +14,7 @@ const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
   // Version 2 may gain operations, which an older node rejects with UNKNOWN_OPERATION. It may also gain messages and
   // fields that are sent only after the other side has announced them (`features.ts`).
-  2: 'a290c94ee7ea15766c418e8cd748ee75',
+  2: 'dfdefcfb973574ad87e4eaf338daf95f',
 };
 
 it('the message layouts match the recorded hash of this protocol version', () => {

@@ -132,7 +132,7 @@ describe('a consistent write with an idempotency key', () => {
 
 describe('the stored results of writes with idempotency keys', () => {
   const large = 'x'.repeat(400_000);
-  const full = { kind: 'error', code: 'OVERLOADED', detail: expect.stringContaining('limits.idempotencyBytesMax') };
+  const full = { kind: 'error', code: 'OUTCOMES_FULL', detail: expect.stringContaining('limits.idempotencyBytesMax') };
   const failing: Operation = {
     kind: 'txn',
     compares: [{ kind: 'value', key: goes, equals: null }],
