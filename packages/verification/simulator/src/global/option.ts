@@ -13,7 +13,7 @@ const passiveOptions: ReadonlySet<string> = new Set(['global', 'splits', 'placem
 
 export const globalCalls: Option = {
   name: 'global',
-  help: 'real clients make global calls in up to five regions, while regions are partitioned, evicted, rebuilt and restored, and the voters change (I3, I37)',
+  help: 'real clients make global calls in up to five regions, while regions are partitioned, evicted, rebuilt and restored, and the voters change (I3, I37, I38)',
   kind: 'workload',
   chance: 0.06,
   cannotTolerate: {
