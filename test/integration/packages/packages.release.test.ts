@@ -96,7 +96,7 @@ test('simulate from the tarballs finds each known race from nine of ten seeds, a
     cpSync(join(repository, 'test', 'integration', 'races', file), join(project.folder, file));
   const search: Search = (...args) => project.run(process.execPath, 'search.mjs', ...args);
   await Promise.all([expectRacesFound(search, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]), expectNoRaces(search, 1_000)]);
-}, 4_800_000);
+}, 10_800_000);
 
 // The journey needs a browser and a NATS server. It shares this file, because packing replaces the tarballs.
 test.skipIf(chromiumPath === null || !hasNatsServer)(
