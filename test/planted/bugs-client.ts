@@ -91,8 +91,8 @@ export const clientBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/client/src/operations/call-runner.ts',
-        find: '!isGlobal && isOfHome(operation, failover ?? this.#regions.failover);',
-        replace: "!isGlobal && isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers';",
+        find: 'isOfHome(operation, mayMove)',
+        replace: "isOfHome(operation, mayMove) && operation.kind === 'changeMembers'",
       },
     ],
     caughtBy: test(

@@ -35,7 +35,7 @@ export const conditionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/state/global/commands.ts`,
-        find: 'if (!reserveIdempotencyKeys(machine, entry.fields?.global)) return;',
+        find: 'if (!reserveIdempotencyKeys(machine, given.fields?.global)) return;',
         replace: '',
       },
     ],

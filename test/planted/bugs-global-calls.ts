@@ -9,7 +9,11 @@ export const globalCallBugs: readonly PlantedBug[] = [
     name: 'global-no-exchange-after-promise',
     what: 'A new holder proposes before it has asked a majority for their proposals.',
     edits: [
-      { file: `${global}/proposer.ts`, find: 'ballot) === 0;\n    yield* task.exchange();', replace: 'ballot) === 0;' },
+      {
+        file: `${global}/proposer.ts`,
+        find: "yield* task.exchange(this.#unreadFounders().length > 0 ? 'globalRead' : 'exchange');",
+        replace: '',
+      },
     ],
     caughtBy: test(
       `${global}/deciding.test.ts`,
@@ -322,8 +326,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/requests/serve-stage.ts`,
-        find: '|| id?.retry !== false) return',
-        replace: '|| id === undefined) return',
+        find: 'if (id?.retry !== false) return this.#budgets',
+        replace: 'if (id === undefined) return this.#budgets',
       },
     ],
     caughtBy: test(
@@ -362,8 +366,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/state/global/outcomes.ts`,
-        find: 'idempotency.arrivedMs <= arrivalsMs',
-        replace: 'idempotency.arrivedMs <= arrivalsMs - Infinity',
+        find: 'idempotency.arrivedMs <= this.horizon.arrivalsMs',
+        replace: 'idempotency.arrivedMs <= -Infinity',
       },
     ],
     caughtBy: test(
@@ -416,7 +420,10 @@ export const globalCallBugs: readonly PlantedBug[] = [
         replace: 'Math.min(timeMs, this.#options.decisionMs)',
       },
     ],
-    caughtBy: test(`${global}/retrying.test.ts`, 'a client that is a year ahead finds its outcome after the retention'),
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'a client that is minutes ahead finds its outcome after the retention',
+    ),
   },
   {
     name: 'global-outcome-ignores-majority-time',
@@ -472,8 +479,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/batch.ts`,
-        find: 'Math.max(request.timeMs, expiryTimeMs(this.#replica))',
-        replace: 'expiryTimeMs(this.#replica)',
+        find: 'Math.max(request.timeMs, expiryTimeMs(this.#replica));\n    const stored',
+        replace: 'expiryTimeMs(this.#replica);\n    const stored',
       },
     ],
     caughtBy: test(`${global}/expiring.test.ts`, 'after %s, they neither read nor replace the value'),
@@ -514,19 +521,27 @@ export const globalCallBugs: readonly PlantedBug[] = [
         find: '&& hearsMajority(replica, view));',
         replace: '&& (hearsMajority(replica, view) || attempt === 0));',
       },
-      { file: `${global}/call.ts`, find: 'this.#voters.view) !== null;', replace: 'this.#voters.view) !== -1;' },
+      {
+        file: `${global}/call.ts`,
+        find: 'majorityTimeMs(this.#replica, view) !== null;',
+        replace: 'majorityTimeMs(this.#replica, view) !== -1;',
+      },
     ],
     caughtBy: test(`${global}/calls.test.ts`, 'is not applied, and logs nothing, on a node that hears no majority'),
   },
   {
     name: 'global-outcomes-exceed-limit',
-    what: 'The outcomes of global writes do not count toward `idempotencyBytesMax`.',
+    what: 'The outcomes of global writes do not count toward their budget.',
     edits: [
-      { file: `${replica}/requests/serve-stage.ts`, find: ' + state.values.global.outcomes.bytes;', replace: ';' },
+      {
+        file: `${replica}/requests/outcome-budgets.ts`,
+        find: 'const bytes = plainOutcomeBytes(this.#replicas);',
+        replace: 'const bytes = 0;',
+      },
     ],
     caughtBy: test(
       `${global}/calls.test.ts`,
-      'is refused while the outcomes fill idempotencyBytesMax, unlike a retry, a resolve and a read',
+      'is refused while the outcomes fill their budget, unlike a retry, a resolve and a read',
     ),
   },
   {
@@ -568,7 +583,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     ],
     caughtBy: test(
       `${global}/calls.test.ts`,
-      'is refused if its ID is years ahead, and so is a ticket with a key that is too long',
+      'is refused if its ID is over five minutes ahead, and so is a ticket with a key that is too long',
     ),
   },
   {
@@ -589,8 +604,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${replica}/requests/forwarding/request-forwarder.ts`,
-        find: "answer.kind === 'key' && answer.timeout;",
-        replace: "answer.kind === 'key' && answer.timeout && answer.valid;",
+        find: "answer.outcome === 'notApplied'",
+        replace: "answer.outcome === 'refused'",
       },
     ],
     caughtBy: test(`${global}/calls.test.ts`, 'works on every node, also on one that does not host the partition'),
@@ -701,10 +716,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
     name: 'global-horizon-stopped-by-slow-clocks',
     what: 'An outcome that was decided while the clocks were behind stops the horizon for that long.',
     edits: [{ file: `${global}/retention.ts`, find: 'majorityMs) >= keepMs ?', replace: 'majorityMs) < 0 ?' }],
-    caughtBy: test(
-      `${global}/retrying.test.ts`,
-      'an outcome that was decided while the clocks were a year behind is dropped after the retention',
-    ),
+    caughtBy: test(`${global}/retrying.test.ts`, 'a voter that was a year behind delays the removal of no outcome'),
   },
   {
     name: 'global-steady-clocks-drop-new-outcome',

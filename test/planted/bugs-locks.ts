@@ -1,5 +1,9 @@
 import { test, type PlantedBug } from './lib/bug.ts';
 
+const replica = 'packages/store/replica/src';
+const locks = `${replica}/global/locks.test.ts`;
+const applications = 'test/integration/global/one-winner.test.ts';
+
 /** Bugs that break I20. */
 export const lockBugs: readonly PlantedBug[] = [
   {
@@ -8,8 +12,8 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/leases/lost-leases.ts',
-        find: 'globalVoteKey.test(key) ? null',
-        replace: "globalVoteKey.test('') ? null",
+        find: 'lockVoteKey.test(key) ? null',
+        replace: "lockVoteKey.test('') ? null",
       },
     ],
     caughtBy: test(
@@ -18,33 +22,77 @@ export const lockBugs: readonly PlantedBug[] = [
     ),
   },
   {
-    name: 'global-token-not-read',
-    what: 'A new holder of a global lock does not continue from the tokens that its majority has stored.',
+    name: 'lock-freed-by-blind-write',
+    what: 'A lock can be acquired while its record exists, if an ordinary write has deleted its value.',
     edits: [
       {
-        file: 'packages/store/recipes/src/global/vote.ts',
-        find: 'this.#owner.sawToken(highestToken(tokens.values));',
-        replace: '',
+        file: `${replica}/global/batch.ts`,
+        find: ' && current === null && lock === null)',
+        replace: ' && current === null)',
       },
     ],
-    caughtBy: test(
-      'packages/verification/simulator/src/voters/lock-scenarios.test.ts',
-      'I20: continues from the stored fencing token, even if that is ahead of every clock',
-    ),
+    caughtBy: test(locks, 'is taken from its holder, but not freed, if a cut-off region %s'),
   },
   {
-    name: 'global-lock-outlives-majority',
-    what: 'A holder keeps a global lock for as long as any one region renews its vote.',
+    name: 'lock-renewed-without-value',
+    what: 'A renewal succeeds although an ordinary write has replaced the value.',
     edits: [
       {
-        file: 'packages/store/recipes/src/global/ballot.ts',
-        find: 'lasting.length >= set.majority &&',
-        replace: 'lasting.length >= (this.hasWon ? 1 : set.majority) &&',
+        file: `${replica}/global/batch.ts`,
+        find: 'isOwn && current !== null && equalStamps(valueStamp(current), lock.token);',
+        replace: 'isOwn;',
       },
     ],
-    caughtBy: test(
-      'packages/verification/simulator/src/voters/lock-scenarios.test.ts',
-      "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (seed %i)",
-    ),
+    caughtBy: test(locks, 'is taken from its holder, but not freed, if a cut-off region %s'),
+  },
+  {
+    name: 'lock-deletion-ignores-renewal',
+    what: 'The deletion of an expired lock also ends one that has been renewed since.',
+    edits: [
+      {
+        file: `${replica}/global/batch.ts`,
+        find: 'lock !== null && equalStamps(lock.renewal, request.renewal)',
+        replace: 'lock !== null',
+      },
+    ],
+    caughtBy: test(locks, 'survives a deletion in the batch of its renewal'),
+  },
+  {
+    name: 'lock-end-deletes-other-value',
+    what: 'The end of a lock deletes a value that has replaced its own.',
+    edits: [
+      {
+        file: `${replica}/global/batch.ts`,
+        find: 'equalStamps(valueStamp(stored), token)',
+        replace: '!equalStamps(stampZero, token)',
+      },
+    ],
+    caughtBy: test(locks, 'leaves a value that has replaced its own when it ends'),
+  },
+  {
+    name: 'lock-forgotten-by-new-leader',
+    what: 'A new leader does not time the locks that it finds.',
+    edits: [
+      {
+        file: `${replica}/global/lock-expiry.ts`,
+        find: 'for (const key of found)',
+        replace: 'for (const key of found.slice(0, 0))',
+      },
+    ],
+    caughtBy: test(locks, 'lasts a whole TTL after %s, and then ends'),
+  },
+  {
+    name: 'lock-beside-old-votes',
+    what: 'A new lock does not wait for the end of the votes of 0.8.',
+    edits: [{ file: `${replica}/global/admission.ts`, find: ' || view.hasEndedVotes;', replace: ' || true;' }],
+    caughtBy: test(locks, 'allows the votes of the old lock until it is finalized, and the new lock one TTL later'),
+  },
+  {
+    name: 'lock-outlives-its-ttl',
+    what: 'A holder counts more than the TTL.',
+    edits: [
+      { file: `packages/store/recipes/src/global-hold.ts`, find: '(1 - driftShare)', replace: '(3 - driftShare)' },
+    ],
+    caughtBy: test(applications, 'is lost by a cut-off holder before the next one gets it, with a higher token'),
   },
 ];

@@ -30,6 +30,7 @@ import { topologyBugs } from './bugs-topologies.ts';
 import { transactionBugs } from './bugs-transactions.ts';
 import { versionBugs } from './bugs-versions.ts';
 import type { PlantedBug } from './lib/bug.ts';
+import { oneWinnerBugs } from './bugs-one-winner.ts';
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...raftBugs,
@@ -62,5 +63,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...sharedFateBugs,
   ...globalCallBugs,
   ...conditionBugs,
+  ...oneWinnerBugs,
   ...versionBugs,
 ];

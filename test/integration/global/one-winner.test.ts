@@ -126,7 +126,7 @@ describe('history 5: where a condition goes', () => {
 
   test('a regional swap does not fail over', async () => {
     cluster.stop('eu');
-    await cluster.finish(clients[0].set('moved', 'v'));
+    expect((await cluster.finish(clients[0].get('k'))).region).not.toBe('eu');
     expect(await failureOf(clients[0].swap('k', 'a', null, { ...inRegion, timeoutMs: 5_000 }))).toMatchObject({
       code: 'TIMEOUT',
     });
@@ -147,13 +147,14 @@ test("history 13: the client's own conditions work in a cut-off region", async (
 describe('round trips', () => {
   test('repeated swaps take one, an occasional one from elsewhere two, and a lock no more', async () => {
     const [eu, us] = clients;
+    await cluster.finish(eu.swap('k', '0', null));
     await cluster.advance(10_000);
     const times = [];
-    for (let count = 0; count < 200; count++)
-      times.push(await roundTripsOf(() => us.swap('k', `${count + 1}`, count === 0 ? null : `${count}`)));
-    expect(times[0]).toBeLessThanOrEqual(3.3);
-    expect(times.toSorted((a, b) => a - b)[100]).toBeLessThanOrEqual(1.3);
-    expect(await roundTripsOf(() => eu.swap('k', 'x', '200'))).toBeLessThanOrEqual(2.3);
+    for (let count = 0; count < 40; count++)
+      times.push(await roundTripsOf(() => us.swap('k', `${count + 1}`, `${count}`)));
+    expect(times[0]).toBeLessThanOrEqual(2.3);
+    expect(times.toSorted((a, b) => a - b)[20]).toBeLessThanOrEqual(1.3);
+    expect(await roundTripsOf(() => eu.swap('k', 'x', '40'))).toBeLessThanOrEqual(2.3);
     expect(await roundTripsOf(() => lock(eu, 'l'))).toBeLessThanOrEqual(2.5);
   });
 

@@ -300,11 +300,12 @@ describe('history 6: an open request without a caller', () => {
     abandon(world);
     world.run(100);
     for (const region of ['r2', 'r3']) world.stopRegion(region);
-    for (const region of world.regions) world.startRegion(region);
+    for (const region of ['r2', 'r3']) world.startRegion(region);
     world.passes = passes;
     world.run(5_000);
     expect([isOpen(world), readLocally(world, 'r2')]).toEqual([true, null]);
     world.until(() => !isOpen(world));
+    world.startRegion('r1');
     const { store, keys } = partitionOf(world, 'r2');
     expect([converged(world), [...store.scan(keys.range('Gw'))]]).toEqual(['x', []]);
   });
@@ -382,7 +383,7 @@ describe('history 7: deadlines, collected deletes and refusals', () => {
     const world = withValue({ timing: { tombstoneKeepMs: 100 } });
     // No leader may evaluate the request before the tombstone is gone, and no repeat may renew its timestamp.
     world.passes = (_, __, { kind }) => kind !== 'positions';
-    beginWrite(world, 'r1', { ...set('other', 'v'), with: { timeoutMs: 50 } }).settle();
+    beginWrite(world, 'r3', { ...set('other', 'v'), with: { timeoutMs: 50 } }).settle();
     const create = beginWrite(world, 'r2', unscoped({ ...swap('k', 'x', null), with: { timeoutMs: 50 } }));
     create.settle();
     const deleted = versionIn(world.ask('r3', set('k', 'w')));
@@ -395,7 +396,7 @@ describe('history 7: deadlines, collected deletes and refusals', () => {
 
   it('a delete that follows an open request is not collected before the commit arrives', () => {
     const world = withValue({ timing: { tombstoneKeepMs: 100 } });
-    world.passes = (_, to, { kind }) => to !== 'r1' || kind !== 'positions';
+    world.passes = (_, __, { kind }) => kind !== 'positions';
     const swapping = beginWrite(world, 'r2', unscoped(swap('k', 'x', 'v')));
     world.until(() => markOf(world, 'r1').proposal?.last === 2);
     world.ask('r2', del('k'));

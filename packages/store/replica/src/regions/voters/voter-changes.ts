@@ -210,7 +210,8 @@ export class VoterChanges {
     const ballotTimeoutMs = retryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
     const mayBeginBallot = now.monoMs - leader.ballotMs >= ballotTimeoutMs;
     const [others, wanted] = [view.recentRecords(), this.#wantedVoters(leader)];
-    if (wanted !== null && own.set.era === undefined) leader.newEra ??= randomWriter(options.random);
+    if (wanted !== null && own.set.version > 0 && own.set.era === undefined)
+      leader.newEra ??= randomWriter(options.random);
     const next = nextRecord(own, { region, others, wanted, newEra: leader.newEra, mayBeginBallot });
     if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leader);
     leader.ballotMs = next.set === own.set ? now.monoMs : -Infinity;
