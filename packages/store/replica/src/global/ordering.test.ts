@@ -27,7 +27,7 @@ import {
 } from '../testing/global.ts';
 import { RegionsWorld, type RegionsOptions } from '../testing/regions-world.ts';
 import { k0, k1, partitionCount, put, txn } from '../testing/spanning.ts';
-import { isSplit, manyKeys, stays } from '../testing/splits.ts';
+import { isSplit, manyKeys } from '../testing/splits.ts';
 import { get, set, swap, valueOf, versionIn } from '../testing/world.ts';
 
 /* Global and ordinary writes on one key (I3), by the histories of the design. r1 holds the ballot, and the clients are in r2. */

@@ -145,6 +145,11 @@ function returnsView(step: TxnOperation | undefined, key: string, { type }: Valu
   return step.kind === 'update' ? step.change.type === type && hasSmallView(type) : step.kind === 'read';
 }
 
+const unknownTicketDetails: Readonly<Record<string, string>> = {
+  SEQUENCE_ANSWERED: 'the outcome was already reported and is no longer stored',
+  SESSION_EXPIRED: 'the session has expired',
+};
+
 /**
  * Builds the response to a consistent write from its outcome. If the outcome is undecided, the response carries
  * `ticket` for `resolve`.
@@ -203,10 +208,8 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
         result.isFound ? { kind: 'lease', ttlMs: result.ttlMs } : { kind: 'error', code: 'LEASE_NOT_FOUND' },
       );
     case 'error':
-      if (operation === 'resolve' && result.code === 'SEQUENCE_ANSWERED')
-        return errorAnswer('TICKET_UNKNOWN', 'the outcome was already reported and is no longer stored');
-      if (operation === 'resolve' && result.code === 'SESSION_EXPIRED')
-        return errorAnswer('TICKET_UNKNOWN', 'the session has expired');
+      if (operation === 'resolve' && result.code in unknownTicketDetails)
+        return errorAnswer('TICKET_UNKNOWN', unknownTicketDetails[result.code] as string);
       return errorAnswer(result.code, result.detail ?? errorDetailOf(operation, result.code));
   }
 }
