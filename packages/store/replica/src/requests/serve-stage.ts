@@ -65,7 +65,7 @@ import { spaceRefusalOf } from '../group/space.ts';
 import { needsSpace } from '../writes/needs-space.ts';
 import { refusalOfLockedKeys } from '../expiry/validation.ts';
 import { OutcomeBudgets } from './outcome-budgets.ts';
-import { hasGlobalConditions } from '../state/global/dependent-commands.ts';
+import { hasGlobalConditions } from '../state/global/scope.ts';
 import { holdsBackTxn, refusalOfExpiredRead } from './open-request-waits.ts';
 
 type Txn = Extract<WriteOperation, { kind: 'txn' }>;

@@ -3,7 +3,6 @@ import type { Command } from '../command.ts';
 import type { Machine } from '../machine.ts';
 import type { CommandResult } from '../result.ts';
 import type { TxnCommand } from '../transactions/commands.ts';
-import { isAtLeast } from '../upgrades/cluster-version.ts';
 
 /* The regional writes whose effect depends on a value, and which a global write of that value could therefore contradict. */
 
@@ -14,14 +13,6 @@ export const awaitsOpenRequest: CommandResult = { kind: 'notApplied' };
 export function blockingKeyOf({ values }: Machine, command: Command): string | null {
   const { open } = values.global;
   return open.isEmpty ? null : open.firstKeyIn(dependenciesOf(command));
-}
-
-/** The responding node adds the detail, because that depends only on the request. */
-export const scopeRequired: CommandResult = { kind: 'rejected', code: 'SCOPE_REQUIRED', detail: '' };
-
-/** True if this partition may no longer decide a condition that must have one winner in the whole cluster (I38). */
-export function hasGlobalConditions({ header }: Machine): boolean {
-  return header.regions.size > 0 && isAtLeast(header.clusterVersion, 9);
 }
 
 function dependenciesOf(command: Command): readonly KeyInterval[] {

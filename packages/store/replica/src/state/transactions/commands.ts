@@ -10,7 +10,7 @@ import { readValueBytes, type CommandResult, type UnstoredResult } from '../resu
 import { Draft } from './draft.ts';
 import { applySteps, requestShares } from './steps.ts';
 import { compareLayout, operationLayout } from './txn-layout.ts';
-import { hasGlobalConditions, scopeRequired } from '../global/dependent-commands.ts';
+import { hasGlobalConditions, scopeRequired } from '../global/scope.ts';
 
 export interface TxnCommand {
   readonly kind: 'txn';

@@ -19,7 +19,7 @@ import type { WriteResult } from './values.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import { missOf } from '../regions/missed-removals.ts';
 import { sameRegister } from './value-comparison.ts';
-import { hasGlobalConditions, scopeRequired } from '../global/dependent-commands.ts';
+import { hasGlobalConditions, scopeRequired } from '../global/scope.ts';
 
 /**
  * Consistent writes of one key. If `lease` is not null, the key is attached to that lease and is deleted when it ends.
