@@ -4,7 +4,8 @@ import { expiryTimeMs, missingMajority } from '../global/majority.ts';
 import type { Refusal } from '../node/refusals.ts';
 import type { VoterView } from '../regions/voters/voter-view.ts';
 import type { Replica } from '../replica.ts';
-import { blockedDetail, dependenciesOfTxn } from '../state/global/dependent-commands.ts';
+import { blockedDetail } from '../state/global/dependent-commands.ts';
+import { dependenciesOfTxn } from '../state/global/txn-dependencies.ts';
 import { withRemainingTime } from './forwarding/scope.ts';
 import type { OpenRequest } from './open-request.ts';
 

@@ -1,8 +1,8 @@
-import { isReadStep, programAccesses, type KeyInterval } from '@skerry/api';
+import { programAccesses, type KeyInterval } from '@skerry/api';
 import type { Command } from '../command.ts';
 import type { Machine } from '../machine.ts';
 import type { CommandResult } from '../result.ts';
-import type { TxnCommand } from '../transactions/commands.ts';
+import { dependenciesOfTxn } from './txn-dependencies.ts';
 
 /* The regional writes whose effect depends on a value, and which a global write of that value could therefore contradict. */
 
@@ -24,16 +24,6 @@ function dependenciesOf(command: Command): readonly KeyInterval[] {
   const accesses = command.kind === 'program' ? programAccesses(command.steps) : [];
   if (accesses.every(({ action }) => action === 'read')) return [];
   return accesses.flatMap(({ action, interval }) => (action === 'read' ? [interval] : []));
-}
-
-type Txn = Pick<
-  TxnCommand | Extract<Command, { readonly kind: 'txnPrepare' }>['txn'],
-  'compares' | 'then' | 'otherwise'
->;
-
-export function dependenciesOfTxn({ compares, then, otherwise }: Txn): readonly KeyInterval[] {
-  const steps = [...then, ...otherwise].filter((step) => step.kind !== 'letIn');
-  return steps.every(isReadStep) ? [] : [...compares, ...steps.filter(isReadStep)].map(({ key }) => ({ key }));
 }
 
 export function blockedDetail(key: string, missing: string): string {

@@ -35,7 +35,7 @@ import { applySteps, requestShares } from './steps.ts';
 import { stampOfSet, stepsOf, voteOf } from './votes.ts';
 import { expiredAttempt, haveOneTime } from './one-time.ts';
 import { deadlineMsOf } from '../values/write-request.ts';
-import { blockingKeyOf } from '../global/dependent-commands.ts';
+import { dependenciesOfTxn } from '../global/txn-dependencies.ts';
 
 /**
  * The commands of the two-phase commit of a cross-partition transaction, in protocol order. The home partition is its
@@ -206,7 +206,8 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
   // No new transaction is prepared while a split is closing. The command is resent after the split.
   if (!isPrepared && header.split.stage === 'closes') return;
   // The same holds while a global write may change a value that the transaction depends on.
-  if (!isPrepared && blockingKeyOf(machine, { kind: 'txnPrepare', id, txn, votes }) !== null) return;
+  const { open } = machine.values.global;
+  if (!isPrepared && !open.isEmpty && open.firstKeyIn(dependenciesOfTxn(txn)) !== null) return;
   if (!isPrepared) for (const recording of machine.recordings) recording.recordVote(attemptKey(txn), header.applied);
   const all = isPrepared ? votes : [...votes, voteOf(machine, { txn, votes })];
   if (localPartition === txn.home && all.length === participants.length)
