@@ -1,5 +1,4 @@
 import { readText } from '@skerry/base';
-import type { TxnOptions } from '@skerry/client';
 import { exitCode } from '@skerry/processes';
 import { Command } from 'commander';
 import type { Regions } from '../../shared/cluster/call-options.ts';
@@ -64,7 +63,7 @@ Examples:
       );
       if (flags.allowExpired !== true) await refuseIfExpired(invocation, deadlines);
       const response = await invocation.db.txn(txn, {
-        ...(keyCallOptions(flags, terminal) as TxnOptions & { readonly blocking: false }),
+        ...keyCallOptions(flags, terminal),
         ...scopeOption(flags),
         ...(message !== undefined && { message }),
         ...messageOption(flags),
