@@ -63,7 +63,8 @@ Examples:
       );
       if (flags.allowExpired !== true) await refuseIfExpired(invocation, deadlines);
       const response = await invocation.db.txn(txn, {
-        ...keyCallOptions(flags, terminal),
+        // The steps are known only now, so the client checks whether they can be global.
+        ...keyCallOptions(flags as CallFlags, terminal),
         ...scopeOption(flags),
         ...(message !== undefined && { message }),
         ...messageOption(flags),
