@@ -13,7 +13,7 @@ import { Clocks } from './clocks.ts';
 import { History, type WriteInput } from './history.ts';
 import { MessageObserver } from './messages.ts';
 import { OneRegionCalls } from './one-region.ts';
-import { oneRegionPrefix, prefix, yearMs, type GlobalPlan } from './plan.ts';
+import { oneRegionPrefix, prefix, type GlobalPlan } from './plan.ts';
 import { TimedCuts } from './timed-cuts.ts';
 import { VoterChanges } from './voter-changes.ts';
 
@@ -25,6 +25,8 @@ const patienceMs = 10_000;
 const loadMsMax = 16_000;
 /** The run waits for the outcomes to be dropped only if no clock was further ahead. */
 const aheadMsMax = 3_000;
+/** More than the regions' skew and drift, and less than the minute from which a node corrects a client's time. */
+const uncorrectedAheadMs = 45_000;
 const loopsPerRegion = 3;
 const lastName = `${prefix}last`;
 
@@ -262,12 +264,14 @@ export class GlobalRun implements Workload {
   async #race(): Promise<void> {
     const calls = this.#callsIn(this.#lastHistory);
     const { queue, plan } = this.#system;
-    // The horizon follows a majority's clocks and never falls (docs/global.md). If they are ahead by more than the retention, a
-    // client must be so far off that its node corrects it. If they have also been set back since, no client can write until they catch up.
+    // The horizon follows a majority's clocks and never falls (docs/global.md). If they were ahead by more than the retention, only a
+    // client whose clock is as far ahead can write. After a jump of an hour, none can, because its node would correct it.
     const spoiledMs = startWallMs + queue.nowMs + (plan.timing.sessionIdleMs ?? Infinity);
     this.#isHorizonAhead = this.#clocks.countReaching(spoiledMs) >= this.#voters.majorityMin;
     const claim = async (usual: Caller, random: SeededRandom): Promise<void> => {
-      const caller = this.#isHorizonAhead ? await this.#callers.connect(usual.world, random, yearMs) : usual;
+      const caller = this.#isHorizonAhead
+        ? await this.#callers.connect(usual.world, random, uncorrectedAheadMs)
+        : usual;
       const turn = { caller, key: lastName, random, isBlocking: true };
       const write = (): ReturnType<typeof calls.write> =>
         calls.write({ op: 'cas', oldValue: null, newValue: `g${this.#nextValue++}` }, turn);

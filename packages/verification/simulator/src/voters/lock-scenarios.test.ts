@@ -149,7 +149,7 @@ describe('a global lock', () => {
     await cluster.run(ttlMs);
     expect(hold.lost.aborted).toBe(true);
     await cluster.run(ttlMs);
-    expect(waits.at(-1)).toEqual({ reason: 'unavailable', regions: ['r2'] });
+    expect(waits).toEqual([{ reason: 'unavailable', regions: ['r2'] }]);
     cluster.set(2, 'heal');
     await cluster.finish((await cluster.finish(waiting)).release());
     const aborter = new AbortController();
