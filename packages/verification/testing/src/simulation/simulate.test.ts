@@ -30,7 +30,7 @@ test('a failure names its faults and a seed, which replays it', async () => {
 
 test('faults are aimed at each step of a global write', async () => {
   const steps = new Set<string>();
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= 150 && steps.size < 5; seed++) {
     const { faults } = await failureOf({ regions, seed, faults: ['delay'] }, async (cluster) => {
       const db = await cluster.connect('eu');
       await cluster.withFaults(() => db.set('mode', 'fast', { regions: 'global' }));
