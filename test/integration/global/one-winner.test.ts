@@ -124,6 +124,20 @@ describe('history 5: where a condition goes', () => {
     expect(await cluster.finish(clients[1].get('k', { regions: 'global' }))).toMatchObject({ value: null });
   });
 
+  test('a swap goes to the last region once its home has been removed', async () => {
+    const [eu, us] = clients;
+    const lost = ['ap', 'eu'];
+    for (const region of lost) cluster.destroy(region);
+    for (const region of lost) await cluster.finish(us.evictRegion(region));
+    for (const region of lost) await cluster.finish(us.forceVoters(region, { voting: false }));
+    for (const region of lost) await cluster.finish(us.removeRegion(region));
+    await cluster.advance(8_000);
+    expect([eu.scope, await cluster.finish(eu.swap('k', 'a', null))]).toMatchObject([
+      'region',
+      { outcome: 'applied', region: 'us' },
+    ]);
+  });
+
   test('a regional swap does not fail over', async () => {
     cluster.stop('eu');
     expect((await cluster.finish(clients[0].get('k'))).region).not.toBe('eu');

@@ -183,7 +183,7 @@ describe('a promotion', () => {
 
   /** Whether the transaction succeeded, or the reason for its refusal. */
   function outcomeOf(txn: Txn): Promise<unknown> {
-    return pipeline.txn(txn).then(
+    return pipeline.txn(txn, { scope: 'region' }).then(
       ({ succeeded }) => succeeded,
       ({ code, details }: { code: string; details: { reason?: string } }) => details.reason ?? code,
     );

@@ -358,8 +358,14 @@ export class HttpDispatcher {
       const ticket = globalTicketText(globalTicketOf(key, id));
       return this.#ask(reply, { ...request, id, regions: 'global', timeoutMs: remainingMs() }, { ticket });
     };
-    const answer = await attempt(systemRuntime.wallMs());
-    return answer.kind === 'error' && answer.details?.timeMs !== undefined ? attempt(answer.details.timeMs) : answer;
+    let answer = await attempt(systemRuntime.wallMs());
+    const majorityMs = answer.kind === 'error' ? answer.details?.timeMs : undefined;
+    const offsetMs = majorityMs === undefined ? 0 : majorityMs - systemRuntime.wallMs();
+    if (majorityMs !== undefined) answer = await attempt(majorityMs);
+    // A refusal ends like this if its value has changed before the node could show it.
+    while (idempotency === undefined && 'outcome' in answer && answer.outcome === 'notApplied' && !answer.timeout)
+      answer = await attempt(systemRuntime.wallMs() + offsetMs);
+    return answer;
   }
 
   async #writeWithPooledId(

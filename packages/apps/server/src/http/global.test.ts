@@ -80,6 +80,18 @@ test('a condition is repeated as a global call if a second region has just joine
   expect(harness.requests.map(({ regions }) => regions)).toEqual([undefined, 'global']);
 });
 
+test('a refused swap is repeated if its condition is true again', async () => {
+  const { reply } = harness;
+  harness.reply = (request) =>
+    harness.requests.length > 1
+      ? reply(request)
+      : { kind: 'key', valid: false, timeout: false, value: null, version: null, outcome: 'notApplied' };
+  const { body } = await harness.call('POST', '/v1/kv/k/swap?scope=global', {
+    body: { newValue: 'v', oldValue: null },
+  });
+  expect([body, harness.requests.length]).toMatchObject([{ outcome: 'applied' }, 2]);
+});
+
 test.each(['scope=region&regions=global', 'scope=global&regions=all', 'scope=global&ttl=1m', 'scope=world'])(
   'a PUT with %s is refused',
   async (query) => {

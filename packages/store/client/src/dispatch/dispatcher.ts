@@ -758,7 +758,8 @@ export class Dispatcher {
     const global = answer.kind === 'error' ? asGlobalCall(entry.request, answer) : null;
     const majorityMs = answer.kind === 'error' ? answer.details?.timeMs : undefined;
     // A refusal ends like this if its value has changed before the node could show it.
-    const isNotApplied = 'outcome' in answer && answer.outcome === 'notApplied' && entry.call.hasTimeLeft(nowMs);
+    const isNotApplied =
+      'outcome' in answer && answer.outcome === 'notApplied' && (!answer.timeout || entry.call.hasTimeLeft(nowMs));
     if (global !== null || majorityMs !== undefined || isNotApplied) {
       if (global !== null) this.#options.cluster.hasGlobalConditions = true;
       entry.request = global ?? entry.request;

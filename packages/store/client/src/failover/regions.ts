@@ -166,6 +166,10 @@ export class Regions {
     return this.#options.failover;
   }
 
+  get hasOneVoter(): boolean {
+    return this.#options.cluster.voters?.regions.length === 1;
+  }
+
   get hasGlobalConditions(): boolean {
     return this.#options.cluster.hasGlobalConditions === true;
   }

@@ -172,7 +172,7 @@ export class CallRunner {
 
   /** Where a condition without a scope is decided, as far as the client knows. */
   get scope(): Scope {
-    return this.#scope !== 'region' && this.#regions.hasGlobalConditions ? 'global' : 'region';
+    return this.#scope ?? (this.#regions.hasGlobalConditions ? 'global' : 'region');
   }
 
   /** Reads a key. The result is never older than a version that this client has seen, unless it is marked `behind`. */
@@ -419,9 +419,9 @@ export class CallRunner {
   }
 
   #scoped(write: ConditionalWrite, scope: Scope | undefined, regions: ScopeChoice['regions']): ScopedWrite {
-    const { hasGlobalConditions } = this.#regions;
+    const { hasGlobalConditions, hasOneVoter } = this.#regions;
 
-    return scopedWrite(write, { scope, clientScope: this.#scope, regions, hasGlobalConditions });
+    return scopedWrite(write, { scope, clientScope: this.#scope, regions, hasGlobalConditions, hasOneVoter });
   }
 
   #requestOf(

@@ -15,6 +15,7 @@ export interface ScopeChoice {
   readonly clientScope: Scope | undefined;
   readonly regions: RegionCount | 'global' | undefined;
   readonly hasGlobalConditions: boolean;
+  readonly hasOneVoter: boolean;
 }
 
 export interface ScopedWrite {
@@ -38,9 +39,11 @@ export function scopedWrite(write: ConditionalWrite, choice: ScopeChoice): Scope
   const problem = globalCallProblem(write);
   if (scope === 'global' && problem !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail: problem });
   // The node refuses a write that is not global, if it should have been, and says why.
-  const isGlobal = problem === null && (scope === 'global' || choice.hasGlobalConditions || lockStepOf(write) !== null);
+  const isNamed = (scope ?? choice.clientScope) === 'global';
+  const isGlobal = problem === null && (isNamed || choice.hasGlobalConditions || lockStepOf(write) !== null);
 
   const operation = { ...write, oneWinner: { waitsFor: regions ?? 1 } };
-  if (!isGlobal) return { operation, regions, placement: 'home' };
+  // The only region that is left of a cluster need not be the client's home.
+  if (!isGlobal) return { operation, regions, placement: choice.hasOneVoter ? 'usual' : 'home' };
   return { operation, regions: 'global', placement: scope === 'global' ? 'any' : 'usual' };
 }

@@ -110,6 +110,7 @@ describe('a global write', () => {
     // A refusal cannot show the state that the swap expects.
     writeGlobally(world, 'r1', del('k'));
     expect([losers[7]!.retry('r3').settle(), finalValue(world)]).toEqual(['notApplied', null]);
+    expect(losers[7]!.answer).toMatchObject({ timeout: false });
   });
 
   it('is refused if its ID is over five minutes ahead, and so is a ticket with a key that is too long', () => {

@@ -53,6 +53,9 @@ export function answerOfOutcome(replica: Replica, request: ClientRequest, outcom
     return outcome.result.kind === 'notApplied' ? resolvedKey : keyReusedError;
   // The fingerprint of an idempotency key has already matched the result to the request.
   if (id?.idempotency === undefined && isResultOfOtherWrite(write, result)) return reusedIdError;
+  // The write was refused, so this is no timeout, and no duplicate can apply it.
+  if (result.kind === 'notApplied' && outcome.result.kind === 'refused')
+    return Object.assign({}, writeAnswer(write.kind, '', result), { timeout: false });
   if (result.kind !== 'error' || result.code !== 'WRONG_TYPE') return writeAnswer(write.kind, '', result);
   const isGuardedDelete = write.kind === 'txn' && write.then[0]?.kind === 'delete' && write.oneWinner !== undefined;
   return isGuardedDelete ? errorAnswer('SCOPE_REQUIRED', mergedConditionDetail) : notPlain;

@@ -227,7 +227,10 @@ export class ServeStage {
     const served = { ...request, isBehind: open.behind, isForwarded: open.partitions !== null };
     if (refusal === null) this.#parts.global.serve(replica, served, open.responder());
     // Another region may know an earlier attempt. The ticket makes the error indefinite.
-    else if (ticket !== null && (ticket.idempotencyName !== undefined || request.id?.retry === true))
+    else if (
+      ticket !== null &&
+      (ticket.idempotencyName !== undefined || request.id?.retry === true || served.isForwarded)
+    )
       return Object.assign({ ticket: globalTicketText(ticket) }, refusal);
     return refusal;
   }

@@ -367,7 +367,8 @@ function isUnfencedTimeout({ regions, operation }: SubRequest, answer: Answer): 
     regions === 'global' &&
     operation.kind !== 'resolve' &&
     (answer.kind === 'key' || answer.kind === 'txn') &&
-    answer.outcome === 'notApplied'
+    answer.outcome === 'notApplied' &&
+    answer.timeout
   );
 }
 
