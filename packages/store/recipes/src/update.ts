@@ -1,5 +1,5 @@
 import { checkOptions } from '@skerry/base';
-import type { Client, Scope } from '@skerry/client';
+import { SkerryError, type Client, type Scope } from '@skerry/client';
 
 /** The client methods that {@link update} uses. */
 export type UpdateDb = Pick<Client, 'get' | 'swap' | 'scope'>;
@@ -70,7 +70,11 @@ async function writeBatch(db: UpdateDb, { key, options, list }: Target, batch: C
   const isGlobal = (options.scope ?? db.scope) === 'global';
   const read = async (strength: { readonly regions?: 'global' }): Promise<string | null> =>
     (await db.get(key, { ...strength, ...(!isGlobal && { failover: false }) })).value;
-  let current = await read({});
+  // The region to which the client has moved can lack its last swap, which a global read finds.
+  let current = await read({}).catch((error: unknown) => {
+    if (!isGlobal || !(error instanceof SkerryError) || error.code !== 'BEHIND') throw error;
+    return read({ regions: 'global' });
+  });
   for (;;) {
     for (const one of list.splice(0)) batch.push(one);
     const { next, settle } = applyAll(batch, current);
