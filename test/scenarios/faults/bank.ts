@@ -46,7 +46,9 @@ export const bank: Scenario = {
       const [region, otherRegion] = [cluster.region(0), cluster.region(1)];
       const clients = await Promise.all(
         // Disable failover, because a client that moved to the other region would transfer money there concurrently.
-        Array.from({ length: clientCount }, (_, i) => region.client(rotated(region.nodes, i), { failover: false })),
+        Array.from({ length: clientCount }, (_, i) =>
+          region.client(rotated(region.nodes, i), { failover: false, scope: 'region' }),
+        ),
       );
       const [first] = clients as [Client];
       await open(first, books);

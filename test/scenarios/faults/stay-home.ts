@@ -24,7 +24,7 @@ const afterMs = 1_000;
 export const stayHome: Scenario = {
   name: 'stay-home',
   summary:
-    'default clients of three joined regions race on a busy machine: they stay in their region, and exclude each other',
+    'clients with regional conditions in three joined regions race on a busy machine: they stay in their region, and exclude each other',
   trials,
   run: (context) =>
     withCluster({ sizes: context.short === true ? [3, 1, 1] : [3, 3, 3] }, (cluster) => run(cluster, context)),
@@ -32,7 +32,9 @@ export const stayHome: Scenario = {
 
 async function run(cluster: Cluster, context: ScenarioContext): Promise<Report> {
   const home = cluster.region(0);
-  const racers = await Promise.all(Array.from({ length: racerCount }, () => home.client()));
+  const racers = await Promise.all(
+    Array.from({ length: racerCount }, () => home.client(home.nodes, { scope: 'region' })),
+  );
   const counts = new Map<string, number>();
   const machine = new BusyMachine();
   try {

@@ -63,7 +63,7 @@ export class Residents {
     for (const client of this.#clients) {
       const { name, db, hold } = client;
       await until(`the ${name} client to report its lost lock`, () => hold.lost.aborted, hungMs);
-      client.hold = await lock(db, name, { signal: AbortSignal.timeout(hungMs) });
+      client.hold = await lock(db, name, { scope: 'region', signal: AbortSignal.timeout(hungMs) });
       assert.ok(client.hold.token > hold.token, `the fencing token ${client.hold.token} follows ${hold.token}`);
     }
   }
@@ -106,7 +106,7 @@ export class Residents {
     const tokens = { static: staticToken, JWT: () => issuer.sign('resident') };
     for (const [name, accessToken] of Object.entries(tokens)) {
       const db = await cluster.region(0).client(undefined, { accessToken, failover: false });
-      this.#clients.push({ name, db, hold: await lock(db, name) });
+      this.#clients.push({ name, db, hold: await lock(db, name, { scope: 'region' }) });
       this.#watched.set(name, null);
       this.#follow(name, db).catch((error: Error) => this.#watched.set(name, error));
     }

@@ -53,11 +53,10 @@ async function churnRound(deployment: Deployment, tokens: readonly string[], rou
     ]);
     if (round % roundsPerWave === 0) {
       await rollOut(db, round);
-      // Each name of a global lock leaves a record by design, so this one is reused.
-      await (await lock(db, 'global', { scope: 'global' })).release();
+      await (await lock(db, `${prefix}global`, { scope: 'global' })).release();
     }
     // The callers leave without releasing this lock or cancelling these watches.
-    await lock(db, `${prefix}abandoned`, { ttlMs: 2_000 });
+    await lock(db, `${prefix}abandoned`, { scope: 'region', ttlMs: 2_000 });
     await db.watch(prefix, { prefix: true, cursor: '' })[Symbol.asyncIterator]().next();
     await etcd.watch().prefix(prefix).create();
   } finally {

@@ -317,7 +317,13 @@ describe('writing a key', () => {
       outcome: 'refused',
       value: 'v',
     });
-    expect(asked[0]?.request.operation).toEqual({ kind: 'swap', key: 'a/b', newValue: utf8('n'), oldValue: null });
+    expect(asked[0]?.request.operation).toEqual({
+      kind: 'swap',
+      key: 'a/b',
+      newValue: utf8('n'),
+      oldValue: null,
+      oneWinner: { waitsFor: 1 },
+    });
     await swap({ newValue: '/wA=', oldValue: 'AA', encoding: 'base64' });
     expect(asked[1]?.request.operation).toMatchObject({ newValue: Buffer.from([0xff, 0]), oldValue: Buffer.from([0]) });
   });
