@@ -182,7 +182,7 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     what: 'The state machine decides an unscoped condition although it knows a second region.',
     edits: [
       {
-        file: `${replica}/state/global/dependent-commands.ts`,
+        file: `${replica}/state/global/scope.ts`,
         find: 'header.regions.size > 0',
         replace: 'header.regions.size > 9',
       },

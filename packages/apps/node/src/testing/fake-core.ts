@@ -76,6 +76,7 @@ export class FakeCore implements NodeCoreLike {
     isRemoved: false,
     isRegionRemoved: false,
     awaitsOtherRegions: false,
+    hasGlobalConditions: false,
     clusterVersion: currentRelease,
     mismatchCount: 0,
     stalenessMs: 0,

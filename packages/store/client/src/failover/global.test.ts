@@ -133,9 +133,8 @@ describe.each(Object.entries(calls))('a global %s', (_, call) => {
 });
 
 describe("regions: 'global' is refused before anything is sent", () => {
-  // Each directive proves that the types refuse the call too.
+  // Each directive proves that the types refuse the call too. They cannot tell which transactions can be global.
   const others: Readonly<Record<string, (db: Client) => unknown>> = {
-    // @ts-expect-error -- see above
     txn: (db) => db.txn({ then: [{ set: 'k', value: 'v' }] }, global),
     // @ts-expect-error -- see above
     list: (db) => db.list('', global),

@@ -96,6 +96,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   globalEntry: [...globalMessages.map(messageCommand), commitCommand(call, dot(3))],
   adoptOutcomes: [{ kind: 'adoptOutcomes', outcomes: [{ ...outcome, key: 'k', dot: dot(3) }], horizon }],
   dropOutcomes: [{ kind: 'dropOutcomes', limit: 2 }],
+  closeRequest: [{ kind: 'closeRequest', key: 'k', name: 'n' }],
   deleteHidden: [{ kind: 'deleteHidden', id, keys: ['k'] }],
   publishExpiries: [{ kind: 'publishExpiries', limits: { countMax: 2, bytesMax: 3 } }],
   correctTime: [{ kind: 'correctTime' }],
