@@ -3,7 +3,7 @@ import { pause } from '../../../support/harness/until.ts';
 
 export const keyPrefix = 'load/';
 export const majority = { regions: 'majority' } as const;
-const majorityWriters = 16;
+
 const plainWriters = 4;
 /** Unpaced plain writers would saturate the CPUs that all nodes share. */
 const plainPauseMs = 20;
@@ -31,7 +31,7 @@ export class Application {
     this.db = db;
   }
 
-  write(): void {
+  write(majorityWriters: number): void {
     for (let count = 0; count < majorityWriters; count++) this.repeat(() => this.#set(this.majorityWrites, majority));
     for (let count = 0; count < plainWriters; count++)
       this.repeat(() => this.#set(this.plainWrites, {}).then(() => pause(plainPauseMs)));

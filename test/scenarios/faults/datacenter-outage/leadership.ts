@@ -1,8 +1,6 @@
 import { election, type Hold } from '@skerry/recipes';
 import { majority, type Application } from './application.ts';
 
-export const ttlMs = 3_000;
-
 export interface Term {
   readonly region: string;
   readonly hold: Hold;
@@ -16,13 +14,18 @@ export class Leadership {
   readonly terms: Term[] = [];
   readonly numbers: Map<number, Term> = new Map();
   readonly violations: string[] = [];
+  readonly ttlMs: number;
+
+  constructor(ttlMs: number) {
+    this.ttlMs = ttlMs;
+  }
 
   /** The application campaigns until it stops, also after it has lost a term. */
   campaign(application: Application): void {
     const { region, db, stopped } = application;
     const scheduler = election(db, 'scheduler', region, { scope: 'global' });
     application.repeat(async () => {
-      const term = this.#begin(region, await scheduler.campaign({ ttlMs, signal: stopped }));
+      const term = this.#begin(region, await scheduler.campaign({ ttlMs: this.ttlMs, signal: stopped }));
       while (term.hold.held && !stopped.aborted) await this.#handOut(application, term);
     });
   }

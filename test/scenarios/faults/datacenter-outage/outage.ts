@@ -4,7 +4,7 @@ import type { Datacenters } from '../../lib/datacenters.ts';
 import { within } from '../../lib/expect.ts';
 import { joined, report, type Report } from '../../lib/scenario.ts';
 import { Application, keyPrefix, majority, type Write } from './application.ts';
-import { Leadership, ttlMs } from './leadership.ts';
+import { Leadership } from './leadership.ts';
 
 const waitMsMax = 60_000;
 /**
@@ -12,7 +12,11 @@ const waitMsMax = 60_000;
  * shorter than the 1.5 s of silence after which the other survivor would relay them.
  */
 const staggerMs = 700;
-const moveMsMax = ttlMs + 2_000;
+/** A short run may share its machine with other tests, and a lock cannot be held while each of its steps takes half of the TTL. */
+const loads = {
+  full: { phaseMs: 5_000, majorityWriters: 16, ttlMs: 3_000 },
+  short: { phaseMs: 500, majorityWriters: 3, ttlMs: 6_000 },
+};
 
 /** The first application runs in the datacenter that fails. */
 type Applications = readonly [Application, Application, Application];
@@ -29,11 +33,12 @@ export async function loseDatacenter(datacenters: Datacenters, short: boolean): 
   const open = async (index: number): Promise<Application> =>
     new Application(cluster.region(index).name, await datacenters.client(cluster.region(index)));
   const applications: Applications = [await open(0), await open(1), await open(2)];
-  const run = { datacenters, applications, leadership: new Leadership() };
+  const load = short ? loads.short : loads.full;
+  const run = { datacenters, applications, leadership: new Leadership(load.ttlMs) };
   const reads = readLatestWrites(applications);
   let cutAtMs: number;
   try {
-    cutAtMs = await failUnderLoad(run, short ? 500 : 5_000);
+    cutAtMs = await failUnderLoad(run, load);
   } finally {
     await Promise.all(applications.map((application) => application.stop()));
   }
@@ -42,7 +47,10 @@ export async function loseDatacenter(datacenters: Datacenters, short: boolean): 
 }
 
 /** Each phase lasts at least `phaseMs`. Returns the time at which the region was cut off. */
-async function failUnderLoad({ datacenters, applications, leadership }: Run, phaseMs: number): Promise<number> {
+async function failUnderLoad(
+  { datacenters, applications, leadership }: Run,
+  { phaseMs, majorityWriters }: typeof loads.full,
+): Promise<number> {
   const [doomed, ...survivors] = applications;
   const region = datacenters.cluster.region(0);
   const phase = async (what: string, isOver: () => boolean): Promise<void> => {
@@ -52,7 +60,7 @@ async function failUnderLoad({ datacenters, applications, leadership }: Run, pha
   leadership.campaign(doomed);
   await until('the first leader', () => leadership.numbers.size > 0, waitMsMax);
   for (const application of survivors) leadership.campaign(application);
-  for (const application of applications) application.write();
+  for (const application of applications) application.write(majorityWriters);
   await phase('majority writes', () => applications.every(({ majorityWrites }) => majorityWrites.length > 0));
 
   datacenters.network.cut(doomed.region, survivors[1].region);
@@ -120,7 +128,7 @@ async function judgeWrites({ datacenters, applications }: Run, cutAtMs: number):
   );
 }
 
-function judgeLeaders({ leadership: { terms, numbers, violations } }: Run, cutAtMs: number): Report {
+function judgeLeaders({ leadership: { terms, numbers, violations, ttlMs } }: Run, cutAtMs: number): Report {
   const [old, next] = terms;
   const electedMs = next?.electedMs ?? Number.NaN;
   const lostMs = old?.lostMs ?? Number.NaN;
@@ -130,7 +138,7 @@ function judgeLeaders({ leadership: { terms, numbers, violations } }: Run, cutAt
   return report(
     [
       { name: 'cut to the old leader stepping down', value: lostMs - cutAtMs, unit: 'ms' },
-      { name: 'cut to the new leader', value: electedMs - cutAtMs, unit: 'ms', max: moveMsMax },
+      { name: 'cut to the new leader', value: electedMs - cutAtMs, unit: 'ms', max: ttlMs + 2_000 },
       { name: 'other changes of leader', value: otherChanges, unit: 'count', max: 0 },
       { name: 'sequence numbers handed out', value: numbers.size, unit: 'count' },
     ],
