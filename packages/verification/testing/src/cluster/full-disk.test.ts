@@ -223,10 +223,13 @@ describe('more writes than the disks can take', () => {
     'quorum-less': (db, key) => db.set(key, junk, { consistent: false }),
     global: (db, key) => db.set(key, junk, { regions: 'global' }),
     transaction: (db, key) =>
-      db.txn({
-        if: [...'abcdef'].map((other) => ({ key: `${key}/${other}`, version: null })),
-        then: [{ set: key, value: junk }],
-      }),
+      db.txn(
+        {
+          if: [...'abcdef'].map((other) => ({ key: `${key}/${other}`, version: null })),
+          then: [{ set: key, value: junk }],
+        },
+        { scope: 'region' },
+      ),
   } satisfies Record<string, Write>;
 
   /** Returns how many writes were stored. Each has its own client, so that no client's window limits the burst. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { GlobalWrite } from '../../testing/global.ts';
+import { GlobalWrite, writeAsHolder } from '../../testing/global.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { get, set } from '../../testing/world.ts';
 
@@ -74,8 +74,10 @@ describe.each([false, true])('batches between regions (link with a log: %s)', (l
       ['majority read', (world, node) => world.ask('r1', get('k'), { ...majority, node })],
       ['global read', (world, node) => world.ask('r1', get('g'), { regions: 'global', node })],
       ['global write', (world, node) => new GlobalWrite(world, set('g', 'a'), { region: 'r1', node }).settle()],
-    ])('a %s beside streams waits for no batch', (_, call) => {
+    ])('a %s beside streams waits for no batch', (kind, call) => {
       const world = formed({ linkHasLog, nodes: [3, 1, 1] });
+      // Otherwise, chance decides which region gets the first ballot.
+      if (kind === 'global write') writeAsHolder(world, 'r1', set('g', 'a'));
       const region = world.world('r1');
       const node = region.names.find((name) => (name === region.leader()) === (role === 'leader'))!;
       expectNoWait(world, () => call(world, node));
