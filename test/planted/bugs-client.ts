@@ -202,4 +202,43 @@ export const clientBugs: readonly PlantedBug[] = [
       'a read of the key that %s wrote throws BEHIND until it is written again',
     ),
   },
+  {
+    name: 'own-delete-dated-in-its-region',
+    what: "A read throws BEHIND for a later write in the region that has the client's delete.",
+    edits: [{ file: 'packages/store/client/src/session/seen.ts', find: ' && !hasDelete', replace: '' }],
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'is read, and refuses a swap, in a region that lacks other writes of the session',
+    ),
+  },
+  {
+    name: 'own-delete-required-of-its-region',
+    what: "A swap throws BEHIND for a later write in the region that has the client's delete.",
+    edits: [
+      {
+        file: 'packages/store/client/src/dispatch/global-refusals.ts',
+        find: ' || entry.known.deletedIn === life',
+        replace: '',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'is read, and refuses a swap, in a region that lacks other writes of the session',
+    ),
+  },
+  {
+    name: 'starting-region-lacks-session',
+    what: 'A read throws BEHIND in a region that has all writes of the session, but has not caught up since it started.',
+    edits: [
+      {
+        file: 'packages/store/client/src/dispatch/dispatcher.ts',
+        find: ' && (entry.isNewToRegion || !views.node.hasAll(entry.awaited ?? []))',
+        replace: '',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'is read in a region that has not caught up since it started',
+    ),
+  },
 ];

@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { startVirtualCluster, type VirtualClusterOptions } from '@skerry/testing/internal';
+import { startVirtualCluster, type VirtualCluster, type VirtualClusterOptions } from '@skerry/testing/internal';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 async function start(options: VirtualClusterOptions = { regions: { eu: 3 }, partitions: 4 }) {
@@ -99,6 +99,48 @@ describe('close', () => {
     const startMs = cluster.nowMs;
     await cluster.finish(db.close(options));
     expect([cluster.nowMs - startMs, await failure]).toMatchObject([ms, { code: 'CLOSED' }]);
+  });
+});
+
+// The simulator's seeds 139200012 and 139300118 reach these with --global.
+describe("a write that follows this client's delete, but is not later by the client's clock", () => {
+  const found = { value: 'new' };
+  /** Both writes fall into one millisecond. */
+  async function deleteAndSet(cluster: VirtualCluster, remove: () => Promise<unknown>): Promise<void> {
+    const other = await cluster.connect('eu');
+    await cluster.finish(remove().then(() => other.set('k', 'new')));
+  }
+
+  async function expectFound(cluster: VirtualCluster, db: Client): Promise<void> {
+    const reads = Promise.all([db.get('k'), db.list('k'), db.txn({ then: [{ get: 'k' }] })]);
+    expect(await cluster.finish(reads)).toMatchObject([
+      { ...found, behind: true },
+      { entries: [found] },
+      { results: [found] },
+    ]);
+  }
+
+  test('is read in a region that has not caught up since it started', async () => {
+    const { cluster } = await start({ regions: { eu: 1, us: 1 } });
+    cluster.stop('us');
+
+    await cluster.finish(cluster.rebuild('eu'));
+    const db = await cluster.connect('eu');
+    await deleteAndSet(cluster, () => db.delete('k', { consistent: false }));
+    await expectFound(cluster, db);
+  });
+
+  test('is read, and refuses a swap, in a region that lacks other writes of the session', async () => {
+    const { cluster } = await start({ regions: { eu: 1, us: 1, ap: 1 } });
+    cluster.cutReplication('us');
+    const us = await cluster.connect('us');
+    await cluster.finish(us.txn({ then: keys.map((key) => ({ set: `other/${key}`, value: 'v' })) }));
+
+    const db = await cluster.connect('eu', { token: us.token(), failover: false });
+    await deleteAndSet(cluster, () => db.delete('k'));
+    await expectFound(cluster, db);
+    await deleteAndSet(cluster, () => db.delete('k'));
+    expect(await cluster.finish(db.swap('k', 'mine', null))).toMatchObject({ outcome: 'refused', ...found });
   });
 });
 

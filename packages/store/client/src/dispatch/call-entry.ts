@@ -5,7 +5,6 @@ import {
   type Answer,
   type ControlOperation,
   type ErrorCode,
-  type KnownState,
   type Operation,
   type RegionCount,
   type RequestMessage,
@@ -18,6 +17,7 @@ import type { NodeSeen } from '../session/token.ts';
 import type { Route } from './route.ts';
 import type { Pipeline, SendQueue } from './send-queue.ts';
 import type { Traits } from './traits.ts';
+import type { KeyKnowledge } from '../session/seen.ts';
 
 export const earlierWrite = 'an earlier write of this client';
 
@@ -47,7 +47,7 @@ export interface CallRequest extends Traits {
   /** True if a global call may leave a region that lacks a majority. */
   readonly mayMove?: boolean;
   /** For a condition: the last ordinary write of a key that the client has made or read. */
-  readonly knownState?: ((key: string) => KnownState | null) | undefined;
+  readonly knownState?: ((key: string) => KeyKnowledge | null) | undefined;
   /** The node's admission queue whose credit the call uses; null if it needs none. */
   readonly queue: number | null;
   /** How long a read waits for the node to catch up with the session. Null selects the default (see `afterOf`). */
@@ -65,6 +65,8 @@ export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>
   readonly region: RegionId | null;
   /** True if the response may be older than what the session has seen elsewhere. */
   readonly behind: boolean;
+  /** True if the region may also lack some of those writes. One that has merely not caught up since it started is `behind` too. */
+  readonly lacksSession?: boolean;
   /** When the call was first sent, if it was. */
   readonly sentMs: number | null;
   /** If the client has ended the call at its deadline, what the call was waiting for. */
@@ -131,7 +133,7 @@ export class CallEntry implements Linked<CallEntry> {
   /** A global write belongs to no session, and has this client ID of its own instead of `id`. */
   globalClient: ClientId | null = null;
   /** The request's `knownState` at its first attempt as a global call, when the client's earlier writes of the key have ended. */
-  known: KnownState | null | undefined = undefined;
+  known: KeyKnowledge | null | undefined = undefined;
   /** How often a region could not serve this global call, the first one's error, and whether each lacked more than a majority. */
   regionRefusals: { readonly count: number; readonly first: ErrorAnswer; readonly areAllLasting: boolean } | null =
     null;
@@ -157,6 +159,8 @@ export class CallEntry implements Linked<CallEntry> {
   life: number | null = null;
   /** The writes that the last attempt asked the node to wait for, or null if there were none. */
   awaited: After['partitions'] | null = null;
+  /** True if no node of the region was known to have those writes when the attempt was sent. */
+  isNewToRegion = false;
   /** The route to the node with the client's pending writes, if the attempt needs them; see `PendingWriteNode`. */
   detour: Route | null = null;
   /** True while the attempt is one of a call that both that node and the main node serve. */

@@ -467,8 +467,9 @@ export class Dispatcher {
     entry.awaited = after?.partitions ?? null;
     const attempt = { timeoutMs: action.timeoutMs, retry: action.retry, after };
     const current = this.#pendingNode.adapt(entry, entry.message(requestId, attempt));
-    const message = link.knowsConditions ? withKnownState(current, entry) : withoutOneWinner(current);
-    if (entry.awaited?.some((one) => route.views.regionMayLack(one)) === true) this.#alarm.at(this.#askForLoss(nowMs));
+    const message = link.knowsConditions ? withKnownState(current, entry, link.life) : withoutOneWinner(current);
+    entry.isNewToRegion = entry.awaited?.some((one) => route.views.regionMayLack(one)) === true;
+    if (entry.isNewToRegion) this.#alarm.at(this.#askForLoss(nowMs));
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);
@@ -527,6 +528,8 @@ export class Dispatcher {
     this.#calls.remove(entry);
     const ticket = this.#writeIds.finish(entry, settlement);
     const answered = settlement.kind === 'answer';
+    const behind = answered && 'behind' in settlement.answer;
+    const lacksSession = behind && (entry.isNewToRegion || !views.node.hasAll(entry.awaited ?? []));
     if (answered) noteAnswer(entry, settlement.answer, views);
     if (answered && settlement.answer.kind === 'key' && settlement.answer.receipt !== undefined)
       this.#noteReceipt(entry, settlement.answer.receipt);
@@ -534,7 +537,8 @@ export class Dispatcher {
       settlement,
       ticket,
       region: isOfNode(settlement) ? this.#region : null,
-      behind: answered && 'behind' in settlement.answer,
+      behind,
+      lacksSession,
       sentMs: entry.firstSentMs,
       waitedFor,
     });

@@ -50,12 +50,12 @@ export function withoutOneWinner(message: RequestMessage): RequestMessage {
 }
 
 /** Adds what a region must have before it serves this global condition. */
-export function withKnownState(message: RequestMessage, entry: CallEntry): RequestMessage {
+export function withKnownState(message: RequestMessage, entry: CallEntry, life: number | null): RequestMessage {
   const { operation } = message;
   if (entry.request.isGlobal !== true || !isConditionalWrite(operation) || operation.oneWinner === undefined)
     return message;
   if (entry.known === undefined) entry.known = entry.request.knownState?.(keyOfGlobalWrite(operation)) ?? null;
-  return entry.known === null
-    ? message
-    : { ...message, operation: { ...operation, oneWinner: { ...operation.oneWinner, known: entry.known } } };
+  if (entry.known === null || entry.known.deletedIn === life) return message;
+  const { deletedIn: _, ...known } = entry.known;
+  return { ...message, operation: { ...operation, oneWinner: { ...operation.oneWinner, known } } };
 }

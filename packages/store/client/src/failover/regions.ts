@@ -128,6 +128,12 @@ export class Regions {
     this.#current.wanted = true;
   }
 
+  /** The life of a region to which the client is connected, if its node has announced one. */
+  lifeOf(region: string | null | undefined): number | undefined {
+    const life = this.#lanes.get(region as RegionId)?.life ?? 0;
+    return life === 0 ? undefined : life;
+  }
+
   /** The welcome message of the current region, or null before the first connection. */
   get welcome(): WelcomeMessage | null {
     return this.#current.welcome ?? this.#options.pinned?.parent.welcome ?? null;

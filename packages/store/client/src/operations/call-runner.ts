@@ -12,7 +12,6 @@ import {
   type ClientLimits,
   type ConditionalWrite,
   type ControlOperation,
-  type KnownState,
   type Operation,
   type Scope,
 } from '@skerry/protocol';
@@ -23,7 +22,7 @@ import { isOfHome } from '../failover/of-home.ts';
 import type { CallRequest, CallResult, WriteInSteps } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
 import type { Host } from '../host.ts';
-import { SeenVersions, type Versioned } from '../session/seen.ts';
+import { SeenVersions, type KeyKnowledge, type Versioned } from '../session/seen.ts';
 import { isAdminChange, isLocal, isQuorumless, keysOfCall, traitsOf } from '../dispatch/traits.ts';
 import type {
   BypassOptions,
@@ -145,7 +144,7 @@ export class CallRunner {
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount | undefined;
   readonly #scope: Scope | undefined;
-  readonly #knownState = (key: string): KnownState | null => this.#seen.knownState(key);
+  readonly #knownState = (key: string): KeyKnowledge | null => this.#seen.knownState(key);
 
   constructor(regions: Regions, { seenKeysMax, scope, regions: regionCount, timeouts }: CallDefaults, host: Host) {
     this.#scope = scope;
@@ -185,7 +184,7 @@ export class CallRunner {
       if (!consistent && answer.valid) requireFresh(answer.stalenessMs, options);
       if (!consistent && answer.valid && this.#seen.isBehind(key, answer.version))
         return this.#catchUp(operation, answer, this.timeouts.startedAt(options, result.sentMs)).then(shape);
-      if (consistent && answer.behind === true && this.#seen.contradicts(key, answer.version))
+      if (consistent && result.lacksSession === true && this.#contradicts(key, answer))
         return this.#unlessBehind(operation, answer, this.timeouts.startedAt(options, result.sentMs)).then(shape);
       if (answer.valid) this.#seen.note(key, answer, consistent && answer.behind !== true);
       return shape(answer);
@@ -240,15 +239,19 @@ export class CallRunner {
     const options = { ...given, regions: 1, catchUpMs: 0 };
     const again = await this.#readWithDeleted(operation, options);
     if (again.version === null && this.#seen.hasDeadline(key)) await this.#noteNodeTime(key, options);
-    if (again.valid && this.#seen.contradicts(key, again.version)) throw behindError(key, again.region);
+    if (again.valid && this.#contradicts(key, again)) throw behindError(key, again.region);
     return again;
   }
 
   /** Throws `BEHIND` if a consistent read of several keys shows one in a state that this client knows to be outdated. */
   requireCurrent(entries: readonly (Versioned & { readonly key: string })[], region: string | null): void {
     for (const { key, version } of entries)
-      if (this.#seen.contradicts(key, version) && (version !== null || !this.#seen.hasDeadline(key)))
+      if (this.#contradicts(key, { version, region }) && (version !== null || !this.#seen.hasDeadline(key)))
         throw behindError(key, region);
+  }
+
+  #contradicts(key: string, { version, region }: Versioned): boolean {
+    return this.#seen.contradicts(key, version, this.#regions.lifeOf(region));
   }
 
   /** A node's clock decides without a quorum whether a value has expired. Returns false if the node did not respond in time. */
@@ -328,7 +331,7 @@ export class CallRunner {
     answer.region = region;
     if (behind && !given.timeout) answer.behind = true;
     // A new deadline keeps the value, so an outdated one stays outdated.
-    const isOutdated = operation.kind === 'expire' && this.#seen.contradicts(operation.key, answer.version);
+    const isOutdated = operation.kind === 'expire' && this.#contradicts(operation.key, answer);
     if (operation.kind !== 'get' && operation.kind !== 'read' && !isOutdated) {
       const isDelete = operation.kind === 'delete' || (operation.kind === 'swap' && operation.newValue === null);
       if (answer.outcome === 'applied' && answer.receipt === undefined)
@@ -365,7 +368,12 @@ export class CallRunner {
     }
     return this.#regions.call(request, (result) => {
       checkInTime(request, result, this.timeouts.throws(options));
-      if (result.behind && operation.kind === 'list' && operation.consistent && operation.toDelete !== true)
+      if (
+        result.lacksSession === true &&
+        operation.kind === 'list' &&
+        operation.consistent &&
+        operation.toDelete !== true
+      )
         this.requireCurrent(answerOf(result, 'list').entries, result.region);
       return operation.kind === 'voters' ? this.#regions.loneVoters.corrected(result) : result;
     });
@@ -414,7 +422,7 @@ export class CallRunner {
     this.#seen.wroteIn(key, result.region);
     if (result.version !== null) this.#seen.note(key, result, true);
     this.#seen.wroteLocally(key);
-    if (kind === 'delete') this.#seen.noteOwnDelete(key, result);
+    if (kind === 'delete') this.#seen.noteOwnDelete(key, result, this.#regions.lifeOf(result.region));
     else if (kind === 'set' || kind === 'swap') for (const listener of this.onSet) listener(key, result.version);
   }
 

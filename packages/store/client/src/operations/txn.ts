@@ -112,7 +112,8 @@ export async function runTxn(
   const operation = txnOperation(txn);
   const result = await calls.ask(operation, options);
   const response = toTxnResponse(result);
-  if (response.outcome === 'applied') noteResults(calls, operation, response);
+  if (response.outcome === 'applied')
+    noteResults(calls, operation, { ...response, lacksSession: result.lacksSession === true });
   const { settlement } = result;
   const short = settlement.kind === 'expired' ? undefined : expect(settlement.answer, 'txn').short;
   // Without typed steps, `short` is always empty, and the response compares equal to a literal without it.
@@ -122,13 +123,18 @@ export async function runTxn(
 function noteResults(
   calls: CallRunner,
   operation: Extract<Operation, { readonly kind: 'txn' }>,
-  response: TxnResponse<unknown>,
+  {
+    results,
+    succeeded,
+    behind,
+    lacksSession,
+    region = null,
+  }: TxnResponse<unknown> & { readonly lacksSession: boolean },
 ): void {
-  const { results, succeeded, behind, region = null } = response;
   const steps = succeeded ? operation.then : operation.otherwise;
   const isRead = ({ kind }: TxnOperation): boolean => kind === 'get' || kind === 'read';
   // A transaction that has written must report its outcome.
-  if (behind === true && steps.every(isRead)) calls.requireCurrent(results, region);
+  if (lacksSession && steps.every(isRead)) calls.requireCurrent(results, region);
   for (const [at, result] of results.entries()) {
     const step = steps[at] as TxnOperation;
     if (!isRead(step)) calls.wrote(result.key, { ...result, region }, step.kind);

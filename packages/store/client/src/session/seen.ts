@@ -15,11 +15,16 @@ interface Seen {
   isDeleted: boolean;
   /** The time up to which a delete has removed the key's versions, or 0. The response to a delete has no version. */
   deletedUpToMs: number;
+  /** The life of the region that committed this client's delete. There, any other version is later, whatever the client's clock read. */
+  deletedIn?: number | undefined;
   /** True if this client has made the last write with a global call, which every later global call sees anyway. */
   isGlobal?: boolean;
   /** The region that first reported that version. */
   region: string | null | undefined;
 }
+
+/** The life `deletedIn` has this state anyway. */
+export type KeyKnowledge = KnownState & Pick<Seen, 'deletedIn'>;
 
 /** The fields of a response that identify the state of a key. */
 export interface Versioned {
@@ -93,21 +98,23 @@ export class SeenVersions {
     return version === null ? !known.isGone : compareText(version, known.version) < 0;
   }
 
-  /** True if a consistent read with `version` would contradict a write that this client has made or seen. */
-  contradicts(key: string, version: string | null): boolean {
+  /** True if a consistent read with `version`, from a region in that `life`, would contradict a write that this client has made or seen. */
+  contradicts(key: string, version: string | null, life: number | undefined): boolean {
     const known = this.#find(key);
     if (known === undefined) return false;
-    if (version !== null && wallMsOf(version) <= known.deletedUpToMs) return true;
+    const hasDelete = life !== undefined && life === known.deletedIn;
+    if (version !== null && !hasDelete && wallMsOf(version) <= known.deletedUpToMs) return true;
     return known.version === version ? known.isDeleted : this.isBehind(key, version);
   }
 
   /** The state that a region must have before it requests a global write of the key for this client, or null. */
-  knownState(key: string): KnownState | null {
+  knownState(key: string): KeyKnowledge | null {
     const known = this.#find(key);
     if (known === undefined || known.isGlobal === true) return null;
     if (!known.isDeleted) return known.isGone ? null : { version: known.version, isDeleted: false };
     const deleted = stampToText({ ...stampZero, wallMs: Math.min(known.deletedUpToMs, 2 ** 48 - 2) + 1 });
-    return { version: compareText(deleted, known.version) > 0 ? deleted : known.version, isDeleted: true };
+    const version = compareText(deleted, known.version) > 0 ? deleted : known.version;
+    return { version, isDeleted: true, deletedIn: known.deletedIn };
   }
 
   /** Call this for every write, and then {@link wroteGlobally} if it was global. */
@@ -129,11 +136,12 @@ export class SeenVersions {
     if (known !== undefined && known.region !== region) this.#forget(key);
   }
 
-  /** Records a delete of this client, which also removed the versions that it has never seen. */
-  noteOwnDelete(key: string, { version, region }: Versioned): void {
-    const known = this.#find(key);
-    if (known === undefined) this.#remember(key, deleted(this.#wallMs(), region));
-    else known.deletedUpToMs = this.#wallMs();
+  /** Records a delete of this client, which also removed the versions that it has never seen. `deletedIn` is absent while it is pending. */
+  noteOwnDelete(key: string, { version, region }: Versioned, deletedIn?: number): void {
+    const known = this.#find(key) ?? deleted(0, region);
+    known.deletedUpToMs = this.#wallMs();
+    known.deletedIn = deletedIn;
+    if (!this.#younger.has(key)) this.#remember(key, known);
     this.noteDelete(key, version);
   }
 
