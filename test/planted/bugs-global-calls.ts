@@ -716,7 +716,19 @@ export const globalCallBugs: readonly PlantedBug[] = [
     name: 'global-horizon-stopped-by-slow-clocks',
     what: 'An outcome that was decided while the clocks were behind stops the horizon for that long.',
     edits: [{ file: `${global}/retention.ts`, find: 'majorityMs) >= keepMs ?', replace: 'majorityMs) < 0 ?' }],
-    caughtBy: test(`${global}/retrying.test.ts`, 'a voter that was a year behind delays the removal of no outcome'),
+    caughtBy: test(
+      `${global}/retrying.test.ts`,
+      'an outcome that was postdated because the clocks were behind does not outlast two retentions after their correction',
+    ),
+  },
+  {
+    name: 'global-id-behind-horizon-not-corrected',
+    what: 'A client whose clock is less than a minute behind cannot write while the retention is shorter than that.',
+    edits: [{ file: `${global}/admission.ts`, find: 'horizonMs < earliestMs ? horizonMs + 1 : 0', replace: '0' }],
+    caughtBy: test(
+      'test/integration/global/one-winner.test.ts',
+      "a swap is decided although its client's clock is behind by less than a minute, but by more than a short retention",
+    ),
   },
   {
     name: 'global-steady-clocks-drop-new-outcome',

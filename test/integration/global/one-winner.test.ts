@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import { election, lock, update } from '@skerry/recipes';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
 
 /* What applications see of conditions in three regions (I38). */
@@ -97,6 +97,18 @@ describe('without a scope', () => {
       expect(await cluster.finish(clients[0].swap('k', 'a', null))).toMatchObject({ outcome: 'applied' });
     },
   );
+});
+
+// The simulator's seed 139300140 reaches this with --global.
+test("a swap is decided although its client's clock is behind by less than a minute, but by more than a short retention", async () => {
+  const short = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 }, timing: { sessionIdleMs: 4_000 } });
+  onTestFinished(() => short.close());
+  for (const region of ['us', 'ap']) short.moveClock(30_000, region);
+  await short.advance(2_000);
+  const db = await short.connect('eu');
+  await short.finish(db.swap('k', 'a', null));
+  await short.advance(6_000);
+  expect(await short.finish(db.swap('k', 'b', 'a'))).toMatchObject({ outcome: 'applied' });
 });
 
 describe('history 5: where a condition goes', () => {

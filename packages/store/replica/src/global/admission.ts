@@ -38,7 +38,10 @@ export function refusalOfSkew(
   const earliestMs = majorityTimeMs(replica, view);
   if (isCurrentCaller !== true || id?.retry !== false || earliestMs === null) return null;
   const timeMs = clientCreatedMs(id.client);
-  if (timeMs >= earliestMs - skewMsMax && timeMs <= majorityTimeMaxMs(replica, view) + skewMsMax) return null;
+  // With a short retention, a clock that is only seconds behind can already be behind the horizon.
+  const horizonMs = replica.state.values.global.outcomes.horizonMs(true);
+  const lowestMs = Math.max(earliestMs - skewMsMax, horizonMs < earliestMs ? horizonMs + 1 : 0);
+  if (timeMs >= lowestMs && timeMs <= majorityTimeMaxMs(replica, view) + skewMsMax) return null;
   const detail = 'the ID of this global write must begin with the time of a majority of the regions';
   return { kind: 'error', code: 'SESSION_EXPIRED', detail, details: { timeMs: earliestMs } };
 }

@@ -391,6 +391,16 @@ describe('history 12: a clock is wrong', () => {
     expect(writeGlobally(world, 'r1', attempt)).toBe('applied');
   });
 
+  it('an outcome that was postdated because the clocks were behind does not outlast two retentions after their correction', () => {
+    const world = startedWithHolder(1, { timing: followsJumps });
+    runUntilOutcomesAreDropped(world, 'r1');
+    world.world('r1').setClock('n1', -240_000);
+    expect(writeGlobally(world, 'r1', { ...create, with: { clockOffsetMs: 240_000 } })).toBe('applied');
+    world.world('r1').setClock('n1', 0);
+    world.run(2 * retentionMs);
+    expect(globalStateOf(world, 'r1').outcomes.bytes).toBe(0);
+  });
+
   it('a voter that was a year behind delays the removal of no outcome', () => {
     const world = startedWithHolder(3, { timing: followsJumps });
     runUntilOutcomesAreDropped(world, 'r1', 'r2', 'r3');
