@@ -274,12 +274,13 @@ export class Calls {
 
   /** True if the retention of the write's outcome has ended by some node's clock. */
   #mayBeForgotten({ callAt }: Write): boolean {
-    const endMs = Math.floor(startWallMs + callAt) + this.#retentionMs;
+    const { plan, clocks } = this.#options;
+    // A client whose clock is far off dates its writes by the time that it has learned, which can be that of the slowest region.
+    const lagMs = plan.clientAheadMs > idAheadMsMax ? plan.skewMsMax : 0;
+    const endMs = Math.floor(startWallMs + callAt) - lagMs + this.#retentionMs;
     // A client keeps the time that it has learned from a majority whose clocks were set back.
     const mayBeBackdated = this.#system.plan.faults.has('clockJump');
-    return (
-      this.#hasShortRetention && (mayBeBackdated || this.#options.clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs)
-    );
+    return this.#hasShortRetention && (mayBeBackdated || clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs);
   }
 
   get #retentionMs(): number {

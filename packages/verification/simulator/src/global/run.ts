@@ -149,8 +149,8 @@ export class GlobalRun implements Workload {
     if (this.violations.length === 0) await this.#checkRetention();
   }
 
-  #callsIn(history: History): Calls {
-    return new Calls(this.#system, { plan: this.#plan, history, callers: this.#callers, clocks: this.#clocks });
+  #callsIn(history: History, plan: GlobalPlan = this.#plan): Calls {
+    return new Calls(this.#system, { plan, history, callers: this.#callers, clocks: this.#clocks });
   }
 
   get #present(): Caller[] {
@@ -262,7 +262,8 @@ export class GlobalRun implements Workload {
 
   /** All regions claim one name at the same time. Each call must now have a definite outcome. */
   async #race(): Promise<void> {
-    const calls = this.#callsIn(this.#lastHistory);
+    // A short deadline could pass before its write is decided.
+    const calls = this.#callsIn(this.#lastHistory, { ...this.#plan, deadlineChance: 0 });
     const { queue, plan } = this.#system;
     // The horizon follows a majority's clocks and never falls (docs/global.md). If they were ahead by more than the retention, only a
     // client whose clock is as far ahead can write. After a jump of an hour, none can, because its node would correct it.
