@@ -20,9 +20,9 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         second, and check a majority write, a global lock and a rollout; takes about 25 minutes;
                         --only defaults to skerry,baseline (the previous release); accepts --rounds (1), --against and
                         --profile
-  --experiment global   time global calls between three regions that are 80 ms apart, over each --link (direct,nats): writes,
+  --experiment global   time global calls between three regions that are 80 ms apart, over each --link (direct,nats): swaps,
                         reads and 100 writers for --seconds (5) in each region, a contended key, and the loss of a region;
-                        takes about three minutes; accepts --prime
+                        takes about four minutes; accepts --prime
   --quick               measure the main figures within twelve minutes, beside the previous release; accepts --only,
                         --against, --rounds, --seconds and --ramp-seconds
   --part NAMES          with --quick: peers (other systems), ramp, allocation, size (and idle CPU), regions, restart;

@@ -5,15 +5,17 @@ import type { Flags } from '../flags.ts';
 import { spreadOf, sum } from '../lib/statistics.ts';
 import {
   contendedFactor,
+  occasionalCount,
   roundTripMs,
   writerCount,
   type GlobalData,
   type LinkResult,
   type RegionResult,
 } from './global-report.ts';
+import type { Region } from '../../support/harness/region.ts';
 
 const global = { regions: 'global' } as const;
-/** The run fails if writes have not resumed by then. */
+/** The run fails if writes have not resumed, or the ballot has not moved, by then. */
 const resumeMsMax = 60_000;
 
 type Options = Pick<Flags, 'links' | 'seconds' | 'primeSeconds'> & { readonly say: (line: string) => void };
@@ -33,13 +35,18 @@ async function measureLink(datacenters: Datacenters, options: Options): Promise<
   const { seconds, primeSeconds } = options;
   for (const region of cluster.regions) await region.finalized();
   const warming = await Promise.all(cluster.regions.map((region) => datacenters.client(region)));
-  const holder = await ballotHolderDuring(cluster, () =>
-    Promise.all(warming.map((db) => writeRate(db, writerCount, primeSeconds))),
-  );
-  const ordered = [holder, ...cluster.others(holder)];
-  const clients = await Promise.all(ordered.map((region) => datacenters.client(region)));
+  await Promise.all(warming.map((db) => writeRate(db, writerCount, primeSeconds)));
+  const clients = await Promise.all(cluster.regions.map((region) => datacenters.client(region)));
+  const takeBallot = async (region: Region): Promise<void> => {
+    const swap = swapper(clients[cluster.regions.indexOf(region)] as Client, 'ballot');
+    const endMs = performance.now() + resumeMsMax;
+    while ((await ballotHolderDuring(cluster, () => repeat(1, swap))) !== region)
+      if (performance.now() > endMs) throw new Error(`the ballot has not followed the swaps of ${region.name}`);
+  };
   const results: RegionResult[] = [];
-  for (const db of clients) results.push(await measureRegion(db, seconds));
+  await takeBallot(cluster.regions.at(-1) as Region);
+  for (const [at, db] of clients.entries())
+    results.push(await measureRegion(db, seconds, () => takeBallot(cluster.region(at))));
 
   let counts: number[] = [];
   const lastHolder = await ballotHolderDuring(cluster, async () => {
@@ -47,9 +54,7 @@ async function measureLink(datacenters: Datacenters, options: Options): Promise<
   });
   const total = Number((await warming[0]?.get('number', global))?.value);
   const violations = total === sum(counts) ? [] : [`${sum(counts)} increments have left the number ${total}`];
-  if (lastHolder !== holder) options.say(`The ballot has moved from ${holder.name} to ${lastHolder.name}.`);
-
-  const survivors = clients.filter((_, at) => ordered[at] !== lastHolder);
+  const survivors = clients.filter((_, at) => cluster.regions[at] !== lastHolder);
   const bounded = { ...global, signal: AbortSignal.timeout(resumeMsMax) };
   const startMs = performance.now();
   datacenters.isolate(lastHolder);
@@ -58,10 +63,17 @@ async function measureLink(datacenters: Datacenters, options: Options): Promise<
   return { regions, violations, resumeMs: performance.now() - startMs };
 }
 
-async function measureRegion(db: Client, seconds: number): Promise<RegionResult> {
-  const writesMs = await repeat(seconds, () => db.set('alone', 'v', global));
-  const readsMs = await repeat(seconds, () => db.get('alone', global));
+/** Another region holds the ballot at first. */
+async function measureRegion(db: Client, seconds: number, takeBallot: () => Promise<void>): Promise<RegionResult> {
+  const key = `alone/${db.home}`;
+  const swap = swapper(db, key);
+  const occasionalMs: number[] = [];
+  for (let left = occasionalCount; left > 0; left--) occasionalMs.push(...(await repeat(0, swap)));
+  await takeBallot();
+  const writesMs = await repeat(seconds, swap);
+  const readsMs = await repeat(seconds, () => db.get(key, global));
   return {
+    occasionalMs: spreadOf(occasionalMs).median,
     writeMs: spreadOf(writesMs).median,
     readMs: spreadOf(readsMs).median,
     aloneRate: rateOf(writesMs),
@@ -70,8 +82,18 @@ async function measureRegion(db: Client, seconds: number): Promise<RegionResult>
 }
 
 async function writeRate(db: Client, count: number, seconds: number): Promise<number> {
-  const writers = Array.from({ length: count }, (_, at) => repeat(seconds, () => db.set(`key/${at}`, 'v', global)));
+  const writers = Array.from({ length: count }, (_, at) => repeat(seconds, swapper(db, `key/${at}`)));
   return sum((await Promise.all(writers)).map(rateOf));
+}
+
+/** Returns a function that makes one default swap of the key. Only its first one can be refused. */
+function swapper(db: Client, key: string): () => Promise<void> {
+  let current: string | null = null;
+  return async () => {
+    const next = String(Number(current) + 1);
+    const { outcome, value } = await db.swap(key, next, current);
+    current = outcome === 'applied' ? next : value;
+  };
 }
 
 async function countIncrements(db: Client, seconds: number): Promise<number> {
@@ -79,13 +101,13 @@ async function countIncrements(db: Client, seconds: number): Promise<number> {
   let count = 0;
   while (performance.now() < endMs) {
     const { value } = await db.get('number', global);
-    const { outcome } = await db.swap('number', String(Number(value) + 1), value, global);
+    const { outcome } = await db.swap('number', String(Number(value) + 1), value);
     if (outcome === 'applied') count++;
   }
   return count;
 }
 
-/** Makes one call after another, and returns their durations. */
+/** Makes one call after another, at least one, and returns their durations. */
 async function repeat(seconds: number, call: () => Promise<unknown>): Promise<number[]> {
   const durationsMs: number[] = [];
   const endMs = performance.now() + 1_000 * seconds;

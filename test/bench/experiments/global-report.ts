@@ -5,10 +5,14 @@ import { textTable } from '../lib/table.ts';
 
 export const roundTripMs = 80;
 export const writerCount = 100;
+/** The ballot moves to a region only after more swaps than this. */
+export const occasionalCount = 10;
 /** A contended key takes only a few writes a second, so it is measured for this many times as long. */
 export const contendedFactor = 4;
 
 export interface RegionResult {
+  /** The median swap while another region holds the ballot, and while this one does. */
+  readonly occasionalMs: number;
   readonly writeMs: number;
   readonly readMs: number;
   /** The writes a second of one writer, and of {@link writerCount} writers. */
@@ -18,7 +22,6 @@ export interface RegionResult {
 
 export interface LinkResult {
   readonly link: LinkKind;
-  /** The holder's region is the first. */
   readonly regions: readonly (RegionResult & { readonly increments: number })[];
   readonly resumeMs: number;
   readonly violations: readonly string[];
@@ -37,8 +40,13 @@ export function globalFigures({ links }: GlobalData): Figure<string>[] {
   return [
     worst(
       'write',
-      { label: 'round trips of the median write', reach: 4, aim: 3, unit: 'count', lowerIsBetter: true },
+      { label: 'round trips of a repeated swap', reach: 1.3, aim: 1, unit: 'count', lowerIsBetter: true },
       regions.map(({ writeMs }) => writeMs / roundTripMs),
+    ),
+    worst(
+      'occasional',
+      { label: 'round trips of an occasional swap', reach: 2.3, aim: 2, unit: 'count', lowerIsBetter: true },
+      regions.map(({ occasionalMs }) => occasionalMs / roundTripMs),
     ),
     worst(
       'read',
@@ -65,17 +73,27 @@ export function globalFigures({ links }: GlobalData): Figure<string>[] {
 
 export function globalReport({ seconds, links }: GlobalData): Results {
   const figures = globalFigures({ seconds, links });
-  const header = ['link', 'region', 'write, ms', 'read, ms', `writes/s of ${writerCount}`, 'increments', 'resumed, s'];
+  const header = [
+    'link',
+    'region',
+    'occasional swap, ms',
+    'repeated swap, ms',
+    'read, ms',
+    `swaps/s of ${writerCount}`,
+    'increments',
+    'resumed, s',
+  ];
   const rows = links.flatMap(({ link, regions, resumeMs }) =>
-    regions.map(({ writeMs, readMs, togetherRate, increments }, at) => [
+    regions.map(({ occasionalMs, writeMs, readMs, togetherRate, increments }, at) => [
       link === 'nats' ? 'NATS' : link,
-      at === 0 ? 'holder' : 'other',
-      ...[writeMs, readMs, togetherRate, increments].map((value) => value.toFixed(0)),
+      String(at + 1),
+      ...[occasionalMs, writeMs, readMs, togetherRate, increments].map((value) => value.toFixed(0)),
       at === 0 ? (resumeMs / 1_000).toFixed(1) : '',
     ]),
   );
   const method = [
-    `Three regions of one node and one partition are ${roundTripMs} ms apart per round trip. Each in turn writes and reads alone, and then with ${writerCount} writers, for ${seconds} s each.`,
+    `Three regions of one node and one partition are ${roundTripMs} ms apart per round trip. Each in turn makes ${occasionalCount} default swaps while another region holds the ballot, and then swaps until the ballot has followed.`,
+    `It then makes swaps and global reads alone, and swaps with ${writerCount} writers, for ${seconds} s each. The times are medians.`,
     `All then increment one key by \`get\` and \`swap\` for ${contendedFactor * seconds} s. Finally, the region that holds the ballot is cut off and destroyed, once. The targets apply to the worst region and link.`,
   ];
   const page = [method.join('\n'), textTable(header, rows), figureSections(figures)].join('\n\n');
