@@ -2,6 +2,10 @@ import { test, type PlantedBug } from './lib/bug.ts';
 
 const replica = 'packages/store/replica/src';
 const client = 'packages/store/client/src';
+const api = 'packages/store/api/src';
+const recipes = 'packages/store/recipes/src';
+const calls = `${replica}/global/calls.test.ts`;
+const failover = `${client}/failover/global.test.ts`;
 const ordering = `${replica}/global/ordering.test.ts`;
 const budgets = `${replica}/global/budgets.test.ts`;
 const applications = 'test/integration/global/one-winner.test.ts';
@@ -264,5 +268,281 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
       applications,
       'it fails with BEHIND if the other region lacks a set of its client, even one that was not awaited',
     ),
+  },
+  {
+    name: 'default-condition-is-regional',
+    what: 'A condition without a scope is decided in its region.',
+    edits: [
+      {
+        file: `${client}/operations/scopes.ts`,
+        find: "choice.clientScope === 'region' ? 'region' : null",
+        replace: "choice.clientScope === 'global' ? null : 'region'",
+      },
+    ],
+    caughtBy: test(applications, '%s has one winner'),
+  },
+  {
+    name: 'two-keys-decided-globally',
+    what: 'A transaction that tests one key and writes another passes for a swap.',
+    edits: [{ file: `${api}/global.ts`, find: 'key === write.key)', replace: "key !== '')" }],
+    caughtBy: test(applications, 'a transaction on two keys is refused, and names the option that allows it'),
+  },
+  {
+    name: 'undecided-swap-suggests-region',
+    what: "The error of a swap that may still be applied suggests `scope: 'region'`.",
+    edits: [
+      {
+        file: `${client}/dispatch/dispatcher.ts`,
+        find: "settlement.outcome === 'notApplied') ??",
+        replace: 'true) ??',
+      },
+    ],
+    caughtBy: test(
+      applications,
+      'a swap that was open when the cut began is undecided, and does not suggest its region',
+    ),
+  },
+  {
+    name: 'own-conditions-lack-scope',
+    what: "Skerry's own conditions take the default scope, and so fail during a cut.",
+    edits: [{ file: `${client}/operations/scopes.ts`, find: "'current' as Scope", replace: 'undefined as never' }],
+    caughtBy: test(applications, 'history 13: a rollback, a purge and an apply work in a cut-off region'),
+  },
+  {
+    name: 'request-leaves-clock',
+    what: 'A request does not raise the clock of its region, so a later write can get a lower timestamp.',
+    edits: [
+      {
+        file: `${replica}/state/global/commands.ts`,
+        find: '(header.clock = values.nextStamp())',
+        replace: 'values.nextStamp()',
+      },
+    ],
+    caughtBy: test(ordering, 'a set wins during a cut, after the region has restarted with a slower clock'),
+  },
+  {
+    name: 'commit-below-expiry',
+    what: 'A commit is stamped below the expiry of the value that it replaces.',
+    edits: [
+      {
+        file: `${replica}/global/stamps.ts`,
+        find: 'mayBeSwept ? afterExpiryOf(version)',
+        replace: 'mayBeSwept && stepsPerWrite < 0 ? afterExpiryOf(version)',
+      },
+    ],
+    caughtBy: test(
+      ordering,
+      'the expiry of the replaced value does not remove a swap from a region with a slower clock',
+    ),
+  },
+  {
+    name: 'open-request-outlives-horizon',
+    what: 'An open request stays after the horizon has passed it.',
+    edits: [
+      {
+        file: `${replica}/global/orphans.ts`,
+        find: 'if (ending.length === 0 ||',
+        replace: 'if (ending.length >= 0 ||',
+      },
+    ],
+    caughtBy: test(ordering, 'ends after the horizon has passed it'),
+  },
+  {
+    name: 'expire-ignores-open-request',
+    what: '`expire` gives its deadline to a value that an open request may have replaced.',
+    edits: [
+      {
+        file: `${replica}/state/global/dependent-commands.ts`,
+        find: " || command.kind === 'setDeadline'",
+        replace: '',
+      },
+    ],
+    caughtBy: test(ordering, '`expire` waits for a swap, and gives its deadline to the new value'),
+  },
+  {
+    name: 'waiting-txn-locks-keys',
+    what: 'A transaction across partitions locks its keys against blind writes while it waits for an open request.',
+    edits: [
+      {
+        file: `${replica}/requests/open-request-waits.ts`,
+        find: 'if (request.id?.retry !== false)',
+        replace: 'if (request.id?.retry !== true)',
+      },
+    ],
+    caughtBy: test(
+      ordering,
+      'with a condition fails at once without a majority, and keeps no other key from being set',
+    ),
+  },
+  {
+    name: 'blocked-write-waits-in-vain',
+    what: 'A regional condition waits for an open request although its region hears no majority.',
+    edits: [
+      {
+        file: `${replica}/global/global-calls.ts`,
+        find: 'reviewBlocked(missingMajority(replica, view))',
+        replace: 'reviewBlocked(missingMajority(replica, view) && null)',
+      },
+    ],
+    caughtBy: test(ordering, 'a regional swap fails at once without a majority, and names the open request'),
+  },
+  {
+    name: 'condition-stays-without-majority',
+    what: 'A global call stays in a region that hears no majority.',
+    edits: [
+      {
+        file: `${client}/dispatch/dispatcher.ts`,
+        find: 'entry.request.mayMove === true ?',
+        replace: 'entry.request.mayMove === undefined ?',
+      },
+    ],
+    caughtBy: test(applications, 'a swap leaves a region without a majority, also after a global write of its key'),
+  },
+  {
+    name: 'rebuilt-region-ends-call',
+    what: 'A global call fails in a region that was rebuilt empty, although others could serve it.',
+    edits: [
+      {
+        file: `${client}/dispatch/global-refusals.ts`,
+        find: "(code === 'NO_MAJORITY' || code === 'UPGRADE_FIRST')",
+        replace: "code === 'NO_MAJORITY'",
+      },
+    ],
+    caughtBy: test(failover, 'leaves a region that was rebuilt empty and knows no voters yet'),
+  },
+  {
+    name: 'outcomes-dropped-without-pressure',
+    what: 'Outcomes are dropped early although half of their budget is free.',
+    edits: [
+      {
+        file: `${replica}/global/retention.ts`,
+        find: '2 * bytes >= nodeContext',
+        replace: '2e9 * bytes >= nodeContext',
+      },
+    ],
+    caughtBy: test(budgets, 'stay for the whole retention while they take less than half of their budget'),
+  },
+  {
+    name: 'early-horizon-admits-duplicate',
+    what: 'A holder evaluates a duplicate whose outcome was dropped early.',
+    edits: [
+      {
+        file: `${replica}/state/global/outcomes.ts`,
+        find: 'return timeMs <= this.horizonMs(true);',
+        replace: 'return timeMs <= this.horizonMs(false);',
+      },
+    ],
+    caughtBy: test(
+      budgets,
+      'stay for five minutes, and a later duplicate is not applied, also by a holder that caught up by anti-entropy',
+    ),
+  },
+  {
+    name: 'budget-refuses-release',
+    what: 'A full budget of outcomes refuses the release of a lock.',
+    edits: [
+      { file: `${api}/conditions.ts`, find: "?? 'acquire') !== 'acquire'", replace: "?? 'acquire') === 'renew'" },
+    ],
+    caughtBy: test(budgets, 'fill the gauge, and then keep no lock from being released or from expiring'),
+  },
+  {
+    name: 'future-id-accepted',
+    what: 'An ID that is far ahead is accepted, so its outcome uses the budget until then.',
+    edits: [
+      {
+        file: `${replica}/global/admission.ts`,
+        find: 'aheadMsMax = plainKeepMsMin;',
+        replace: 'aheadMsMax = 1e6 * plainKeepMsMin;',
+      },
+    ],
+    caughtBy: test(
+      calls,
+      'is refused if its ID is over five minutes ahead, and so is a ticket with a key that is too long',
+    ),
+  },
+  {
+    name: 'refusal-stores-large-value',
+    what: 'A refusal stores and sends a large value.',
+    edits: [
+      { file: `${replica}/global/batch.ts`, find: 'refusedBytesMax = 256;', replace: 'refusedBytesMax = Infinity;' },
+    ],
+    caughtBy: test(calls, 'shows a large value in a refusal without storing or sending it'),
+  },
+  {
+    name: 'response-waits-for-exchange',
+    what: 'A default swap waits for the last exchange, and so takes two round trips.',
+    edits: [
+      {
+        file: `${replica}/global/call.ts`,
+        find: 'if (isFast && writer',
+        replace: 'if (isFast && sequence < 0 && writer',
+      },
+    ],
+    caughtBy: test(applications, 'repeated swaps take one, an occasional one from elsewhere two, and a lock no more'),
+  },
+  {
+    name: 'founders-choose-no-era',
+    what: 'The first voters get no era, so the first swap needs a ballot for one.',
+    edits: [
+      {
+        file: `${replica}/regions/voters/voter-changes.ts`,
+        find: '!this.#parts.view.awaitsFinalization && { era',
+        replace: 'voters.length === 0 && { era',
+      },
+    ],
+    caughtBy: test(
+      `${replica}/global/eras.test.ts`,
+      'exist only in a cluster from 0.8, because new founders choose one with their set',
+    ),
+  },
+  {
+    name: 'scope-refusal-hides-duplicate',
+    what: 'The retry of a swap that its region applied alone is refused definitely once a second region has joined.',
+    edits: [
+      {
+        file: `${replica}/requests/serve-stage.ts`,
+        find: "if (id?.retry !== true) return { code: 'SCOPE_REQUIRED'",
+        replace: "if (id === undefined || id.sequence > 0) return { code: 'SCOPE_REQUIRED'",
+      },
+    ],
+    caughtBy: test(ordering, 'the retry of an unscoped swap gets its first result, and a new one is refused for good'),
+  },
+  {
+    name: 'outdated-scope-not-repeated',
+    what: 'A client fails a swap that it sent before it knew of a second region.',
+    edits: [
+      {
+        file: `${client}/dispatch/global-refusals.ts`,
+        find: 'request.isGlobal === true || globalCallProblem',
+        replace: 'request.isGlobal !== true || globalCallProblem',
+      },
+    ],
+    caughtBy: test(failover, 'replaces an unscoped swap that its region refuses because a second region has joined'),
+  },
+  {
+    name: 'conditions-global-before-finalization',
+    what: 'An upgraded cluster refuses regional conditions before it is finalized.',
+    edits: [
+      { file: `${replica}/regions/voters/voter-view.ts`, find: '> 0 && !this.awaitsFinalization;', replace: '> 0;' },
+    ],
+    caughtBy: test(ordering, 'an upgraded cluster decides an unscoped swap in its region until it is finalized'),
+  },
+  {
+    name: 'unmet-region-decides-condition',
+    what: "A region decides an unscoped condition before it has learned its peers' version.",
+    edits: [
+      {
+        file: `${replica}/requests/serve-stage.ts`,
+        find: 'this.#parts.voters.view.hasGlobalConditions || ',
+        replace: '',
+      },
+    ],
+    caughtBy: test(ordering, 'a new region that has not met its peers decides no unscoped swap'),
+  },
+  {
+    name: 'update-trusts-local-value',
+    what: '`update` returns an outdated value that its change leaves as it is.',
+    edits: [{ file: `${recipes}/update.ts`, find: "read(isGlobal ? { regions: 'global' } : {})", replace: 'read({})' }],
+    caughtBy: test(applications, 'does not trust an outdated value that its change leaves as it is'),
   },
 ];

@@ -1,7 +1,10 @@
 import type { Client } from '@skerry/client';
-import { election, lock, update } from '@skerry/recipes';
+import { election, getLastLog, lock, update } from '@skerry/recipes';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
+import { proxyOf, startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
+import { apply } from '../../../packages/delivery/delivery/src/apply.ts';
+import { plan } from '../../../packages/delivery/delivery/src/plan.ts';
+import { filesOf } from '../../../packages/delivery/delivery/src/testing/files.ts';
 
 /* What applications see of conditions in three regions (I38). */
 
@@ -46,6 +49,8 @@ describe('without a scope', () => {
         (await db.txn({ if: [isMissing], then: [{ set: 'k', value: db.home }], else: [{ get: 'k' }] })).succeeded ===
         true,
     ],
+    ["a swap with regions: 'all'", async (db) => (await db.swap('k', db.home, null, { regions: 'all' })).valid],
+    ['`getLastLog`', async (db) => (await getLastLog(db, 'server', 'line\n')) !== ''],
     ['a lock', async (db) => (await lock(db, 'k', { wait: false })) !== null],
   ])('%s has one winner', async (_, claim) => {
     const wins = await cluster.finish(Promise.all(clients.map(claim)));
@@ -170,6 +175,36 @@ test("history 13: the client's own conditions work in a cut-off region", async (
   expect(await cluster.finish(lock(db, 'l', { ...inRegion, wait: false }))).not.toBeNull();
 });
 
+test('history 13: a rollback, a purge and an apply work in a cut-off region', async () => {
+  const own = await startVirtualCluster({ regions: { eu: 1, us: 1 }, history: true });
+  onTestFinished(() => own.close());
+  const db = await own.connect('eu', { failover: false, timeoutMs: 3_000 });
+  await own.finish(db.set('k', 'old'));
+  await own.finish(db.set('k', 'new'));
+  own.cutReplication('eu');
+  await own.advance(6_000);
+  await own.finish(db.rollback('k'));
+  await own.finish(db.purge('k'));
+  expect(await own.finish(db.get('k'))).toMatchObject({ value: 'old' });
+  const planned = await own.finish(plan(db, filesOf([['a', 'text']]), { prefix: 'shop/' }));
+  expect(await own.finish(apply(db, planned))).toMatchObject({ outcome: 'applied' });
+});
+
+describe('`update`', () => {
+  test('rejects only the call whose change throws', async () => {
+    const changes = [() => 'a', () => JSON.parse('{') as string, (value: string | null) => `${value}b`];
+    const results = await cluster.finish(Promise.allSettled(changes.map((change) => update(clients[0], 'k', change))));
+    expect(results).toMatchObject([{ value: 'a' }, { status: 'rejected' }, { value: 'ab' }]);
+  });
+
+  test('does not trust an outdated value that its change leaves as it is', async () => {
+    await cluster.finish(clients[1].swap('k', 'a', null));
+    await cluster.converged();
+    await cluster.finish(clients[1].swap('k', 'b', 'a'));
+    expect(await cluster.finish(update(clients[0], 'k', (value) => value))).toBe('b');
+  });
+});
+
 describe('round trips', () => {
   test('repeated swaps take one, an occasional one from elsewhere two, and a lock no more', async () => {
     const [eu, us] = clients;
@@ -202,6 +237,62 @@ describe('a default lock', () => {
     cluster.cut('eu');
     const { hold, wasLost } = await cluster.finish(next);
     expect([wasLost, hold.token > first.token]).toEqual([true, true]);
+  });
+
+  /** Delays the response to the client's swap with this number, counted from 1. With `isLast`, later swaps are never sent. */
+  function withLateSwap(db: Client, { at, delayMs, isLast }: { at: number; delayMs: number; isLast: boolean }): Client {
+    let count = 0;
+    const swap = async (...parameters: Parameters<Client['swap']>): Promise<unknown> => {
+      const number = ++count;
+      if (isLast && number > at) return new Promise(() => {});
+      const response = await db.swap(...parameters);
+      if (number === at) await new Promise<void>((resolve) => db.runtime.setTimer(delayMs, resolve));
+      return response;
+    };
+    return proxyOf(db, { swap: swap as Client['swap'] });
+  }
+
+  test.each([1_500, 4_000])(
+    'is lost before the next holder gets it, if the last renewal responds %i ms late',
+    async (delayMs) => {
+      const db = withLateSwap(clients[0], { at: 2, delayMs, isLast: true });
+      const first = await cluster.finish(lock(db, 'l', { ttlMs: 3_000 }));
+      expect(await cluster.finish(lock(clients[1], 'l').then(() => first.lost.aborted))).toBe(true);
+      await cluster.advance(3_000);
+      expect(first.held).toBe(false);
+    },
+  );
+
+  test('is renewed before it is returned, if its acquire has taken most of the TTL', async () => {
+    const db = withLateSwap(clients[0], { at: 1, delayMs: 2_000, isLast: false });
+    const acquiring = lock(db, 'l', { ttlMs: 3_000 });
+    await cluster.advance(1_000);
+    const { version } = await cluster.finish(clients[0].get('skerry/lock/l'));
+    const hold = await cluster.finish(acquiring);
+    expect([hold.token, hold.remainingMs > 2_000]).toEqual([version, true]);
+  });
+
+  test('excludes a regional lock of its name and is excluded by one, and the tokens rise', async () => {
+    const [eu, us] = clients;
+    const regional = await cluster.finish(lock(eu, 'l', inRegion));
+    await cluster.converged();
+    expect(await cluster.finish(lock(us, 'l', { wait: false }))).toBeNull();
+    await cluster.finish(regional.release());
+    const global = await cluster.finish(lock(us, 'l'));
+    await cluster.advance(500);
+    expect(await cluster.finish(lock(eu, 'l', { ...inRegion, wait: false }))).toBeNull();
+    await cluster.finish(global.release());
+    const last = await cluster.finish(lock(eu, 'l', inRegion));
+    expect([regional.token < global.token, global.token < last.token]).toEqual([true, true]);
+  });
+
+  test('stays taken in a region that was cut off while it was held', async () => {
+    const db = await cluster.connect('eu', { failover: false });
+    const hold = await cluster.finish(lock(clients[1], 'l', { ttlMs: 2_000 }));
+    await cluster.advance(500);
+    await cutReplication('eu');
+    await cluster.finish(hold.release());
+    expect(await cluster.finish(lock(db, 'l', { ...inRegion, wait: false }))).toBeNull();
   });
 
   test('leaves no hold if `onWait` throws', async () => {

@@ -58,6 +58,34 @@ describe('a global write', () => {
     },
   );
 
+  it('replaces an unscoped swap that its region refuses because a second region has joined', async () => {
+    const { cluster, db } = await setUp();
+    cluster.onRequest = ({ request }) => (request.regions === 'global' ? applied : errorAnswer('SCOPE_REQUIRED'));
+    const swapped = track(db.swap('k', 'v', null));
+    await cluster.host.advance(100);
+    expect([swapped.value?.outcome, db.scope]).toEqual(['applied', 'global']);
+    expect(cluster.requests.map(({ request }) => [request.regions, request.id?.retry])).toEqual([
+      [undefined, false],
+      ['global', false],
+    ]);
+  });
+
+  it('leaves a region that was rebuilt empty and knows no voters yet', async () => {
+    const { cluster, db } = await setUp();
+    cluster.onRequest = ({ node }) => (cluster.regionOf(node) === 'region-1' ? errorAnswer('UPGRADE_FIRST') : applied);
+    const written = track(db.set('k', 'v', global));
+    await cluster.host.advance(1_000);
+    expect(written.value).toMatchObject({ outcome: 'applied', region: 'region-2' });
+  });
+
+  it('is not retried if the outcomes have filled their budget', async () => {
+    const { cluster, db } = await setUp();
+    cluster.onRequest = () => errorAnswer('OUTCOMES_FULL');
+    const written = track(db.set('k', 'v', global));
+    await cluster.host.advance(5_000);
+    expect([written.error, cluster.requests.length]).toMatchObject([{ code: 'OUTCOMES_FULL' }, 1]);
+  });
+
   it('follows a new home region', async () => {
     const { cluster, db } = await setUp();
     const written = track(db.set('k', 'v', global));

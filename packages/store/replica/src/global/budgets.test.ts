@@ -1,5 +1,6 @@
 import type { Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
+import { partitionMetrics } from '../status/metrics.ts';
 import { connectOnly, del } from '../testing/evictions.ts';
 import {
   beginWrite,
@@ -67,6 +68,19 @@ describe('the outcomes without an idempotency key', () => {
       null,
       'a',
     ]);
+  });
+
+  it('fill the gauge, and then keep no lock from being released or from expiring', () => {
+    const world = startedWithHolder(3, { limits });
+    writeGlobally(world, 'r2', lockStep(swap('released', 'a', null)));
+    writeGlobally(world, 'r2', { ...lockStep(swap('expired', 'a', null)), lockTtlMs: 3_000 } as Operation);
+    flood(world);
+    const metrics = partitionMetrics(world.world('r1').core('n1').replicasForTests);
+    expect(metrics).toMatchObject({ global_outcome_bytes: plainBytes(world), idempotency_bytes: 0 });
+    expect(metrics['outcome_budget_used_ratio']).toBeGreaterThanOrEqual(1);
+    expect(writeGlobally(world, 'r1', lockStep(swap('released', null, 'a')))).toBe('applied');
+    expect(readLocally(world, 'r1', 'expired')).toBe('a');
+    world.until(() => readLocally(world, 'r1', 'expired') === null, 4_000);
   });
 
   it('stay for five minutes, and a later duplicate is not applied, also by a holder that caught up by anti-entropy', () => {

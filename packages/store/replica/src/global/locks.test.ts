@@ -1,4 +1,5 @@
 import type { Operation } from '@skerry/api';
+import { regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { connectOnly, del, hasRecord, healed, started } from '../testing/evictions.ts';
 import {
@@ -9,6 +10,7 @@ import {
   isLogOf,
   isolate,
   leaveR2Behind,
+  markOf,
   outcomeOf,
   partitionOf,
   readLocally,
@@ -17,7 +19,7 @@ import {
   writeGlobally,
 } from '../testing/global.ts';
 import { answerOf } from '../testing/history.ts';
-import type { RegionsWorld } from '../testing/regions-world.ts';
+import { RegionsWorld } from '../testing/regions-world.ts';
 import { goes, isSplit, manyKeys, stays } from '../testing/splits.ts';
 import { get, set, swap, valueOf, versionIn } from '../testing/world.ts';
 import { lockRecordKey } from './lock-records.ts';
@@ -36,6 +38,23 @@ function hold(world: RegionsWorld, region: string, operation: Operation): string
   const write = beginWrite(world, region, operation);
   expect(write.settle(30_000)).toBe('applied');
   return versionIn(write.answer!);
+}
+
+function restart(world: RegionsWorld, regions: readonly string[] = world.regions): void {
+  for (const region of regions) world.stopRegion(region);
+  for (const region of regions) world.startRegion(region);
+}
+
+/** Forces the voters to be r1 and r2, which begins a new era. */
+function changeEra(world: RegionsWorld): void {
+  const { era } = markOf(world, 'r1');
+  world.ask('r1', { kind: 'forceVoters', region: regionId('r3'), voting: false });
+  world.until(() => markOf(world, 'r2').era !== era);
+}
+
+function moveClocksApart(world: RegionsWorld): void {
+  world.world('r1').setClock('n1', yearMs);
+  world.world('r3').setClock('n1', -yearMs);
 }
 
 describe('a global lock', () => {
@@ -69,8 +88,7 @@ describe('a global lock', () => {
   it('is not ended early by clocks that are a year apart', () => {
     const world = startedWithHolder(3);
     hold(world, 'r2', acquire('a'));
-    world.world('r1').setClock('n1', yearMs);
-    world.world('r3').setClock('n1', -yearMs);
+    moveClocksApart(world);
     world.run(ttlMs - 500);
     expect([writeGlobally(world, 'r2', acquire('b')), writeGlobally(world, 'r2', renew('a'))]).toEqual([
       'refused',
@@ -108,17 +126,46 @@ describe('a global lock', () => {
     const world = startedWithHolder(3);
     const token = hold(world, 'r2', acquire('a'));
     world.until(() => world.isConverged());
-    if (event === 'the era changes') world.ask('r1', { kind: 'forceVoters', region: 'r1', voting: true } as never);
-    else {
-      for (const region of world.regions) world.stopRegion(region);
-      for (const region of world.regions) world.startRegion(region);
-    }
+    if (event === 'the era changes') changeEra(world);
+    else restart(world);
     world.run(500);
     expect(hold(world, 'r2', renew('a'))).toBe(token);
     world.run(ttlMs - 300);
     expect(readLocally(world, 'r3')).toBe('a');
     world.until(() => readLocally(world, 'r3') === null);
     expect(hold(world, 'r3', acquire('b')) > token).toBe(true);
+  });
+
+  it('ends a whole TTL after the leaders restart, although it is never renewed', () => {
+    const world = startedWithHolder(3);
+    hold(world, 'r2', acquire('a'));
+    world.until(() => world.isConverged());
+    world.run(ttlMs / 2);
+    restart(world);
+    world.run(ttlMs - 300);
+    expect(readLocally(world, 'r3')).toBe('a');
+    world.until(() => readLocally(world, 'r3') === null, ttlMs);
+    expect(writeGlobally(world, 'r3', acquire('b'))).toBe('applied');
+  });
+
+  it.each<[string, (world: RegionsWorld) => void]>([
+    ["the holder's region restarts", (world) => restart(world, ['r1'])],
+    ['the era changes', changeEra],
+    ['the clocks move a year apart', moveClocksApart],
+  ])('is either renewed or free for a rival, if %s while a renewal races its deletion', (_, disturb) => {
+    const outcomes = [-300, 300].map((lateMs) => {
+      const world = startedWithHolder(3);
+      hold(world, 'r2', acquire('a'));
+      // Without the reports, no exchange ends, so both requests are still undecided at the event.
+      world.passes = (_from, _to, { kind }) => kind !== 'positions';
+      world.run(ttlMs + lateMs);
+      const renewal = beginWrite(world, 'r2', renew('a'));
+      world.run(400);
+      world.passes = () => true;
+      disturb(world);
+      return `${renewal.settle()}, ${writeGlobally(world, 'r2', acquire('b'))}`;
+    });
+    expect(outcomes).toEqual(['applied, refused', 'refused, applied']);
   });
 
   it('ends in a region that has it only by anti-entropy', () => {
@@ -199,7 +246,7 @@ describe('a global lock', () => {
   });
 
   it('gets a token above the versions in all partitions, from which the tokens of 0.8 came', () => {
-    const world = startedWithHolder(3, { partitionCount: 2 });
+    const world = startedWithHolder(3, { partitionCount: 8 });
     world.world('r3').setClock('n1', 5_000);
     const vote = versionIn(world.ask('r3', set(stays, 'vote')));
     world.world('r3').setClock('n1', 0);
@@ -231,5 +278,20 @@ describe('an upgrade from 0.8', () => {
     world.run(2_800);
     expect([claim.answer, claim.settle()]).toEqual([undefined, 'applied']);
     healed(world);
+  });
+
+  it('grants a lock in the upgraded region after a new region has joined it', () => {
+    const timing = { globalLockTtlMsMax: 1_000 };
+    const world = new RegionsWorld({ nodes: [1, 1], joined: 0, upgraded: ['r1'], timing });
+    world.ask('r1', set('other', 'v'));
+    world.run(1_500);
+    world.ask('r1', { kind: 'finalizeUpgrade' }, { client: 'operator' });
+    world.until(() => partitionOf(world, 'r1').header.clusterVersion.release === 9);
+    world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2:1'] });
+    world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1:1'] });
+    expect([writeGlobally(world, 'r2', acquire('b', 'j')), writeGlobally(world, 'r1', acquire('a'))]).toEqual([
+      'applied',
+      'applied',
+    ]);
   });
 });

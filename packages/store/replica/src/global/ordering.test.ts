@@ -94,6 +94,16 @@ describe('history 1: an ordinary write follows a swap', () => {
     expect(conflictsOf(world, 'r2').map(({ reason }) => reason)).toEqual(['superseded']);
   });
 
+  it('a delete wins during a cut, after all nodes of the region have restarted', () => {
+    const world = withValue({ nodes: [1, 3, 1] });
+    const swapping = decideUnheard(world, 'r2', swap('k', 'x', 'v'));
+    isolate(world, 'r2');
+    world.stopRegion('r2');
+    world.startRegion('r2');
+    expect(outcomeOf(world.ask('r2', del('k')))).toBe('applied');
+    expect([converged(world), swapping.retry('r2').settle()]).toEqual([null, 'applied']);
+  });
+
   it('an old set from a cut-off region does not overwrite a new swap', () => {
     const world = withValue();
     isolate(world, 'r3');
@@ -268,6 +278,15 @@ describe('history 4: the holder cannot get the base from its writer', () => {
     expect(writeGlobally(world, 'r2', unscoped(swap('k', 'x', 'w')))).toBe('applied');
   });
 
+  it("the ballot moves if the holder does not get a third region's write", () => {
+    const world = withValue();
+    world.passes = (_, to, message) => to !== 'r1' || !(isLogOf('r3', message) || message.kind === 'digests');
+    world.ask('r3', set('k', 'w'));
+    world.until(() => readLocally(world, 'r2') === 'w');
+    expect(writeGlobally(world, 'r2', unscoped(swap('k', 'x', 'w')))).toBe('applied');
+    expect(markOf(world, 'r2').promised?.region).not.toBe('r1');
+  });
+
   it('a swap completes although an eviction has removed the value at the holder', () => {
     const world = startedWithHolder(3);
     world.ask('r3', { kind: 'leaseGrant', lease: 'l', ttlMs: 60_000, key: 'k' });
@@ -281,6 +300,19 @@ describe('history 4: the holder cannot get the base from its writer', () => {
     world.run(20);
     world.passes = () => true;
     expect([swapping.settle(), readLocally(world, 'r2')]).toEqual(['refused', null]);
+  });
+});
+
+describe('history 5: a swap is retried elsewhere after a set at home', () => {
+  it('counts in the region that served it, and the ledger records the set that it replaces', () => {
+    const world = withValue();
+    isolate(world, 'r2');
+    const swapping = beginWrite(world, 'r2', unscoped(swap('k', 'x', 'v')));
+    world.run(5);
+    world.ask('r2', set('k', 'w'));
+    world.run(100);
+    expect([swapping.retry('r3').settle(), converged(world), isOpen(world)]).toEqual(['applied', 'x', false]);
+    expect(conflictsOf(world, 'r2')).toMatchObject([{ key: 'k', loser: { value: utf8Encode('w') } }]);
   });
 });
 
