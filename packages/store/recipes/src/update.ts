@@ -16,6 +16,9 @@ interface Change {
   readonly reject: (error: unknown) => void;
 }
 
+/** These errors refuse the result of a change, and write nothing, so they must not fail the other changes of a swap. */
+const errorsOfValue: ReadonlySet<string> = new Set(['VALUE_TOO_LARGE', 'SCHEMA_VIOLATION', 'BAD_REQUEST']);
+
 /** The changes that wait for their turn, by client, and then by scope and key. A list exists while its changes are being written. */
 const waiting = new WeakMap<UpdateDb, Map<string, Change[]>>();
 
@@ -24,7 +27,7 @@ const waiting = new WeakMap<UpdateDb, Map<string, Change[]>>();
  * change is lost, in any region, because a swap writes the result only if the value is still the same.
  *
  * `change` can run several times, so it must have no side effects. If it throws, the call rejects with that error and writes nothing.
- * Concurrent calls of one client on one key take effect in order, and share a swap. If that swap fails, for example with `TIMEOUT`, they all
+ * Concurrent calls of one client on one key take effect in order, and share a swap. If that swap fails for another reason than its value, such as `TIMEOUT`, they all
  * reject with its error, which says whether they may have been applied.
  */
 // oxlint-disable-next-line max-params -- The short form has three parameters, and the options are rare.
@@ -56,13 +59,20 @@ interface Target {
 }
 
 async function writeAll(db: UpdateDb, target: Target, onEmpty: () => void): Promise<void> {
-  while (target.list.length > 0) {
-    const batch: Change[] = [];
-    await writeBatch(db, target, batch).catch((error: unknown) => {
-      for (const { reject } of batch.length > 0 ? batch : target.list.splice(0)) reject(error);
-    });
-  }
+  while (target.list.length > 0) await writeOrReject(db, target);
   onEmpty();
+}
+
+async function writeOrReject(db: UpdateDb, target: Target): Promise<void> {
+  const batch: Change[] = [];
+  try {
+    await writeBatch(db, target, batch);
+  } catch (error) {
+    if (batch.length > 1 && error instanceof SkerryError && errorsOfValue.has(error.code)) {
+      // Halving finds the change at fault in a few swaps, and keeps the order.
+      for (const list of [batch.splice(0, batch.length >> 1), batch]) await writeOrReject(db, { ...target, list });
+    } else for (const { reject } of batch.length > 0 ? batch : target.list.splice(0)) reject(error);
+  }
 }
 
 /** Each attempt takes the changes that have arrived since the last into `batch`. */
