@@ -104,6 +104,28 @@ describe('without a scope', () => {
   );
 });
 
+describe('the timeout of a swap', () => {
+  test('blames no other region if its own has no quorum', async () => {
+    const own = await startVirtualCluster({ regions: { eu: 3, us: 1 } });
+    onTestFinished(() => own.close());
+    const db = await own.connect('eu', { failover: false });
+    for (const node of ['eu-2', 'eu-3']) own.stop(node);
+    await own.advance(6_000);
+    await expect(own.finish(db.swap('k', 'v', null))).rejects.toThrow(
+      /but eu has no quorum of its own nodes(?!.*scope)/,
+    );
+  });
+
+  test('names the voters that do not count after a majority was rebuilt', async () => {
+    await cluster.finish(clients[0].swap('k', 'a', null));
+    cluster.destroy('ap');
+    await cluster.finish(cluster.rebuild('us'));
+    await cluster.finish(cluster.rebuild('ap'));
+    await cluster.advance(5_000);
+    await expect(cluster.finish(clients[0].swap('k', 'b', 'a'))).rejects.toThrow(/the votes of ap, us do not count/);
+  });
+});
+
 // The simulator's seed 139300140 reaches this with --global.
 test("a swap is decided although its client's clock is behind by less than a minute, but by more than a short retention", async () => {
   const short = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 }, timing: { sessionIdleMs: 4_000 } });
@@ -217,6 +239,18 @@ describe('round trips', () => {
     expect(times.toSorted((a, b) => a - b)[20]).toBeLessThanOrEqual(1.3);
     expect(await roundTripsOf(() => eu.swap('k', 'x', '40'))).toBeLessThanOrEqual(2.3);
     expect(await roundTripsOf(() => lock(eu, 'l'))).toBeLessThanOrEqual(2.5);
+  });
+
+  test('a result that is too large fails only its own update', async () => {
+    const changes = ['a', 'b', 'x'.repeat(600_000), 'c'].map((part) =>
+      update(clients[0], 'k', (old) => (old ?? '') + part),
+    );
+    expect(await cluster.finish(Promise.allSettled(changes))).toMatchObject([
+      { value: 'a' },
+      { value: 'ab' },
+      { reason: { code: 'VALUE_TOO_LARGE' } },
+      { value: 'abc' },
+    ]);
   });
 
   test('30 concurrent updates of one client end within a second', async () => {

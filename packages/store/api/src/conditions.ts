@@ -40,10 +40,14 @@ export function whyScopeIsRequired(write: ConditionalWrite): string {
   );
 }
 
+/** Follows the name of a region that lacks a majority because it does not work itself. */
+export const lacksQuorum = 'has no quorum of its own nodes';
+
 /** What a global call that timed out has waited for. Suggest the regional scope only if the write certainly has no effect. */
 export function missingMajorityText(missing: string, { suggestsRegion }: { readonly suggestsRegion: boolean }): string {
+  const isCutOff = !missing.endsWith(lacksQuorum);
   const remedy = "; with scope: 'region', one region decides by itself, but another region can then win too";
-  return `a majority of the voting regions, but ${missing}${suggestsRegion ? remedy : ''}`;
+  return `a majority of the voting regions, but ${missing}${suggestsRegion && isCutOff ? remedy : ''}`;
 }
 
 /** A global lock is acquired by a create, renewed by a swap of its value for itself, and released by a swap that deletes it. */

@@ -8,7 +8,7 @@ export type GlobalWrite = Extract<Operation, { readonly kind: 'set' | 'delete' |
 
 /** Why any other call refuses `regions: 'global'`. */
 export const notAGlobalCall =
-  "regions: 'global' applies only to get, set, delete and swap of one plain value, and to a transaction that is such a swap";
+  "'global' applies only to get, set, delete and swap of one plain value, and to a transaction that is such a swap";
 
 /** Says why the operation cannot be a global call, or returns null if it can. */
 export function globalCallProblem(operation: ClientRequest['operation']): string | null {

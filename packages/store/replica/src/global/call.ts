@@ -120,7 +120,7 @@ export class GlobalCall {
     const onDeadline = (): void =>
       responder.answer(
         this.#unreplicated ??
-          this.#noMajorityAnswer(request.isCurrentCaller) ??
+          this.#noMajorityAnswer(request.isCurrentCaller, voters.view.missingVotes) ??
           globalTimeoutAnswer(request, this.#isLogged),
       );
     nodeContext.atDeadline(nodeContext.now.monoMs + timeoutMs, responder.isOpen, onDeadline);
@@ -154,8 +154,8 @@ export class GlobalCall {
     return isOpen();
   }
 
-  #noMajorityAnswer(isWanted: boolean | undefined): Answer | null {
-    const missing = isWanted === true ? missingMajority(this.#replica, this.#voters.view) : null;
+  #noMajorityAnswer(isWanted: boolean | undefined, otherwise: string | null = null): Answer | null {
+    const missing = isWanted === true ? (missingMajority(this.#replica, this.#voters.view) ?? otherwise) : null;
     return missing === null
       ? null
       : noMajorityAnswer(this.#request, missing, this.#isLogged || this.#request.isForwarded);

@@ -1,3 +1,4 @@
+import { lacksQuorum } from '@skerry/protocol';
 import type { Replica } from '../replica.ts';
 import { majorityOf } from '../regions/voters/agreement.ts';
 import type { VoterView } from '../regions/voters/voter-view.ts';
@@ -19,6 +20,8 @@ export function missingMajority(replica: Replica, view: VoterView): string | nul
   const { otherRegions, set, electorate } = view;
   if (otherRegions.length === 0 || now.monoMs - replica.openedMs < listenMsMin || hearsMajority(replica, view))
     return null;
+  // Heartbeats reach only a region that works.
+  if (!replica.canPropose) return `${options.region} ${lacksQuorum}`;
   const voters = set.version === 0 ? otherRegions : electorate.voters;
   const missing = voters.filter((region) => region !== options.region && !replica.links.heartbeats.isUp(region));
   return missing.length === 0 ? null : `${options.region} does not hear ${missing.join(', ')}`;

@@ -211,6 +211,14 @@ export class VoterView {
     );
   }
 
+  /** Names the voters that do not count, if the rest are no majority. That does not end by itself after a majority was rebuilt. */
+  get missingVotes(): string | null {
+    const { set } = this;
+    const lagging = set.voters.filter((voter) => !this.#counts(voter)).map(({ region }) => region);
+    if (lagging.length === 0 || set.voters.length - lagging.length >= majorityOf(set)) return null;
+    return `the votes of ${lagging.join(', ')} do not count since a rebuild or a restore; run skerry status`;
+  }
+
   /** The regions that have not agreed to these founders. */
   dissenters(founders: readonly Voter[] | null): RegionId[] {
     const others = this.recentRecords();
