@@ -189,11 +189,15 @@ const tracelessSeats = {
 export async function recipeScenarios(code) {
   const asWritten = await compile(code);
   const byMajority = await compile(code.replaceAll("regions: 'global'", "regions: 'majority'"));
-  const right = {};
+  const stories = { names: uniqueNames, sequences, payments, seats, accounts, jobs };
+  // The stories use different keys, so they can share the cost of a cluster.
+  const together = async (...args) => {
+    const checks = await Promise.all(Object.values(stories).map((story) => story(...args)));
+    return (read) => Promise.all(checks.map((check) => check(read)));
+  };
+  const right = { 'all recipes': scenarioOf(asWritten, together) };
   const wrong = { 'a seat that is given back by a delete': scenarioOf(tracelessSeats.bind, tracelessSeats.story) };
-  for (const [name, story] of Object.entries({ names: uniqueNames, sequences, payments, seats, accounts, jobs })) {
-    right[`the recipe for ${name}`] = scenarioOf(asWritten, story);
+  for (const [name, story] of Object.entries(stories))
     wrong[`the recipe for ${name}, with regional conditions`] = scenarioOf(byMajority, story, { isRegional: true });
-  }
   return { right, wrong };
 }

@@ -41,6 +41,6 @@ export async function expectRacesFound(search: Search, seeds: readonly number[])
 
 export async function expectNoRaces(search: Search, runs: number): Promise<void> {
   const results = await resultsOf(search, 'right', runs, 1);
-  expect(results).toHaveLength(7);
+  expect(results).toHaveLength(2);
   for (const { name, failure } of results) expect(failure, name).toBeNull();
 }
