@@ -36,10 +36,10 @@ export interface Cluster extends AsyncDisposable {
    */
   cut(region: string, other?: string): void;
   /**
-   * Blocks only the traffic between a region's nodes and those of all other regions. Clients still reach every region,
-   * so they can fail over. `heal` ends it.
+   * Blocks only the traffic between a region's nodes and those of `other`, or else of all other regions. Clients still
+   * reach every region, so they can fail over. `heal` ends it.
    */
-  cutReplication(region: string): void;
+  cutReplication(region: string, other?: string): void;
   /** Ends the cut between two regions, all cuts of one region, or without arguments all cuts. */
   heal(region?: string, other?: string): void;
   /** Kills a node, or all nodes of a region. Their data is kept. */
@@ -52,8 +52,8 @@ export interface Cluster extends AsyncDisposable {
   /** Loses a region, with the writes that it has not replicated yet. Its cuts end, and its clients fail over to another region. */
   destroy(region: string): void;
   /**
-   * Destroys a region's nodes and disks, unless `destroy` already has, and starts the region again empty. It resolves when
-   * the nodes serve clients, which can be before they have caught up with the other regions. Cuts remain.
+   * Destroys a region as `destroy` does, and starts it again empty. It resolves when the nodes serve clients, and the region
+   * votes again, which can take 20 seconds. It does not wait for the vote if the other voters have no working majority.
    */
   rebuild(region: string): Promise<void>;
   /** Moves the wall clock of one region's nodes, or of all nodes. A negative number moves it back. */

@@ -1,5 +1,6 @@
 import type { NodeCore } from '@skerry/replica';
 import type { Machine } from '../machines/machine.ts';
+import type { Links } from '../network/links.ts';
 import type { Region } from '../network/region.ts';
 
 /* The states that a cluster waits for. Each function describes an obstacle, or returns null if there is none. */
@@ -40,6 +41,30 @@ export function obstacleToFounding(regions: readonly Region[], release: number):
     if (unknown !== undefined) return `${name} is not in step with ${unknown.region}`;
   }
   return regions.map(obstacleToServing).find((obstacle) => obstacle !== null) ?? obstacleToConvergence(regions);
+}
+
+/** A rebuilt voter counts again, unless too few of the other voters are working to admit it. */
+export function obstacleToVoting(rebuilt: Region, regions: readonly Region[], links: Links): string | null {
+  // Each region is asked about itself, because the others can still remember its old disks.
+  const working = regions.filter(
+    (one) => hasQuorum(one) && votersIn(one).some(({ region, counts }) => counts && region === one.region),
+  );
+  if (working.includes(rebuilt)) return null;
+  const reachable = working.filter(({ region }) => links.works(rebuilt.region, region));
+  const canAdmit = reachable.some((one) => {
+    const voters = votersIn(one);
+    const linked = reachable.filter((other) => other === one || links.works(one.region, other.region));
+    // Of two voters, one admits the other alone.
+    const isEnough = voters.length === 2 || 2 * linked.length > voters.length;
+    return isEnough && voters.some(({ region }) => region === rebuilt.region);
+  });
+  return canAdmit ? `${rebuilt.region} does not count as a voter` : null;
+}
+
+type Voter = ReturnType<NodeCore['status']['votingRegions']>['voters'][number];
+
+function votersIn(region: Region): readonly Voter[] {
+  return runningIn(region)[0]?.core.status.votingRegions().voters ?? [];
 }
 
 export function obstacleToConvergence(regions: readonly Region[]): string | null {

@@ -120,24 +120,55 @@ test('a destroyed region loses what it has not replicated, and its clients fail 
   await expect(cluster.connect('eu')).rejects.toThrow('was destroyed');
 });
 
-test.each(['running', 'destroyed'])('a %s region is rebuilt empty, catches up, and votes again', async (state) => {
-  const { cluster, eu, us } = await twoRegions();
-  await eu.set('kept', '1', { regions: 'all' });
-  cluster.cut('eu');
-  await eu.set('lost', '2');
-  if (state === 'destroyed') {
-    cluster.destroy('eu');
+test.each(['running', 'destroyed'])(
+  'a %s region is rebuilt empty and without its cuts, and votes again',
+  async (state) => {
+    const { cluster, eu, us } = await twoRegions();
+    await eu.set('kept', '1', { regions: 'all' });
     cluster.cut('eu');
-  }
-  await cluster.rebuild('eu');
-  const rebuilt = await cluster.connect('eu');
-  const keys = async () => (await cluster.finish(rebuilt.list(''))).entries.map(({ key }) => key);
-  expect(await keys()).toEqual([]);
-  cluster.heal();
-  await cluster.converged();
-  expect(await keys()).toEqual(['kept']);
-  // Two voters need both.
-  expect((await cluster.finish(us.swap('kept', '3', '1'))).outcome).toBe('applied');
+    await eu.set('lost', '2');
+    if (state === 'destroyed') {
+      cluster.destroy('eu');
+      cluster.cut('eu');
+    }
+    await cluster.rebuild('eu');
+    const rebuilt = await cluster.connect('eu');
+    const keys = async () => (await cluster.finish(rebuilt.list(''))).entries.map(({ key }) => key);
+    await cluster.converged();
+    expect(await keys()).toEqual(['kept']);
+    // Two voters need both.
+    expect((await cluster.finish(us.swap('kept', '3', '1'))).outcome).toBe('applied');
+  },
+);
+
+test('global calls survive the rebuild of every region, one after the other', async () => {
+  const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 }, latencyMs: 20 });
+  await cluster.finish((await cluster.connect('eu')).swap('k', 'a', null));
+  for (const region of ['us', 'ap', 'eu']) await cluster.rebuild(region);
+  const db = await cluster.connect('eu');
+  expect((await cluster.finish(db.swap('k', 'b', 'a'))).outcome).toBe('applied');
+});
+
+test.each(['stop', 'destroy', 'cut'] as const)(
+  'a rebuild does not wait for a vote that the other voters cannot grant after %s',
+  async (fault) => {
+    const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 } });
+    cluster[fault]('ap');
+    await expect(cluster.finish(cluster.rebuild('us'), 5_000)).resolves.toBeUndefined();
+  },
+);
+
+test('a cut of the replication between two regions leaves their links to a third', async () => {
+  const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 } });
+  const eu = await cluster.connect('eu');
+  cluster.cutReplication('eu', 'us');
+  await eu.set('relayed', 'v');
+  await cluster.converged({ timeoutMs: 30_000 });
+  cluster.cutReplication('ap', 'us');
+  await eu.set('k', 'v');
+  await cluster.advance(10_000);
+  expect(await cluster.finish(eu.inRegion('us').get('k'))).toMatchObject({ region: 'us', value: null });
+  expect(() => cluster.cutReplication('eu', 'eu')).toThrow('two different regions');
 });
 
 test('a new client whose home region is stopped fails over within seconds', async () => {

@@ -21,7 +21,13 @@ import { EventQueue } from '../time/event-queue.ts';
 import type { Range } from '../time/range.ts';
 import type { Cluster, ClusterConnectOptions } from './api.ts';
 import { ClientHost } from './client-host.ts';
-import { hasQuorum, obstacleToConvergence, obstacleToFounding, obstacleToServing } from './conditions.ts';
+import {
+  hasQuorum,
+  obstacleToConvergence,
+  obstacleToFounding,
+  obstacleToServing,
+  obstacleToVoting,
+} from './conditions.ts';
 import { defaultRegions, nodeNamesOf, type VirtualClusterOptions } from './options.ts';
 
 interface Credentials {
@@ -30,6 +36,8 @@ interface Credentials {
 
 const noTime = { min: 0, max: 0 };
 const startMsMax = 30_000;
+/** A change of the voters can wait for the previous one, which takes about 17 seconds. */
+const voteMsMax = 60_000;
 const wallMsMax = Date.UTC(3_000);
 const convergeMsDefault = 10_000;
 
@@ -147,14 +155,13 @@ export class VirtualCluster implements Cluster {
     this.#setLinks('cut', this.#region(region).region, other);
   }
 
-  cutReplication(region: string): void {
-    const { region: one } = this.#region(region);
-    for (const { region: other } of this.regions) {
+  cutReplication(region: string, other?: string): void {
+    for (const [from, to] of this.#pairsOf('cutReplication', this.#region(region).region, other)) {
       // An earlier cut keeps blocking its clients.
-      if (other === one || !this.links.works(one, other)) continue;
-      this.#replicationCuts.set(pairName(one, other), [one, other]);
-      this.links.cut(one, other);
-      this.links.cut(other, one);
+      if (!this.links.works(from, to)) continue;
+      this.#replicationCuts.set(pairName(from, to), [from, to]);
+      this.links.cut(from, to);
+      this.links.cut(to, from);
     }
   }
 
@@ -194,13 +201,15 @@ export class VirtualCluster implements Cluster {
 
   async rebuild(name: string): Promise<void> {
     const region = this.#region(name);
-    this.stop(name);
+    this.destroy(name);
     for (const machine of region.machines.values()) {
       machine.wipe();
       machine.bootstrap = [...region.members];
     }
     region.isGone = false;
     await this.restart(name);
+    const obstacle = (): string | null => obstacleToVoting(region, this.regions, this.links);
+    await this.#require(`${name} did not vote again`, obstacle, voteMsMax);
   }
 
   moveClock(byMs: number, region?: string): void {
@@ -300,13 +309,17 @@ export class VirtualCluster implements Cluster {
     });
   }
 
-  #setLinks(action: 'cut' | 'heal', region?: string, other?: string): void {
+  /** The links, in both directions, whose ends include the given regions. */
+  #pairsOf(action: string, region?: string, other?: string): Links['pairs'] {
     this.driver.throwIfStopped();
     const ends = [region, other].flatMap((name) => (name === undefined ? [] : this.#region(name).region));
     if (ends.length === 2 && region === other)
       throw new Error(`${action} takes two different regions, not "${region}" twice`);
-    for (const pair of this.links.pairs) {
-      if (!ends.every((end) => pair.includes(end))) continue;
+    return this.links.pairs.filter((pair) => ends.every((end) => pair.includes(end)));
+  }
+
+  #setLinks(action: 'cut' | 'heal', region?: string, other?: string): void {
+    for (const pair of this.#pairsOf(action, region, other)) {
       this.#replicationCuts.delete(pairName(...pair));
       this.links[action](...pair);
     }
