@@ -21,6 +21,14 @@ test('chaos rebuild empties a region of one node, which then copies the data of 
   expect(await inThird('kv', 'swap', 'k', 'other', '--absent')).toMatchObject({ code: 2 });
 });
 
+test('global calls survive chaos rebuild of two regions, one after the other', async () => {
+  const dev = await start('1,1,1');
+  expect(await runOn(dev, 'kv', 'swap', 'k', 'a', '--absent')).toMatchObject({ code: 0 });
+  for (const node of ['region-2-1', 'region-3-1'])
+    expect(await runOn(dev, 'chaos', 'rebuild', node)).toMatchObject({ code: 0 });
+  expect(await runOn(dev, 'kv', 'swap', 'k', 'b', 'a')).toMatchObject({ code: 0 });
+});
+
 test('chaos rebuild refuses the only node of a cluster, and leaves it running', async () => {
   const dev = await start('1');
   await runOn(dev, 'kv', 'set', 'k', 'kept');

@@ -103,6 +103,17 @@ describe('a region that does not respond', () => {
   });
 });
 
+test('a majority of voters that do not count is named, with advice to force the change', () => {
+  const nextStep = (regions: readonly string[], counting: readonly string[]): string | undefined => {
+    const voters = regions.map((region) => ({ region, counts: counting.includes(region) }));
+    const change = { 'a-1': { votingRegions: { version: 2, voters, pending: 'b does not count' } } };
+    return only({ change }, Object.fromEntries(regions.map((region) => [region, 1]))).nextStep;
+  };
+  expect(nextStep(['a', 'b', 'c'], ['a'])).toMatch(/b and c .*`skerry region add b --peer URLS --force`/);
+  expect(nextStep(['a', 'b', 'c'], ['a', 'c'])).toContain('keeps retrying');
+  expect(nextStep(['a', 'b'], ['a'])).toContain('keeps retrying');
+});
+
 test('a cluster without its first voters reports that beside the outage, and claims no majority', () => {
   const status = { votingRegions: { version: 0, voters: [], pending: 'c has not connected' } };
   const findings = diagnose(

@@ -1,6 +1,7 @@
 import type { Cluster } from '../cluster.ts';
-import { isBroken } from '../map.ts';
+import { isBroken, majorityOf } from '../map.ts';
 import { isServing, type Overview, overviewOf, regionsWithMajority } from '../overview.ts';
+import type { VotingRegions } from '../status.ts';
 import { type Finding, globalLockEffect, majorityEffect, namesOf, sentences } from './finding.ts';
 import { linkFindings } from './of-links.ts';
 import { regionFindings } from './of-region.ts';
@@ -52,11 +53,22 @@ function pendingVoters(overview: Overview): Finding[] {
       nextStep:
         isBlocked && lost !== undefined
           ? `If ${lost} is lost for good, run \`skerry region evict ${lost} --force\`.`
-          : 'Skerry keeps retrying. Follow the progress with `skerry region ls`.',
+          : nextStepForVoters(voting),
       startedAtMs: null,
       mayBeTransient: true,
     },
   ];
+}
+
+/** A majority of the voters must admit a rebuilt one, except that one of two voters does so alone. */
+function nextStepForVoters({ voters }: VotingRegions): string {
+  const lagging = voters.filter(({ counts }) => !counts).map(({ region }) => ({ name: region }));
+  if (lagging.length < 2 || voters.length - lagging.length >= majorityOf(voters.length))
+    return 'Skerry keeps retrying. Follow the progress with `skerry region ls`.';
+  return (
+    `${namesOf(lagging)} do not count, so no majority is left to admit them. If they were rebuilt, ` +
+    `see docs/failover.md#force-a-change-of-voters, and run \`skerry region add ${lagging[0]?.name} --peer URLS --force\` in a region that kept its data.`
+  );
 }
 
 function noFirstVoters(pending: string): Finding {

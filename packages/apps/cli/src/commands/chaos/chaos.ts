@@ -64,7 +64,7 @@ export function chaosCommand(context: CliContext): Command {
     'after',
     `
 Each command prints what it did. Commands that start nodes or heal links wait until those work again, unless you pass
---no-wait.
+--no-wait. A rebuild also waits until the region votes again, if a majority of the voting regions can admit it.
 
 Other regions relay the traffic of a cut link between two regions. To isolate a region, cut each of its links.
 
@@ -89,7 +89,8 @@ Examples:
           if (!reviving.has(action)) report(pastTense[action], [node]);
         }
         if (!reviving.has(action)) return exitCode.valid;
-        return waitFor(names, { flags, context, then: () => report(pastTense[action], names) });
+        const then = (): void => report(pastTense[action], names);
+        return waitFor(names, { flags, context, isRebuild: action === 'rebuild', then });
       }),
     );
   }
@@ -221,12 +222,16 @@ function reporterFor(flags: ChaosFlags, { terminal }: CliContext): (what: string
 interface Waiting {
   readonly flags: ChaosFlags;
   readonly context: CliContext;
+  readonly isRebuild?: boolean;
   /** Prints the result once the wait is over. */
   readonly then: () => void;
 }
 
 /** Waits until these nodes have recovered, unless `--no-wait` is set. */
-async function waitFor(names: readonly string[], { flags, context, then }: Waiting): Promise<ExitCode> {
+async function waitFor(
+  names: readonly string[],
+  { flags, context, isRebuild = false, then }: Waiting,
+): Promise<ExitCode> {
   const { terminal } = context;
   if (!flags.wait) {
     then();
@@ -239,6 +244,7 @@ async function waitFor(names: readonly string[], { flags, context, then }: Waiti
     timeoutMs: settledTimeoutMs,
     signal: terminal.interrupted,
     credentials: context.credentials,
+    isRebuild,
     onMissing: (what) => spinner.show(`Waiting: ${(awaited = what)}`),
   });
   const missing = await explainingWait(terminal, () => visible(awaited), settling).finally(() => spinner.end());

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { DevState, NodeState } from '../../shared/cluster/dev-state.ts';
-import { recoveryProblem, type NodeAnswer } from './settled.ts';
+import { recoveryProblem, voteProblem, type NodeAnswer } from './settled.ts';
 
 type States = Readonly<Record<string, NodeState>>;
 
-/** Two regions of three nodes, all running unless `states` overrides that. */
-function cluster(states: States = {}): DevState {
+/** Regions of three nodes, all running unless `states` overrides that. */
+function cluster(states: States = {}, names = ['r1', 'r2']): DevState {
   const nodeOf = (name: string): DevState['regions'][number]['nodes'][number] => ({
     name,
     client: '',
@@ -14,7 +14,7 @@ function cluster(states: States = {}): DevState {
     pid: 1,
     state: states[name] ?? 'running',
   });
-  const regions = ['r1', 'r2'].map((name) => ({ name, nodes: [1, 2, 3].map((n) => nodeOf(`${name}-${n}`)) }));
+  const regions = names.map((name) => ({ name, nodes: [1, 2, 3].map((n) => nodeOf(`${name}-${n}`)) }));
   return { format: 1, pid: 1, control: { url: '', token: '' }, regions };
 }
 
@@ -23,6 +23,7 @@ const healthy: NodeAnswer = {
   connectedPeers: ['r1-2', 'r1-3'],
   cut: [],
   cutRegions: [],
+  votingRegions: null,
   links: [{ region: 'r2', up: true }],
   partitions: [{ leader: 'r1-1', quorum: true, learners: [] }],
 };
@@ -76,5 +77,38 @@ describe('a restarted node of a dev cluster', () => {
 
   test('has not recovered before it responds', () => {
     expect(recoveryProblem(cluster(), 'r1-1', new Map([['r1-1', null]]))).toBe('r1-1 is not responding');
+  });
+});
+
+describe('the rebuilt region r1 of a dev cluster', () => {
+  const voting = (voters: string, lagging = ''): Partial<NodeAnswer> => ({
+    votingRegions: {
+      version: voters === '' ? 0 : 1,
+      voters: (voters.match(/r\d/g) ?? []).map((region) => ({ region, counts: !lagging.includes(region) })),
+      pending: null,
+    },
+  });
+  const all = 'r1 r2 r3';
+
+  test.each<[string, Record<string, Partial<NodeAnswer> | null>, boolean]>([
+    ['is awaited until it knows the voters', { r1: voting('') }, true],
+    ['is awaited until it counts', {}, true],
+    ['has recovered once it counts', { r1: voting(all) }, false],
+    ['is awaited if it is one of two voters', { r2: voting('r1 r2'), r3: null }, true],
+    ['is not awaited if it is a non-voter', { r2: voting('r2 r3'), r3: voting('r2 r3') }, false],
+    ['is not awaited while another voter is stopped', { r3: null }, false],
+    ['is not awaited while another voter has no quorum', { r3: { partitions: lost } }, false],
+    ['is not awaited while another voter does not count', { r3: voting(all, 'r3') }, false],
+    ['is not awaited while another voter has cut it', { r3: { cutRegions: ['r1'] } }, false],
+    ['is not awaited while the other voters are cut apart', { r3: { cutRegions: ['r2'] } }, false],
+  ])('%s', (_, changes, isAwaited) => {
+    const state = cluster({}, ['r1', 'r2', 'r3']);
+    const answers = new Map(
+      state.regions.flatMap(({ name: region, nodes }) => {
+        const answer = { ...healthy, ...voting(all, region === 'r1' ? 'r1' : ''), ...changes[region] };
+        return changes[region] === null ? [] : nodes.map(({ name }) => [name, answer] as const);
+      }),
+    );
+    expect(voteProblem(state, 'r1-1', answers)).toBe(isAwaited ? 'r1 does not vote again yet' : null);
   });
 });

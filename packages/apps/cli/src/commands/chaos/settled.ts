@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { VotingRegions } from '@skerry/diagnosis';
 import { request } from '@skerry/sockets';
 import { CliError } from '@skerry/processes';
 import type { Credentials } from '../../shared/cluster/credentials.ts';
@@ -13,6 +14,7 @@ export interface NodeAnswer {
   readonly cut: readonly string[];
   readonly cutRegions: readonly string[];
   readonly links: readonly { readonly region: string; readonly up: boolean }[];
+  readonly votingRegions: VotingRegions | null;
   readonly partitions: readonly {
     readonly leader: string | null;
     readonly quorum: boolean;
@@ -43,6 +45,33 @@ export function recoveryProblem(state: DevState, name: string, answers: Answers)
   if (own.partitions.some(({ learners }) => learners.includes(name))) return `${name} is not a voter yet`;
   const down = own.links.find((link) => !link.up && isRegionInReach(state, { name, region: link.region }, answers));
   return down === undefined ? null : `${name} has no link to ${down.region}`;
+}
+
+/**
+ * Returns a problem while the region of the rebuilt node `name` is a voter that does not count, because the loss of another region
+ * could then end the majority for good. Returns null if too few of the other voters are working to admit it.
+ */
+export function voteProblem(state: DevState, name: string, answers: Answers): string | null {
+  const home = state.regions.find(({ nodes }) => nodes.some((node) => node.name === name))?.name ?? '';
+  const views = state.regions.flatMap(({ name: region, nodes }) => {
+    const answer = nodes
+      .map((node) => answers.get(node.name))
+      .find((one) => one?.partitions.every(({ quorum }) => quorum));
+    return answer == null ? [] : { region, cutRegions: answer.cutRegions, voters: answer.votingRegions?.voters ?? [] };
+  });
+  // Each region is asked about itself, because the others can still remember its old disks.
+  const working = views.filter(({ region, voters }) => voters.some((voter) => voter.counts && voter.region === region));
+  const own = views.find(({ region }) => region === home);
+  if (own === undefined || working.includes(own)) return null;
+  const linkedTo = (one: typeof own, among: typeof views): typeof views =>
+    among.filter(({ region, cutRegions }) => !cutRegions.includes(one.region) && !one.cutRegions.includes(region));
+  const reachable = linkedTo(own, working);
+  const canAdmit = reachable.some((one) => {
+    // Of two voters, one admits the other alone.
+    const isEnough = one.voters.length === 2 || 2 * linkedTo(one, reachable).length > one.voters.length;
+    return isEnough && one.voters.some(({ region }) => region === home);
+  });
+  return canAdmit ? `${home} does not vote again yet` : null;
 }
 
 function isRegionInReach(
@@ -76,6 +105,8 @@ export interface SettledOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   readonly credentials?: Credentials | undefined;
+  /** Also waits until the regions of the nodes vote again. */
+  readonly isRebuild: boolean;
   readonly onMissing: (missing: string) => void;
 }
 
@@ -86,7 +117,7 @@ export interface SettledOptions {
 export async function untilSettled(
   readState: () => DevState | null,
   names: readonly string[],
-  { timeoutMs, signal, credentials, onMissing }: SettledOptions,
+  { timeoutMs, signal, credentials, isRebuild, onMissing }: SettledOptions,
 ): Promise<string | null> {
   const untilMs = performance.now() + timeoutMs;
   for (;;) {
@@ -97,7 +128,9 @@ export async function untilSettled(
       .find((node) => isCrashed(node) && names.includes(node.name));
     if (crashed !== undefined) throw new CliError(`${crashed.name} exited unexpectedly; its log is ${crashed.log}`);
     const answers = await fetchAllStatuses(state, credentials);
-    const missing = names.map((name) => recoveryProblem(state, name, answers)).find((each) => each !== null) ?? null;
+    const problemOf = (name: string): string | null =>
+      recoveryProblem(state, name, answers) ?? (isRebuild ? voteProblem(state, name, answers) : null);
+    const missing = names.map(problemOf).find((each) => each !== null) ?? null;
     if (missing === null || performance.now() > untilMs) return missing;
     onMissing(missing);
     await delay(pollIntervalMs, undefined, { signal });
