@@ -91,7 +91,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       cliTypes.map(({ command, about, load }) => [command, { about, load: () => commandOf(load) }]),
     ),
     lock: {
-      about: 'run a command while holding a lock (within one region, or with --global across all)',
+      about: 'run a command while holding a lock, which has one holder across all regions',
       load: async () => (await import('./commands/lock/lock.ts')).lockCommand,
     },
     log: {

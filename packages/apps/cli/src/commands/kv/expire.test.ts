@@ -96,6 +96,18 @@ test('every write refuses a deadline that has passed, unless --allow-expired is 
     expect(await cli.line(`${write} --allow-expired`), write).toMatchObject({ code: 0, err: '' });
 });
 
+test('only a write that is not global is advised to add --allow-expired', async () => {
+  const cli = await startCli({ nodes: [1, 1] });
+  const past = Date.UTC(2020, 0);
+  const swap = `kv swap k v --absent --expires-at ${past}`;
+  const set = `kv set k v --expires-at ${past}`;
+  const txn = `kv txn {"if":[{"key":"k","value":null}],"then":[{"set":"k","value":"v","expiresAtMs":${past}}]}`;
+  for (const write of [swap, txn, `${set} --wait-regions global`])
+    expect(await cli.line(write), write).toMatchObject({ code: 2, err: expect.stringMatching(/was changed\.\n$/) });
+  for (const write of [set, `${swap} --scope region`, `${txn} --scope region`])
+    expect(await cli.line(write), write).toMatchObject({ code: 2, err: expect.stringContaining('--allow-expired') });
+});
+
 test.each([
   ['kv set a v --ttl 1h', 'kv set a v --expires-in 1h'],
   ['kv set a v --expires-in 3600', 'with a unit'],

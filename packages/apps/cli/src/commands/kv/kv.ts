@@ -192,38 +192,41 @@ Examples:
   >(
     context,
     withExpiry(withGlobal(command), 'unchanged'),
-    directWrite(async (invocation, flags, [key = '', ...given]) => {
-      if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
-        throw new CliError('use only one of --if, --absent and --delete');
-      const values = flags.if === undefined ? given : [...given, flags.if];
-      const wanted = flags.absent === true || flags.delete === true ? 1 : 2;
-      if (values.length !== wanted) {
-        throw new CliError(
-          wanted === 2
-            ? 'swap needs the new and the old value: skerry kv swap KEY NEW OLD'
-            : 'with --absent or --delete, swap needs one value',
+    directWrite(
+      async (invocation, flags, [key = '', ...given]) => {
+        if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
+          throw new CliError('use only one of --if, --absent and --delete');
+        const values = flags.if === undefined ? given : [...given, flags.if];
+        const wanted = flags.absent === true || flags.delete === true ? 1 : 2;
+        if (values.length !== wanted) {
+          throw new CliError(
+            wanted === 2
+              ? 'swap needs the new and the old value: skerry kv swap KEY NEW OLD'
+              : 'with --absent or --delete, swap needs one value',
+          );
+        }
+        if (values.filter((value) => value === '-').length > 1)
+          throw new CliError('only one of the values can come from standard input');
+        const [first = Buffer.of(), second = Buffer.of()] = await Promise.all(
+          values.map((value) => bytesOf(value, invocation)),
         );
-      }
-      if (values.filter((value) => value === '-').length > 1)
-        throw new CliError('only one of the values can come from standard input');
-      const [first = Buffer.of(), second = Buffer.of()] = await Promise.all(
-        values.map((value) => bytesOf(value, invocation)),
-      );
-      const newValue = flags.delete === true ? null : first;
-      const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
-      const result = await invocation.db.swap(key, newValue, oldValue, {
-        ...keyCallOptions(flags, invocation.terminal),
-        ...scopeOption(flags),
-        ...messageOption(flags),
-        ...schemaOption(flags),
-        ...bypassOption(flags),
-        ...expiryOptions(flags),
-      });
-      const isGlobal = isGlobalCondition(invocation.db, flags);
-      invocation.checkOrigin(isGlobal ? { ...result, region: null } : result);
-      const code = await printSwap(invocation, result, { key, expected: oldValue });
-      if (isGlobal) await explainGlobalTimeout(invocation, result);
-      return code;
-    }),
+        const newValue = flags.delete === true ? null : first;
+        const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
+        const result = await invocation.db.swap(key, newValue, oldValue, {
+          ...keyCallOptions(flags, invocation.terminal),
+          ...scopeOption(flags),
+          ...messageOption(flags),
+          ...schemaOption(flags),
+          ...bypassOption(flags),
+          ...expiryOptions(flags),
+        });
+        const isGlobal = isGlobalCondition(invocation.db, flags);
+        invocation.checkOrigin(isGlobal ? { ...result, region: null } : result);
+        const code = await printSwap(invocation, result, { key, expected: oldValue });
+        if (isGlobal) await explainGlobalTimeout(invocation, result);
+        return code;
+      },
+      { isCondition: true },
+    ),
   );
 }

@@ -61,7 +61,12 @@ Examples:
           ? { option: 'the expiresAtMs of a step', expiresAtMs: step.expiresAtMs }
           : [],
       );
-      if (flags.allowExpired !== true) await refuseIfExpired(invocation, deadlines);
+      // A node refuses any other condition with such a write.
+      const isSwap = (txn.if ?? []).length > 0 && (txn.then ?? []).some((step) => 'set' in step || 'delete' in step);
+      if (flags.allowExpired !== true)
+        await refuseIfExpired(invocation, deadlines, {
+          isGlobal: isSwap ? isGlobalCondition(invocation.db, flags) : flags.waitRegions === 'global',
+        });
       const response = await invocation.db.txn(txn, {
         // The steps are known only now, so the client checks whether they can be global.
         ...keyCallOptions(flags as CallFlags, terminal),
@@ -71,8 +76,6 @@ Examples:
         ...schemaOption(flags),
         ...bypassOption(flags),
       });
-      // A node has refused any other condition with such a write.
-      const isSwap = (txn.if ?? []).length > 0 && (txn.then ?? []).some((step) => 'set' in step || 'delete' in step);
       const isGlobal = isSwap && isGlobalCondition(invocation.db, flags);
       invocation.checkOrigin(isGlobal ? { ...response, region: null } : response);
       const { succeeded, short } = response;

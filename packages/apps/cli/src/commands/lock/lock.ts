@@ -19,6 +19,8 @@ import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 const tokenName = 'SKERRY_LOCK_TOKEN';
 /** The grace period between SIGTERM and SIGKILL. */
 const graceMs = 5_000;
+/** With `--no-wait`, the attempt has as long as a write of a key. */
+const attemptMsDefault = 30_000;
 
 interface LockFlags extends ConnectionFlags, ScopeFlags {
   readonly global?: true;
@@ -32,7 +34,10 @@ export function lockCommand(context: CliContext): Command {
     .argument('<name>', 'lock name')
     .argument('<command...>', 'command to run and its arguments, after --')
     .addOption(new Option('--global', 'the same as --scope global').implies({ scope: 'global' }))
-    .option('--no-wait', 'exit immediately with code 2 if the lock is held')
+    .option(
+      '--no-wait',
+      'exit immediately with code 2 if the lock is held, and with code 3 if that is unknown after 30 seconds',
+    )
     .option(
       '--timeout <ms>',
       'exit with code 3 if the lock is not acquired within this many milliseconds',
@@ -153,28 +158,32 @@ async function take(
   { scope, wait, timeout, ttl, onReported }: LockFlags & { readonly onReported: () => void },
 ): Promise<Hold | number> {
   const deadline = new AbortController();
-  const cancelTimer = timeout === undefined ? undefined : db.runtime.setTimer(timeout, () => deadline.abort());
+  const timeoutMs = timeout ?? (wait ? undefined : attemptMsDefault);
+  const cancelTimer = timeoutMs === undefined ? undefined : db.runtime.setTimer(timeoutMs, () => deadline.abort());
   const signal = AbortSignal.any([terminal.interrupted, deadline.signal]);
-  let obstacle = describe({ reason: 'held', holder: null }, name);
+  // A node takes seconds to notice which region is missing.
+  const needed = (scope ?? db.scope) === 'global' ? 'a majority of the voting regions' : db.home;
+  const silence = visible(`the lock ${name} needs ${needed}, which did not respond in time; see skerry status`);
+  let obstacle: string | undefined;
   const onWait = (waiting: Waiting): void => {
     onReported();
-    if (waiting.reason === 'held') obstacle = describe(waiting, name);
+    obstacle = describe(waiting, name);
     const remedy =
       (scope ?? db.scope) === 'global' && waiting.reason === 'unavailable' && waiting.detail === undefined
         ? `. ${visible(wayOut(waiting.regions, true))}`
         : '';
-    if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}${remedy}\n`);
+    if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${obstacle}${remedy}\n`);
     if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
   };
   const holder = `${hostname()} (pid ${process.pid})`;
   try {
     const hold = await lock(db, name, { scope, holder, wait, ttlMs: ttl, signal, onWait });
     if (hold !== null) return hold;
-    terminal.err(`refused: ${obstacle}\n`);
+    terminal.err(`refused: ${obstacle ?? describe({ reason: 'held', holder: null }, name)}\n`);
     return exitCode.refused;
   } catch (error) {
     if (!deadline.signal.aborted || terminal.interrupted.aborted) throw error;
-    terminal.err(`timeout: could not acquire the lock ${visible(name)}\n`);
+    terminal.err(`timeout: ${obstacle ?? silence}\n`);
     return exitCode.timeout;
   } finally {
     cancelTimer?.();

@@ -8,6 +8,7 @@ import { lagMsMax } from '../cluster/lag.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { DeadlineFlags, Invocation } from './command.ts';
 import type { ExpiryFlags } from './expiry-flags.ts';
+import { isGlobalCondition, type ScopeFlags } from './scope.ts';
 
 /** A protection or a freeze that a command has found by itself, before its first write. */
 export class RuleRefusal extends CliError {
@@ -34,11 +35,12 @@ type Body<Flags> = (invocation: Invocation, flags: Flags, args: readonly string[
  * regions runs concurrently with the write.
  */
 export function directWrite<
-  Flags extends Partial<DeadlineFlags<Regions>> & ExpiryFlags & { readonly dryRun?: boolean },
->(body: Body<Flags>): Body<Flags> {
+  Flags extends Partial<DeadlineFlags<Regions>> & ExpiryFlags & ScopeFlags & { readonly dryRun?: boolean },
+>(body: Body<Flags>, { isCondition = false }: { readonly isCondition?: boolean } = {}): Body<Flags> {
   return async (invocation, flags, args) => {
+    const isGlobal = isCondition ? isGlobalCondition(invocation.db, flags) : flags.waitRegions === 'global';
     if (flags.expiresAt !== undefined && flags.allowExpired !== true)
-      await refuseIfExpired(invocation, [{ option: '--expires-at', expiresAtMs: flags.expiresAt }]);
+      await refuseIfExpired(invocation, [{ option: '--expires-at', expiresAtMs: flags.expiresAt }], { isGlobal });
     const startMs = performance.now();
     const writing = body(invocation, flags, args);
     const early = readRegions(invocation);
@@ -66,15 +68,21 @@ interface Deadline {
 }
 
 /** A mistyped year or time zone would otherwise destroy the key's value, and report success. */
-export async function refuseIfExpired({ db, terminal }: Invocation, deadlines: readonly Deadline[]): Promise<void> {
+export async function refuseIfExpired(
+  { db, terminal }: Invocation,
+  deadlines: readonly Deadline[],
+  { isGlobal }: { readonly isGlobal: boolean },
+): Promise<void> {
   if (deadlines.length === 0) return;
   // If the node does not respond, the write waits or times out as its flags say, so this machine's clock must do.
   const clock = await readClusterClock(db, { blocking: false, signal: terminal.interrupted }).catch(() => null);
   const passed = deadlines.find(({ expiresAtMs }) => clock?.hasPassed(expiresAtMs) ?? expiresAtMs <= Date.now());
+  // The nodes refuse a global write whose deadline has passed, whatever the flags say.
+  const advice = isGlobal ? '' : ' To write it anyway, add --allow-expired';
   if (passed !== undefined)
     throw new CliError(
       `refused: ${passed.option} is in the past (${new Date(passed.expiresAtMs).toISOString()}), so the value would be lost ` +
-        'immediately. Nothing was changed. To write it anyway, add --allow-expired',
+        `immediately. Nothing was changed.${advice}`,
       exitCode.refused,
     );
 }

@@ -35,7 +35,10 @@ export function withExpiry(command: Command, byDefault?: 'never' | 'unchanged'):
 }
 
 export function withAllowExpired(command: Command): Command {
-  return command.option('--allow-expired', 'accept a deadline in the past, which removes the value immediately');
+  return command.option(
+    '--allow-expired',
+    'accept a deadline in the past, which removes the value immediately (not for a global write)',
+  );
 }
 
 export function expiryOptions({ expiresIn, expiresAt }: ExpiryFlags): ExpiryOptions {
