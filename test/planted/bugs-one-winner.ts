@@ -4,10 +4,13 @@ const replica = 'packages/store/replica/src';
 const client = 'packages/store/client/src';
 const api = 'packages/store/api/src';
 const recipes = 'packages/store/recipes/src';
+const cli = 'packages/apps/cli/src';
 const calls = `${replica}/global/calls.test.ts`;
 const failover = `${client}/failover/global.test.ts`;
 const ordering = `${replica}/global/ordering.test.ts`;
 const budgets = `${replica}/global/budgets.test.ts`;
+const locks = `${replica}/global/locks.test.ts`;
+const commands = 'test/integration/global/cli.test.ts';
 const applications = 'test/integration/global/one-winner.test.ts';
 
 /** Bugs in how global and ordinary writes share a key (I3), and in how a condition gets one winner (I38). */
@@ -544,5 +547,259 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     what: '`update` returns an outdated value that its change leaves as it is.',
     edits: [{ file: `${recipes}/update.ts`, find: "read(isGlobal ? { regions: 'global' } : {})", replace: 'read({})' }],
     caughtBy: test(applications, 'does not trust an outdated value that its change leaves as it is'),
+  },
+  {
+    name: 'base-trusts-dot',
+    what: 'The holder takes the dot of a value for its base, although it has an older version of that value.',
+    edits: [
+      {
+        file: `${replica}/state/global/key-state.ts`,
+        find: 'if (value !== null) return',
+        replace: 'if (value !== null && (wanted.dot === null || !seen.has(wanted.dot))) return',
+      },
+    ],
+    caughtBy: test(ordering, 'the holder waits for a new deadline of the value, although it has the dot of that value'),
+  },
+  {
+    name: 'ballot-stays-with-lagging-holder',
+    what: 'The ballot stays with a holder that is heard, although it never gets the base of a request.',
+    edits: [
+      {
+        file: `${replica}/global/proposer.ts`,
+        find: 'isHeard ? turnRetriesMax * retryMs',
+        replace: 'isHeard ? Infinity * turnRetriesMax',
+      },
+    ],
+    caughtBy: test(ordering, "the ballot moves if the holder does not get a third region's write"),
+  },
+  {
+    name: 'global-write-causes-behind',
+    what: "A swap that has moved fails with BEHIND because of its client's global write.",
+    edits: [
+      {
+        file: `${client}/session/seen.ts`,
+        find: 'known === undefined || known.isGlobal === true',
+        replace: 'known === undefined',
+      },
+    ],
+    caughtBy: test(
+      applications,
+      "it does not fail with BEHIND after its client's global delete, whatever that client's clock read",
+    ),
+  },
+  {
+    name: 'client-time-never-corrected',
+    what: 'A node does not tell a client whose clock is off the time of a majority.',
+    edits: [
+      {
+        file: `${replica}/global/admission.ts`,
+        find: 'isCurrentCaller !== true ||',
+        replace: 'isCurrentCaller !== false ||',
+      },
+    ],
+    caughtBy: test(applications, "a swap is decided although its client's clock is off by %i ms"),
+  },
+  {
+    name: 'gauge-omits-global-outcomes',
+    what: 'The gauge of the budgets ignores the outcomes without an idempotency key.',
+    edits: [
+      {
+        file: `${replica}/status/metrics.ts`,
+        find: 'plainOutcomeBytes(replicas) / globalOutcomeBytesMax',
+        replace: '0 / globalOutcomeBytesMax',
+      },
+    ],
+    caughtBy: test(budgets, 'fill the gauge, and then keep no lock from being released or from expiring'),
+  },
+  {
+    name: 'full-outcomes-retried',
+    what: 'A client retries a write although the outcomes have filled their budget.',
+    edits: [
+      {
+        file: `${client}/dispatch/call.ts`,
+        find: "  'PENDING_FULL',\n",
+        replace: "  'PENDING_FULL',\n  'OUTCOMES_FULL',\n",
+      },
+      {
+        file: `${client}/dispatch/call.ts`,
+        find: "code === 'STOPPING') return true;",
+        replace: "code === 'STOPPING' || code === 'OUTCOMES_FULL') return true;",
+      },
+    ],
+    caughtBy: test(failover, 'is not retried if the outcomes have filled their budget'),
+  },
+  {
+    name: 'oversized-update-fails-batch',
+    what: 'A result that is too large fails every `update` that shares its swap.',
+    edits: [{ file: `${recipes}/update.ts`, find: "'VALUE_TOO_LARGE', ", replace: '' }],
+    caughtBy: test(applications, 'a result that is too large fails only its own update'),
+  },
+  {
+    name: 'lost-quorum-blames-others',
+    what: 'The timeout in a region without a quorum blames the other regions.',
+    edits: [
+      {
+        file: `${replica}/global/majority.ts`,
+        find: 'if (!replica.canPropose) return',
+        replace: 'if (!replica.canPropose && set.version < 0) return',
+      },
+    ],
+    caughtBy: test(applications, 'blames no other region if its own has no quorum'),
+  },
+  {
+    name: 'timeout-omits-rebuilt-voters',
+    what: 'A timeout does not name the voters that have not counted since their rebuild.',
+    edits: [
+      {
+        file: `${replica}/global/call.ts`,
+        find: 'voters.view.missingVotes)',
+        replace: 'voters.view.missingVotes && null)',
+      },
+    ],
+    caughtBy: test(applications, 'names the voters that do not count after a majority was rebuilt'),
+  },
+  {
+    name: 'lock-ignores-value',
+    what: 'A global lock is acquired although its key has a value, such as that of a regional lock.',
+    edits: [
+      {
+        file: `${replica}/global/batch.ts`,
+        find: ' && current === null && lock === null',
+        replace: ' && lock === null',
+      },
+    ],
+    caughtBy: test(applications, 'excludes a regional lock of its name and is excluded by one, and the tokens rise'),
+  },
+  {
+    name: 'lock-waiter-only-watches',
+    what: 'A waiter misses a lock that ends without a change of its key.',
+    edits: [{ file: `${recipes}/global.ts`, find: 'Math.min(ttlMs / 3, retryMsMax)', replace: '1_000 * retryMsMax' }],
+    caughtBy: test(applications, 'goes to a waiter when it ends without a change of its key'),
+  },
+  {
+    name: 'lock-before-finalization',
+    what: 'A global lock is not refused before the upgrade is finalized.',
+    edits: [
+      {
+        file: `${replica}/global/admission.ts`,
+        find: "(operation.kind !== 'txn' && lockStepOf(operation) === null)) return null;",
+        replace: "lockStepOf(operation) !== null || operation.kind !== 'txn') return null;",
+      },
+    ],
+    caughtBy: test(locks, 'allows the votes of the old lock until it is finalized, and the new lock one TTL later'),
+  },
+  {
+    name: 'lock-record-never-collected',
+    what: 'The record of a lock that has ended stays forever.',
+    edits: [
+      {
+        file: `${replica}/state/values/values.ts`,
+        find: '    this.tombstones.add(key, value, { clusterMs,',
+        replace: '    if (!isLockRecordKey(key)) this.tombstones.add(key, value, { clusterMs,',
+      },
+    ],
+    caughtBy: test(locks, 'ends one TTL after its last renewal, and leaves nothing after the retention'),
+  },
+  {
+    name: 'last-log-is-regional',
+    what: '`getLastLog` advances its position in one region, so several regions get the same records.',
+    edits: [
+      {
+        file: `${recipes}/last-log.ts`,
+        find: 'after, stored, options)',
+        replace: "after, stored, { ...options, scope: 'region' })",
+      },
+    ],
+    caughtBy: test(applications, '%s has one winner'),
+  },
+  {
+    name: 'http-condition-is-regional',
+    what: 'An HTTP condition without a scope is decided in its region.',
+    edits: [
+      {
+        file: 'packages/apps/server/src/http/dispatcher.ts',
+        find: "const { scope = 'default' } = parameters;",
+        replace: "const { scope = 'region' } = parameters;",
+      },
+    ],
+    caughtBy: test(
+      'packages/apps/server/src/http/global.test.ts',
+      'a conditional PUT with "%s", where conditions are global: %s',
+    ),
+  },
+  {
+    name: 'cli-condition-is-regional',
+    what: 'A command without --scope decides its condition in the home region.',
+    edits: [
+      {
+        file: `${cli}/shared/invocation/scope.ts`,
+        find: 'undefined ? {} :',
+        replace: "undefined ? { scope: 'region' } :",
+      },
+    ],
+    caughtBy: test(
+      `${cli}/commands/kv/global.test.ts`,
+      'has one winner by default, and does not warn when another region serves it',
+    ),
+  },
+  {
+    name: 'restore-needs-majority',
+    what: 'A restore creates a key by a global swap, and so fails during a cut.',
+    edits: [
+      {
+        file: `${cli}/commands/backup/restore.ts`,
+        find: '...inCurrentRegion };',
+        replace: '...inCurrentRegion, scope: undefined };',
+      },
+    ],
+    caughtBy: test(commands, 'history 13: a restore and `kv del` work in a cut-off region'),
+  },
+  {
+    name: 'restored-flags-lack-scope',
+    what: 'A restore creates a value with flags by a condition without a scope, which is refused.',
+    edits: [
+      {
+        file: `${cli}/commands/types/conditional-writes.ts`,
+        find: '    },\n    { ...options, ...inCurrentRegion },',
+        replace: '    },\n    options,',
+      },
+    ],
+    caughtBy: test(commands, 'history 13: a restore and `kv del` work in a cut-off region'),
+  },
+  {
+    name: 'cli-delete-lacks-scope',
+    what: '`kv del` tests whether its key exists by a condition without a scope, which is refused.',
+    edits: [
+      {
+        file: `${cli}/commands/types/conditional-writes.ts`,
+        find: '}] },\n    { ...options, ...inCurrentRegion },',
+        replace: '}] },\n    options,',
+      },
+    ],
+    caughtBy: test(commands, 'history 13: a restore and `kv del` work in a cut-off region'),
+  },
+  {
+    name: 'region-add-omits-conditions',
+    what: '`region add` does not say what a second region changes for applications.',
+    edits: [
+      {
+        file: `${cli}/commands/region/warnings.ts`,
+        find: 'if (regions.length === 2)',
+        replace: 'if (regions.length > 2)',
+      },
+    ],
+    caughtBy: test(commands, 'the notice of `region add` says what a second region changes, and that both must be up'),
+  },
+  {
+    name: 'cluster-init-omits-two-voters',
+    what: '`cluster init` does not warn that two voting regions must both be up.',
+    edits: [
+      {
+        file: `${cli}/commands/cluster/warnings.ts`,
+        find: 'plan.regions.length === 2',
+        replace: 'plan.regions.length === 0',
+      },
+    ],
+    caughtBy: test(`${cli}/commands/cluster/plan.test.ts`, 'a cluster with %s gets the warnings that apply to it'),
   },
 ];

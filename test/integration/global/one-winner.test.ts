@@ -156,6 +156,18 @@ describe('history 5: where a condition goes', () => {
     expect([outcome, region === 'eu']).toEqual(['applied', false]);
   });
 
+  test("it does not fail with BEHIND after its client's global delete, whatever that client's clock read", async () => {
+    const [eu, us] = clients;
+    cluster.moveClock(30_000, 'eu');
+    await cluster.finish(eu.swap('k', 'a', null));
+    await cluster.finish(eu.swap('k', null, 'a'));
+    await cluster.finish(us.swap('k', 'b', null));
+    await cutReplication('eu');
+    // The other regions then lack a write of the session, and so compare the key with what the client knows.
+    await cluster.finish(eu.set('other', 'v'));
+    expect(await cluster.finish(eu.swap('k', 'c', 'b'))).toMatchObject({ outcome: 'applied' });
+  });
+
   test('it fails with BEHIND if the other region lacks a set of its client, even one that was not awaited', async () => {
     await cutReplication('eu');
     void clients[0].set('k', 'v');
@@ -185,6 +197,48 @@ describe('history 5: where a condition goes', () => {
     });
     expect(await cluster.finish(clients[1].get('k', { regions: 'global' }))).toMatchObject({ value: null });
   });
+});
+
+describe('history 12: the holder is lost just after a fast response', () => {
+  interface Shown {
+    readonly value: string | null | undefined;
+    readonly behind?: true | undefined;
+  }
+
+  async function firstBatchOf(db: Client): Promise<Shown> {
+    for await (const { events, behind } of db.watch('k', { cursor: '' })) return { value: events[0]?.value, behind };
+    throw new Error('the watch has ended');
+  }
+
+  test.each<[string, (db: Client) => Promise<Shown>, object]>([
+    ['consistent read', (db) => db.get('k'), { code: 'BEHIND' }],
+    ['local read', (db) => db.get('k', { consistent: false }), { value: 'old', behind: true }],
+    [
+      'list',
+      (db) => db.list('k').then(({ entries, behind }) => ({ value: entries[0]?.value, behind })),
+      { code: 'BEHIND' },
+    ],
+    ['watch', firstBatchOf, { value: 'old', behind: true }],
+  ])(
+    "the session's %s says that it lacks the write, and shows it once a majority has finished it",
+    async (_, read, meanwhile) => {
+      const [eu] = clients;
+      await cluster.finish(eu.swap('k', 'old', null));
+      await cluster.converged();
+      // The cut loses the commit, which is still on its way at the response.
+      const swapAndCut = (): Promise<void> => eu.swap('k', 'new', 'old').then(() => cluster.cutReplication('eu'));
+      expect(await roundTripsOf(swapAndCut)).toBeLessThanOrEqual(1.3);
+      await cluster.advance(roundTripMs);
+      cluster.destroy('eu');
+      // The other regions would finish the proposal before the read's wait ends.
+      cluster.cut('us', 'ap');
+      expect(await cluster.finish(read(eu).catch((error: unknown) => error))).toMatchObject(meanwhile);
+      cluster.heal();
+      await cluster.advance(5_000);
+      // The read can still be marked `behind`, because the session also holds a position in the lost region's log.
+      expect(await cluster.finish(read(eu))).toMatchObject({ value: 'new' });
+    },
+  );
 });
 
 test("history 13: the client's own conditions work in a cut-off region", async () => {
@@ -318,6 +372,21 @@ describe('a default lock', () => {
     await cluster.finish(global.release());
     const last = await cluster.finish(lock(eu, 'l', inRegion));
     expect([regional.token < global.token, global.token < last.token]).toEqual([true, true]);
+  });
+
+  test('goes to a waiter when it ends without a change of its key', async () => {
+    await cluster.finish(lock(clients[0], 'l', { ttlMs: 3_000 }));
+    await cluster.finish(clients[0].delete('skerry/lock/l'));
+    await cluster.converged();
+    let isHeld = false;
+    lock(clients[1], 'l', { ttlMs: 3_000 }).then(
+      () => (isHeld = true),
+      () => null,
+    );
+    await cluster.advance(1_500);
+    expect(isHeld).toBe(false);
+    await cluster.advance(4_000);
+    expect(isHeld).toBe(true);
   });
 
   test('stays taken in a region that was cut off while it was held', async () => {

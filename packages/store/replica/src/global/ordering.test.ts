@@ -25,6 +25,7 @@ import {
   writeAsHolder,
   writeGlobally,
 } from '../testing/global.ts';
+import { answerOf } from '../testing/history.ts';
 import { RegionsWorld, type RegionsOptions } from '../testing/regions-world.ts';
 import { k0, k1, partitionCount, put, txn } from '../testing/spanning.ts';
 import { isSplit, manyKeys } from '../testing/splits.ts';
@@ -137,6 +138,17 @@ describe('history 2: the value differs between the region and the holder', () =>
     const swapping = beginWrite(world, 'r2', unscoped(swap('k', 'x', 'w')));
     world.run(200);
     expect([converged(world), swapping.settle(), readLocally(world, 'r2')].slice(1)).toEqual(['applied', 'x']);
+  });
+
+  it('the holder waits for a new deadline of the value, although it has the dot of that value', () => {
+    const world = withValue({}, expiring(60_000, set('k', 'v')));
+    world.passes = (_, to, message) => to !== 'r1' || !isLogOf('r3', message);
+    const { expiresAtMs } = answerOf(world.ask('r3', expire('k', 120_000)), 'key');
+    world.until(() => answerOf(world.ask('r2', get('k')), 'key').expiresAtMs === expiresAtMs);
+    const swapping = beginWrite(world, 'r2', unscoped(swap('k', 'x', 'other')));
+    world.run(200);
+    expect([converged(world), swapping.settle()]).toEqual(['v', 'refused']);
+    expect(swapping.answer).toMatchObject({ expiresAtMs });
   });
 
   it('an old pending write that is promoted before the commit arrives stays', () => {
