@@ -141,6 +141,7 @@ const defaultTimes = {
   allocation: { ...usual, primeSeconds: 8 },
   ramp: { ...usual, seconds: 30 },
   start: { ...usual, seconds: 20 },
+  global: { ...usual, primeSeconds: 12 },
   // The rest outlasts a burst of work about 30 s after a node's start, which would inflate the figure of a small cluster.
   regions: { ...usual, rounds: 1, seconds: 10, warmUpSeconds: 40 },
   'expiry-writes': { ...usual, rounds: 21, seconds: 1, warmUpSeconds: 0.15, primeSeconds: 9 },

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import type { Client } from '@skerry/client';
 import { ballotHolderDuring } from '../../scenarios/lib/ballot-holder.ts';
 import { withDatacenters, type Datacenters } from '../../scenarios/lib/datacenters.ts';
@@ -10,9 +12,10 @@ import {
   writerCount,
   type GlobalData,
   type LinkResult,
-  type RegionResult,
+  type Latencies,
 } from './global-report.ts';
 import type { Region } from '../../support/harness/region.ts';
+import { Line } from '../../support/line.ts';
 
 const global = { regions: 'global' } as const;
 /** The run fails if writes have not resumed, or the ballot has not moved, by then. */
@@ -27,7 +30,20 @@ export async function measureGlobalCalls(options: Options): Promise<GlobalData> 
     const setup = { link, roundTripMs, sizes: [1, 1, 1] };
     links.push({ link, ...(await withDatacenters(setup, (datacenters) => measureLink(datacenters, options))) });
   }
-  return { seconds: options.seconds, links };
+  return { seconds: options.seconds, linkMs: await measureRoundTripMs(), links };
+}
+
+/** The timers of the simulated link make it a little slower than requested. */
+async function measureRoundTripMs(): Promise<number> {
+  const echo = createServer({ noDelay: true }, (peer) => peer.on('error', () => {}).pipe(peer)).listen(0, '127.0.0.1');
+  await once(echo, 'listening');
+  const line = await Line.to(`tcp://127.0.0.1:${(echo.address() as AddressInfo).port}`, { roundTripMs });
+  const socket = connect({ host: '127.0.0.1', port: line.port, noDelay: true });
+  const durationsMs = await repeat(2, () => (socket.write('x'), once(socket, 'data')));
+  socket.destroy();
+  await line.close();
+  echo.close();
+  return spreadOf(durationsMs).median;
 }
 
 async function measureLink(datacenters: Datacenters, options: Options): Promise<Omit<LinkResult, 'link'>> {
@@ -43,10 +59,12 @@ async function measureLink(datacenters: Datacenters, options: Options): Promise<
     while ((await ballotHolderDuring(cluster, () => repeat(1, swap))) !== region)
       if (performance.now() > endMs) throw new Error(`the ballot has not followed the swaps of ${region.name}`);
   };
-  const results: RegionResult[] = [];
+  const latencies: Latencies[] = [];
   await takeBallot(cluster.regions.at(-1) as Region);
   for (const [at, db] of clients.entries())
-    results.push(await measureRegion(db, seconds, () => takeBallot(cluster.region(at))));
+    latencies.push(await measureLatencies(db, seconds, () => takeBallot(cluster.region(at))));
+  const rates: number[] = [];
+  for (const db of clients) rates.push(await writeRate(db, writerCount, seconds));
 
   let counts: number[] = [];
   const lastHolder = await ballotHolderDuring(cluster, async () => {
@@ -59,12 +77,12 @@ async function measureLink(datacenters: Datacenters, options: Options): Promise<
   const startMs = performance.now();
   datacenters.isolate(lastHolder);
   await Promise.all([datacenters.destroy(lastHolder), ...survivors.map((db) => db.set('after', 'v', bounded))]);
-  const regions = results.map((result, at) => ({ increments: counts[at] ?? 0, ...result }));
+  const regions = latencies.map((one, at) => ({ ...one, togetherRate: rates[at] ?? 0, increments: counts[at] ?? 0 }));
   return { regions, violations, resumeMs: performance.now() - startMs };
 }
 
 /** Another region holds the ballot at first. */
-async function measureRegion(db: Client, seconds: number, takeBallot: () => Promise<void>): Promise<RegionResult> {
+async function measureLatencies(db: Client, seconds: number, takeBallot: () => Promise<void>): Promise<Latencies> {
   const key = `alone/${db.home}`;
   const swap = swapper(db, key);
   const occasionalMs: number[] = [];
@@ -76,8 +94,6 @@ async function measureRegion(db: Client, seconds: number, takeBallot: () => Prom
     occasionalMs: spreadOf(occasionalMs).median,
     writeMs: spreadOf(writesMs).median,
     readMs: spreadOf(readsMs).median,
-    aloneRate: rateOf(writesMs),
-    togetherRate: await writeRate(db, writerCount, seconds),
   };
 }
 
