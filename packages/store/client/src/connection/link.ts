@@ -127,7 +127,9 @@ export class Link {
   #isSupported = false;
   /** False for a node of 0.8, which decides every condition without `regions: 'global'` by itself. */
   knowsConditions = false;
-  #hasGlobalConditions: boolean | null = null;
+  /** The node's last announcement of whether a condition without a scope is a global call. */
+  #hasGlobalConditions = false;
+  #isAnnouncementNew = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
   #queue: ClientMessage[] = [];
@@ -192,6 +194,11 @@ export class Link {
   /** See {@link Keepalive.setAwaiting}. */
   setAwaiting(isAwaiting: boolean): void {
     this.#keepalive.setAwaiting(isAwaiting);
+  }
+
+  /** True if the node knows other regions, and still decides conditions in its own. */
+  get awaitsFinalization(): boolean {
+    return !this.#hasGlobalConditions && (this.#welcome?.regions.length ?? 1) > 1;
   }
 
   /** The shortest round trip of a ping or the handshake, or 0 if it is unknown. */
@@ -404,6 +411,7 @@ export class Link {
       this.life = lifeIn(message.features);
       this.knowsConditions = message.features.includes(conditionsFeature);
       this.#hasGlobalConditions = message.features.includes(globalConditionsFeature);
+      this.#isAnnouncementNew = true;
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
@@ -419,13 +427,13 @@ export class Link {
     const { cluster } = this.#options;
     if (this.#welcome !== null) {
       cluster.voters = newestVoters(cluster.voters, this.voters);
-      if (this.#hasGlobalConditions !== null)
+      if (this.#isAnnouncementNew)
         cluster.hasGlobalConditions =
           this.#hasGlobalConditions ||
           (cluster.hasGlobalConditions === true &&
             this.voters !== null &&
             isMistakenlyAlone(this.voters, cluster.voters));
-      this.#hasGlobalConditions = null;
+      this.#isAnnouncementNew = false;
     }
     if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);
     if (this.#goodbye !== null) this.#end(this.#goodbye.detail);

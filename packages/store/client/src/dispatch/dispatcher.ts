@@ -177,6 +177,10 @@ export class Dispatcher {
     return this.#connector.current?.url ?? null;
   }
 
+  get awaitsFinalization(): boolean {
+    return this.#connector.current?.awaitsFinalization === true;
+  }
+
   /** The life of the region, as the connected node announces it. */
   get life(): number | null {
     return this.#connector.current?.life ?? null;
@@ -529,7 +533,9 @@ export class Dispatcher {
     const ticket = this.#writeIds.finish(entry, settlement);
     const answered = settlement.kind === 'answer';
     const behind = answered && 'behind' in settlement.answer;
-    const lacksSession = behind && (entry.isNewToRegion || !views.node.hasAll(entry.awaited ?? []));
+    // A node compares a global write with the known state of its key by itself.
+    const isChecked = entry.request.isGlobal === true && entry.request.write;
+    const lacksSession = behind && !isChecked && (entry.isNewToRegion || !views.node.hasAll(entry.awaited ?? []));
     if (answered) noteAnswer(entry, settlement.answer, views);
     if (answered && settlement.answer.kind === 'key' && settlement.answer.receipt !== undefined)
       this.#noteReceipt(entry, settlement.answer.receipt);

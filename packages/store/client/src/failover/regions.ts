@@ -176,8 +176,11 @@ export class Regions {
     return this.#options.cluster.voters?.regions.length === 1;
   }
 
+  /** Regions finalize an upgrade one after another. Until the home has, it cannot order a global write among its own (I3). */
   get hasGlobalConditions(): boolean {
-    return this.#options.cluster.hasGlobalConditions === true;
+    return (
+      this.#options.cluster.hasGlobalConditions === true && this.#lanes.get(this.home)?.awaitsFinalization !== true
+    );
   }
 
   /** The known regions, in order of preference. */
