@@ -802,4 +802,28 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     ],
     caughtBy: test(`${cli}/commands/cluster/plan.test.ts`, 'a cluster with %s gets the warnings that apply to it'),
   },
+  {
+    name: 'condition-global-before-home-finalizes',
+    what: 'A client makes default swaps global once any region has finalized, so that one can undo a later set in its home.',
+    edits: [
+      {
+        file: 'packages/store/client/src/failover/regions.ts',
+        find: '?.awaitsFinalization !== true',
+        replace: '!== null',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/global/one-winner.test.ts',
+      'a client follows its home while only other regions have finalized an upgrade',
+    ),
+  },
+  {
+    name: 'global-transaction-behind-for-later-delete',
+    what: 'A global transaction throws BEHIND because its refusal shows a later delete.',
+    edits: [{ file: 'packages/store/client/src/dispatch/dispatcher.ts', find: ' && !isChecked', replace: '' }],
+    caughtBy: test(
+      'test/integration/global/one-winner.test.ts',
+      'a global transaction shows a key that has since been deleted, in a region that lacks other writes of the session',
+    ),
+  },
 ];

@@ -104,6 +104,39 @@ describe('without a scope', () => {
   );
 });
 
+// The simulator's seed 139500292 reaches this with --global.
+test('a client follows its home while only other regions have finalized an upgrade', async () => {
+  const mixed = await startVirtualCluster({ regions: { eu: 1, us: 1, ap: 1 }, release: 8, latencyMs: 200 });
+  onTestFinished(() => mixed.close());
+  const [db, us] = [await mixed.connect('eu'), await mixed.connect('us')];
+  await mixed.advance(2_000);
+
+  const [machine] = mixed.regions[1]!.machines.values();
+  await mixed.finish(
+    machine!.node!.requests.ask({ operation: { kind: 'finalizeUpgrade' }, id: null, timeoutMs: 5_000 }, null).answer,
+  );
+  mixed.cutReplication('eu');
+  await mixed.advance(6_000);
+  expect((await mixed.finish(db.get('k', { regions: 'global' }))).region).not.toBe('eu');
+  expect([db.scope, us.scope]).toEqual(['region', 'global']);
+  mixed.heal();
+  await mixed.advance(6_000);
+  expect(db.scope).toBe('global');
+});
+
+// The simulator's seed 139500495 reaches this with --global.
+test('a global transaction shows a key that has since been deleted, in a region that lacks other writes of the session', async () => {
+  const [eu, us] = clients;
+  await cutReplication('us');
+  await cluster.finish(us.txn({ then: Array.from({ length: 8 }, (_, at) => ({ set: `other/${at}`, value: 'v' })) }));
+  await cluster.finish(eu.set('k', 'a'));
+  const db = await cluster.connect('eu', { token: us.token(), failover: false });
+  expect((await cluster.finish(db.get('k'))).value).toBe('a');
+  await cluster.finish(eu.delete('k'));
+  const txn = db.txn({ if: [{ key: 'k', value: 'a' }], then: [{ delete: 'k' }], else: [{ get: 'k' }] });
+  expect(await cluster.finish(txn)).toMatchObject({ succeeded: false, results: [{ value: null }] });
+});
+
 describe('the timeout of a swap', () => {
   test('blames no other region if its own has no quorum', async () => {
     const own = await startVirtualCluster({ regions: { eu: 3, us: 1 } });
