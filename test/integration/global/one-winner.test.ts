@@ -113,7 +113,7 @@ test('a client follows its home while only other regions have finalized an upgra
 
   const [machine] = mixed.regions[1]!.machines.values();
   await mixed.finish(
-    machine!.node!.requests.ask({ operation: { kind: 'finalizeUpgrade' }, id: null, timeoutMs: 5_000 }, null).answer,
+    machine!.node!.requests.ask({ operation: { kind: 'finalizeUpgrade' }, timeoutMs: 5_000 }, null).answer,
   );
   mixed.cutReplication('eu');
   await mixed.advance(6_000);

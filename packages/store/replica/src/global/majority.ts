@@ -1,4 +1,4 @@
-import { lacksQuorum } from '@skerry/protocol';
+import { lacksQuorum } from '@skerry/api';
 import type { Replica } from '../replica.ts';
 import { majorityOf } from '../regions/voters/agreement.ts';
 import type { VoterView } from '../regions/voters/voter-view.ts';

@@ -31,6 +31,8 @@ const refusals: ReadonlySet<string> = new Set([
 /** How long after its deadline a value may still be read (I34). */
 const lateMsMax = 1_000;
 
+/** A node uses the clock in a region's last heartbeat until it counts that region as down. */
+const heartbeatAgeMsMax = 3_000;
 /** A node refuses the ID of a write that is further ahead of the majority's clocks. */
 const idAheadMsMax = 300_000;
 
@@ -248,6 +250,7 @@ export class Calls {
     if (isForgotten && write !== undefined && this.#mayBeForgotten(write))
       sometimes.saw('global write older than the horizon');
     else if (error.code === 'DEADLINE_PASSED' && write !== undefined) this.#recordLate(write);
+    else if (error.code === 'BEHIND' && write === undefined && this.#mayLackTombstones) return error;
     // Only a forced change of the voters can lose a global write that the client has seen.
     else if (error.code === 'BEHIND') this.#options.history.contradict(`${call} failed with ${error.message}`);
     else if (!refusals.has(error.code) && !this.#isMisdated(error.message))
@@ -275,12 +278,18 @@ export class Calls {
   /** True if the retention of the write's outcome has ended by some node's clock. */
   #mayBeForgotten({ callAt }: Write): boolean {
     const { plan, clocks } = this.#options;
-    // A client whose clock is far off dates its writes by the time that it has learned, which can be that of the slowest region.
-    const lagMs = plan.clientAheadMs > idAheadMsMax ? plan.skewMsMax : 0;
+    // A client whose clock is far off dates its writes by the time that it has learned, which can be from an old heartbeat of the slowest region.
+    const lagMs = plan.clientAheadMs > idAheadMsMax ? plan.skewMsMax + heartbeatAgeMsMax : 0;
     const endMs = Math.floor(startWallMs + callAt) - lagMs + this.#retentionMs;
     // A client keeps the time that it has learned from a majority whose clocks were set back.
     const mayBeBackdated = this.#system.plan.faults.has('clockJump');
     return this.#hasShortRetention && (mayBeBackdated || clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs);
+  }
+
+  /** Without its tombstone, a session that has lost writes cannot tell a deleted key from one of those (seed 139700054). */
+  get #mayLackTombstones(): boolean {
+    const { tombstoneKeepMs = Infinity } = this.#system.plan.timing;
+    return this.#options.plan.losses > 0 && tombstoneKeepMs < this.#system.queue.nowMs;
   }
 
   get #retentionMs(): number {
