@@ -86,7 +86,12 @@ export class Calls {
     const strength = kind === 'local' ? { consistent: false } : { regions: kind };
     const response = await caller.db
       .get(key, { ...this.#waiting(turn), ...strength, ...(kind !== 'global' && { catchUpMs: 0 }) })
-      .catch((error: unknown) => void this.#expected(error, `a ${kind} read of ${key}`));
+      .catch((error: unknown) => {
+        // A majority read can miss a write that the client knows from a fast response, or from a concurrent call in another region.
+        // It also fails if no tombstone shows what became of such a value (I39).
+        const isBehind = kind === 'majority' && error instanceof SkerryError && error.code === 'BEHIND';
+        if (!isBehind) this.#expected(error, `a ${kind} read of ${key}`);
+      });
     if (response === undefined || response.timeout) return undefined;
     const { value, version, expiresAtMs = Infinity } = response;
     history.read(kind, { key, process: response.region ?? caller.world.region, callAt, value, version });
@@ -250,7 +255,6 @@ export class Calls {
     if (isForgotten && write !== undefined && this.#mayBeForgotten(write))
       sometimes.saw('global write older than the horizon');
     else if (error.code === 'DEADLINE_PASSED' && write !== undefined) this.#recordLate(write);
-    else if (error.code === 'BEHIND' && write === undefined && this.#mayLackTombstones) return error;
     // Only a forced change of the voters can lose a global write that the client has seen.
     else if (error.code === 'BEHIND') this.#options.history.contradict(`${call} failed with ${error.message}`);
     else if (!refusals.has(error.code) && !this.#isMisdated(error.message))
@@ -284,12 +288,6 @@ export class Calls {
     // A client keeps the time that it has learned from a majority whose clocks were set back.
     const mayBeBackdated = this.#system.plan.faults.has('clockJump');
     return this.#hasShortRetention && (mayBeBackdated || clocks.reachedAtMs(endMs) <= this.#system.queue.nowMs);
-  }
-
-  /** Without its tombstone, a session that has lost writes cannot tell a deleted key from one of those (seed 139700054). */
-  get #mayLackTombstones(): boolean {
-    const { tombstoneKeepMs = Infinity } = this.#system.plan.timing;
-    return this.#options.plan.losses > 0 && tombstoneKeepMs < this.#system.queue.nowMs;
   }
 
   get #retentionMs(): number {
