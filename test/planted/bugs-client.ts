@@ -241,4 +241,19 @@ export const clientBugs: readonly PlantedBug[] = [
       'is read in a region that has not caught up since it started',
     ),
   },
+  {
+    name: 'missing-key-taken-for-deleted',
+    what: 'After a local read in a region that lacks a key, the client believes that the key was deleted.',
+    edits: [
+      {
+        file: 'packages/store/client/src/operations/call-runner.ts',
+        find: 'note(key, answer, answer.behind !== true)',
+        replace: 'note(key, answer, true)',
+      },
+    ],
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'a local read in a region that lacks a key does not make the client take it for deleted',
+    ),
+  },
 ];

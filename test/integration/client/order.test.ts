@@ -144,6 +144,19 @@ describe("a write that follows this client's delete, but is not later by the cli
   });
 });
 
+// The simulator's seed 139600660 reaches this with --global.
+test('a local read in a region that lacks a key does not make the client take it for deleted', async () => {
+  const { cluster } = await start({ regions: { eu: 1, us: 1 } });
+  const db = await cluster.connect('eu', { failover: false });
+  await db.set('k', 'v');
+  await cluster.converged();
+  cluster.stop('us');
+  await cluster.finish(cluster.rebuild('eu'));
+  await cluster.advance(2_000);
+  expect(await cluster.finish(db.get('k', { consistent: false }))).toMatchObject({ value: null, behind: true });
+  await expect(cluster.finish(db.get('k'))).rejects.toMatchObject({ code: 'BEHIND' });
+});
+
 describe('after a failover to a region that lacks a write of this client', () => {
   async function failedOver(write: (db: Client, other: Client) => Promise<unknown>) {
     const { cluster, db } = await start({ regions: { eu: 1, us: 1 } });

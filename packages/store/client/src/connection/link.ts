@@ -127,8 +127,8 @@ export class Link {
   #isSupported = false;
   /** False for a node of 0.8, which decides every condition without `regions: 'global'` by itself. */
   knowsConditions = false;
-  /** The node's last announcement of whether a condition without a scope is a global call. */
-  #hasGlobalConditions = false;
+  /** True if the node has last said, by an announcement or a refusal, that a condition without a scope is a global call. */
+  hasGlobalConditions = false;
   #isAnnouncementNew = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
@@ -198,7 +198,7 @@ export class Link {
 
   /** True if the node knows other regions, and still decides conditions in its own. */
   get awaitsFinalization(): boolean {
-    return !this.#hasGlobalConditions && (this.#welcome?.regions.length ?? 1) > 1;
+    return !this.hasGlobalConditions && (this.#welcome?.regions.length ?? 1) > 1;
   }
 
   /** The shortest round trip of a ping or the handshake, or 0 if it is unknown. */
@@ -410,7 +410,7 @@ export class Link {
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
       this.knowsConditions = message.features.includes(conditionsFeature);
-      this.#hasGlobalConditions = message.features.includes(globalConditionsFeature);
+      this.hasGlobalConditions = message.features.includes(globalConditionsFeature);
       this.#isAnnouncementNew = true;
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
@@ -429,7 +429,7 @@ export class Link {
       cluster.voters = newestVoters(cluster.voters, this.voters);
       if (this.#isAnnouncementNew)
         cluster.hasGlobalConditions =
-          this.#hasGlobalConditions ||
+          this.hasGlobalConditions ||
           (cluster.hasGlobalConditions === true &&
             this.voters !== null &&
             isMistakenlyAlone(this.voters, cluster.voters));

@@ -771,7 +771,9 @@ export class Dispatcher {
     const isNotApplied =
       'outcome' in answer && answer.outcome === 'notApplied' && (!answer.timeout || entry.call.hasTimeLeft(nowMs));
     if (global !== null || majorityMs !== undefined || isNotApplied) {
-      if (global !== null) this.#options.cluster.hasGlobalConditions = true;
+      if (global !== null)
+        for (const one of [this.#options.cluster, this.#connector.current])
+          if (one !== null) one.hasGlobalConditions = true;
       entry.request = global ?? entry.request;
       entry.call.restartGlobally();
       entry.turn?.end();

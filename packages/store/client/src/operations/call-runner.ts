@@ -228,7 +228,7 @@ export class CallRunner {
       ? this.#readWithDeleted(repeated, options)
       : this.call(repeated, options, itself));
     if (!answer.valid) return { ...local, behind: true };
-    this.#seen.note(key, answer, true);
+    this.#seen.note(key, answer, answer.behind !== true);
     return this.#seen.isBehind(key, answer.version) ? { ...answer, behind: true } : answer;
   }
 
