@@ -227,6 +227,18 @@ export const clientBugs: readonly PlantedBug[] = [
     ),
   },
   {
+    name: 'read-compared-with-later-write',
+    what: 'A read throws BEHIND because of a write that its client made after the node had read the key.',
+    edits: [
+      {
+        file: 'packages/store/client/src/operations/call-runner.ts',
+        find: 'this.#seen.hasChangedSince(key, changeCount)',
+        replace: 'this.#seen.hasChangedSince(key, changeCount + 100)',
+      },
+    ],
+    caughtBy: test('test/integration/client/order.test.ts', 'is repeated if its client writes new meanwhile'),
+  },
+  {
     name: 'starting-region-lacks-session',
     what: 'A read throws BEHIND in a region that has all writes of the session, but has not caught up since it started.',
     edits: [

@@ -144,6 +144,28 @@ describe("a write that follows this client's delete, but is not later by the cli
   });
 });
 
+// The simulator's seed 139800059 reaches this with --global.
+test.for(['new', null])(
+  'a read that waits for its session is repeated if its client writes %s meanwhile',
+  async (value) => {
+    const { cluster } = await start({ regions: { eu: 1, us: 1 } });
+    const us = await cluster.connect('us');
+    await us.set('k', 'old');
+    await cluster.converged();
+    cluster.cutReplication('us');
+    await cluster.finish(us.set('k', 'unseen'));
+    const db = await cluster.connect('eu', { token: us.token(), failover: false });
+    const brief = { timeoutMs: 200 };
+
+    // The node reads at once, and responds with that value when the read's time is up.
+    const read = db.get('k', { blocking: false, timeoutMs: 500 });
+    await cluster.advance(50);
+    await cluster.finish(db.set('k', 'first', brief));
+    await cluster.finish<unknown>(value === null ? db.delete('k', brief) : db.set('k', value, brief));
+    expect(await cluster.finish(read)).toMatchObject({ valid: true, value });
+  },
+);
+
 // The simulator's seed 139600660 reaches this with --global.
 test('a local read in a region that lacks a key does not make the client take it for deleted', async () => {
   const { cluster } = await start({ regions: { eu: 1, us: 1 } });

@@ -178,14 +178,19 @@ export class CallRunner {
   read<T>(operation: ReadOfKey, options: WithGlobal<ReadOptions>, shape: (answer: KeyResult) => T): Promise<T> {
     const { key, consistent } = operation;
     const request = this.#requestOf(operation, options, null);
+    const { changeCount } = this.#seen;
     return this.#regions.call(request, (result) => {
       checkInTime(request, result, this.timeouts.throws(options));
       const answer = this.#keyResult(operation, result);
       if (!consistent && answer.valid) requireFresh(answer.stalenessMs, options);
       if (!consistent && answer.valid && this.#seen.isBehind(key, answer.version))
         return this.#catchUp(operation, answer, this.timeouts.startedAt(options, result.sentMs)).then(shape);
-      if (consistent && result.lacksSession === true && this.#contradicts(key, answer))
-        return this.#unlessBehind(operation, answer, this.timeouts.startedAt(options, result.sentMs)).then(shape);
+      if (consistent && result.lacksSession === true && this.#contradicts(key, answer)) {
+        const rest = this.timeouts.startedAt(options, result.sentMs);
+        // The node may have read the key before the state of which the client has learned meanwhile.
+        if (this.#seen.hasChangedSince(key, changeCount)) return this.read(operation, { ...rest, catchUpMs: 0 }, shape);
+        return this.#unlessBehind(operation, answer, rest).then(shape);
+      }
       if (answer.valid) this.#seen.note(key, answer, consistent && answer.behind !== true);
       return shape(answer);
     });

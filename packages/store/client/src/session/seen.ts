@@ -21,6 +21,8 @@ interface Seen {
   isGlobal?: boolean;
   /** The region that first reported that version. */
   region: string | null | undefined;
+  /** The {@link SeenVersions.changeCount} when the client last learned of a newer state. */
+  changedAt: number;
 }
 
 /** The life `deletedIn` has this state anyway. */
@@ -38,6 +40,8 @@ export interface Versioned {
  * cache with two generations. When the younger one is full, the keys that are only in the older one are forgotten.
  */
 export class SeenVersions {
+  /** Rises whenever the client learns of a newer state of a key. */
+  changeCount = 0;
   /** The maximum size of one generation, and so the minimum number of recent keys that are remembered. */
   readonly #countMax: number;
   readonly #wallMs: () => number;
@@ -58,7 +62,7 @@ export class SeenVersions {
     const known = young ?? this.#older.get(key);
     if (version === null) {
       if (!committed || known?.committed !== true || known.isDeleted) return;
-      if (known.expiresAtMs === undefined) this.#remember(key, deleted(wallMsOf(known.version), region));
+      if (known.expiresAtMs === undefined) this.#remember(key, this.#deleted(wallMsOf(known.version), region));
       else this.#forget(key);
       return;
     }
@@ -71,6 +75,7 @@ export class SeenVersions {
         isDeleted: false,
         deletedUpToMs: 0,
         region,
+        changedAt: ++this.changeCount,
       });
       return;
     }
@@ -82,6 +87,7 @@ export class SeenVersions {
       known.committed = committed;
       known.isGone = known.isDeleted = known.isGlobal = false;
       known.region = region;
+      known.changedAt = ++this.changeCount;
       if (committed) known.deletedUpToMs = 0;
     }
     if (known.expiresAtMs !== expiresAtMs && known.version === version) {
@@ -138,7 +144,7 @@ export class SeenVersions {
 
   /** Records a delete of this client, which also removed the versions that it has never seen. `deletedIn` is absent while it is pending. */
   noteOwnDelete(key: string, { version, region }: Versioned, deletedIn?: number): void {
-    const known = this.#find(key) ?? deleted(0, region);
+    const known = this.#find(key) ?? this.#deleted(0, region);
     known.deletedUpToMs = this.#wallMs();
     known.deletedIn = deletedIn;
     if (!this.#younger.has(key)) this.#remember(key, known);
@@ -148,8 +154,14 @@ export class SeenVersions {
   /** Records a delete with this version, or one of this client if that is null. An older delete says nothing. */
   noteDelete(key: string, version: string | null): void {
     const known = this.#find(key);
-    if (known !== undefined && (version === null || compareText(version, known.version) >= 0))
-      known.isGone = known.isDeleted = true;
+    if (known === undefined || (version !== null && compareText(version, known.version) < 0)) return;
+    known.isGone = known.isDeleted = true;
+    known.changedAt = ++this.changeCount;
+  }
+
+  /** True if the client has learned of a newer state of the key since {@link changeCount} had that value. */
+  hasChangedSince(key: string, changeCount: number): boolean {
+    return (this.#find(key)?.changedAt ?? 0) > changeCount;
   }
 
   /** Forgets all versions, because some of them were lost with their region. */
@@ -184,10 +196,11 @@ export class SeenVersions {
     }
     this.#younger.set(key, seen);
   }
-}
 
-function deleted(deletedUpToMs: number, region: Seen['region']): Seen {
-  return { version: '', committed: true, expiresAtMs: undefined, isGone: true, isDeleted: true, deletedUpToMs, region };
+  #deleted(deletedUpToMs: number, region: Seen['region']): Seen {
+    const gone = { version: '', committed: true, expiresAtMs: undefined, isGone: true, isDeleted: true };
+    return { ...gone, deletedUpToMs, region, changedAt: ++this.changeCount };
+  }
 }
 
 function wallMsOf(version: string): number {
