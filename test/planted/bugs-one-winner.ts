@@ -11,6 +11,7 @@ const ordering = `${replica}/global/ordering.test.ts`;
 const budgets = `${replica}/global/budgets.test.ts`;
 const locks = `${replica}/global/locks.test.ts`;
 const commands = 'test/integration/global/cli.test.ts';
+const learning = `${replica}/global/learning.test.ts`;
 const applications = 'test/integration/global/one-winner.test.ts';
 
 /** Bugs in how global and ordinary writes share a key (I3), and in how a condition gets one winner (I38). */
@@ -481,7 +482,55 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
         replace: 'if (isFast && sequence < 0 && writer',
       },
     ],
-    caughtBy: test(applications, 'repeated swaps take one, an occasional one from elsewhere two, and a lock no more'),
+    caughtBy: test(applications, 'a swap and a lock take one, whichever region holds the ballot'),
+  },
+  {
+    name: 'requester-waits-for-holder',
+    what: "A region waits for the holder's commit of a batch that it knows to be decided.",
+    edits: [
+      {
+        file: `${replica}/global/proposer.ts`,
+        find: 'decided !== null && this.#mayLead',
+        replace: 'decided !== null && !this.#mayLead',
+      },
+    ],
+    caughtBy: test(applications, 'a swap and a lock take one, whichever region holds the ballot'),
+  },
+  {
+    name: 'accepted-below-promise',
+    what: 'A region accepts a proposal although it has promised a higher ballot.',
+    edits: [
+      {
+        file: `${replica}/regions/voters/position-reports.ts`,
+        find: 'compareBallots(ballot, mark.promised) !== 0',
+        replace: 'compareBallots(ballot, mark.promised) > 0',
+      },
+    ],
+    caughtBy: test(learning, 'a region that has promised a higher ballot does not accept the proposal'),
+  },
+  {
+    name: 'acceptance-of-other-voters',
+    what: 'An acceptance counts under another version of the voter set.',
+    edits: [{ file: `${replica}/global/learner.ts`, find: 'version === setVersion', replace: 'version >= setVersion' }],
+    caughtBy: test(learning, 'an acceptance of another voter set decides nothing'),
+  },
+  {
+    name: 'acceptance-of-other-proposal',
+    what: 'An acceptance of an earlier proposal counts for the open one.',
+    edits: [
+      {
+        file: `${replica}/global/learner.ts`,
+        find: 'compareRanks(mark.proposal, proposal) === 0',
+        replace: 'compareRanks(mark.proposal, proposal) <= 0',
+      },
+    ],
+    caughtBy: test(learning, 'an acceptance of another proposal decides nothing'),
+  },
+  {
+    name: 'every-requester-commits',
+    what: 'Each region with a call in a batch logs all of its commits.',
+    edits: [{ file: `${replica}/global/learner.ts`, find: 'areOwn.every(Boolean)', replace: 'areOwn.some(Boolean)' }],
+    caughtBy: test(learning, 'the holder alone commits a batch of several regions'),
   },
   {
     name: 'founders-choose-no-era',

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import type { Client } from '@skerry/client';
-import { ballotHolderDuring } from '../../scenarios/lib/ballot-holder.ts';
+import { ballotHolderDuring, logGrowthsDuring } from '../../scenarios/lib/ballot-holder.ts';
 import { withDatacenters, type Datacenters } from '../../scenarios/lib/datacenters.ts';
 import type { Flags } from '../flags.ts';
 import { spreadOf, sum } from '../lib/statistics.ts';
@@ -56,7 +56,9 @@ async function measureLink(datacenters: Datacenters, options: Options): Promise<
   const takeBallot = async (region: Region): Promise<void> => {
     const swap = swapper(clients[cluster.regions.indexOf(region)] as Client, 'ballot');
     const endMs = performance.now() + resumeMsMax;
-    while ((await ballotHolderDuring(cluster, () => repeat(1, swap))) !== region)
+    // Once this region holds the ballot, no other logs anything for its swaps.
+    const holds = (growths: number[]): boolean => (growths[cluster.regions.indexOf(region)] ?? 0) > 0.9 * sum(growths);
+    while (!holds(await logGrowthsDuring(cluster, () => repeat(1, swap))))
       if (performance.now() > endMs) throw new Error(`the ballot has not followed the swaps of ${region.name}`);
   };
   const latencies: Latencies[] = [];

@@ -315,17 +315,17 @@ describe('`update`', () => {
 });
 
 describe('round trips', () => {
-  test('repeated swaps take one, an occasional one from elsewhere two, and a lock no more', async () => {
+  test('a swap and a lock take one, whichever region holds the ballot', async () => {
     const [eu, us] = clients;
     await cluster.finish(eu.swap('k', '0', null));
     await cluster.advance(10_000);
     const times = [];
     for (let count = 0; count < 40; count++)
       times.push(await roundTripsOf(() => us.swap('k', `${count + 1}`, `${count}`)));
-    expect(times[0]).toBeLessThanOrEqual(2.3);
+    expect(times[0]).toBeLessThanOrEqual(1.3);
     expect(times.toSorted((a, b) => a - b)[20]).toBeLessThanOrEqual(1.3);
-    expect(await roundTripsOf(() => eu.swap('k', 'x', '40'))).toBeLessThanOrEqual(2.3);
-    expect(await roundTripsOf(() => lock(eu, 'l'))).toBeLessThanOrEqual(2.5);
+    expect(await roundTripsOf(() => eu.swap('k', 'x', '40'))).toBeLessThanOrEqual(1.3);
+    expect(await roundTripsOf(() => lock(eu, 'l'))).toBeLessThanOrEqual(1.5);
   });
 
   test('a result that is too large fails only its own update', async () => {

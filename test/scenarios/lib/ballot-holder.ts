@@ -2,15 +2,20 @@ import type { Cluster } from '../../support/harness/cluster.ts';
 import type { Region } from '../../support/harness/region.ts';
 
 /**
- * Returns the region that has decided most of the global writes of `work`. Regions race for the first ballot, so a test cannot
+ * Returns the region that has decided most of the global writes that all regions make in `work`. Regions race for the first ballot, so a test cannot
  * choose its holder. The holder logs the proposals and the commits of all regions' calls, so its own log grows most.
  */
 export async function ballotHolderDuring(cluster: Cluster, work: () => Promise<unknown>): Promise<Region> {
+  const growths = await logGrowthsDuring(cluster, work);
+  return cluster.region(growths.indexOf(Math.max(...growths)));
+}
+
+/** The number of entries that each region has added to its own log. */
+export async function logGrowthsDuring(cluster: Cluster, work: () => Promise<unknown>): Promise<number[]> {
   const before = await Promise.all(cluster.regions.map(loggedCountOf));
   await work();
   const after = await Promise.all(cluster.regions.map(loggedCountOf));
-  const growths = after.map((count, index) => count - (before[index] ?? 0));
-  return cluster.region(growths.indexOf(Math.max(...growths)));
+  return after.map((count, index) => count - (before[index] ?? 0));
 }
 
 async function loggedCountOf({ name, running }: Region): Promise<number> {

@@ -6,6 +6,7 @@ import { connectOnly, del, healed } from '../testing/evictions.ts';
 import {
   beginRead,
   beginWrite,
+  carriesCommit,
   catchUpR2,
   conflictsOf,
   finalValue,
@@ -224,8 +225,9 @@ describe('a global write', () => {
     const world = startedWithHolder(3);
     const copies = () => world.regions.map((region) => recordCount(partitionOf(world, region), 'Gp'));
     const write = beginWrite(world, 'r1', create);
-    runToStep(world, 'r1', 'committed');
-    expect(copies()).toEqual([0, 1, 1]);
+    world.passes = (_from, _to, message) => !carriesCommit(message);
+    world.until(() => copies().join() === '0,1,1');
+    world.passes = () => true;
     // r3 gets the commit from a log, and r2 by anti-entropy.
     leaveR2Behind(world, () => write.settle());
     catchUpR2(world);

@@ -4,6 +4,8 @@ import { outcomeName } from '../state/global/outcomes.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Responder } from '../node/responder.ts';
+import { linkNumberOf } from '../regions/frames/link-number.ts';
+import type { Acceptance } from '../regions/voters/messenger.ts';
 import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import { GlobalCall, type ServedRequest, type UndecidedWrites } from './call.ts';
 import { Proposer } from './proposer.ts';
@@ -37,6 +39,7 @@ export class GlobalCalls {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.#voters = voters;
+    voters.onAccepted = (acceptance) => this.#onAccepted(acceptance);
   }
 
   get isBehind(): boolean {
@@ -117,6 +120,15 @@ export class GlobalCalls {
       if (proposer.retention.expireOutcomes(view, this.#replicas)) this.#expiring.set(id, state.applied);
       else this.#expiring.delete(id);
     }
+  }
+
+  #onAccepted(acceptance: Acceptance): void {
+    const replica = this.#replicas[this.#nodeContext.slices.idOf(acceptance.slice) ?? -1];
+    if (replica?.isLeader !== true || linkNumberOf(replica) !== acceptance.slice) return;
+    if (replica.state.values.global.open.isEmpty) return;
+    const proposer = this.#proposerOf(replica);
+    proposer.learner.onAccepted(acceptance);
+    this.#woken.proposers.add(proposer);
   }
 
   #proposerOf(replica: Replica): Proposer {

@@ -11,6 +11,7 @@ import {
   isolate,
   leaveR2Behind,
   markOf,
+  mayDecide,
   outcomeOf,
   partitionOf,
   readLocally,
@@ -112,7 +113,7 @@ describe('a global lock', () => {
     const world = startedWithHolder(3);
     hold(world, 'r1', acquire('a'));
     // An open proposal keeps the holder from evaluating, until both requests are in its queue.
-    world.passes = (_, __, { kind }) => kind !== 'positions';
+    world.passes = (_, __, message) => !mayDecide(message);
     world.run(ttlMs - 300);
     beginWrite(world, 'r1', set('other', 'v'));
     world.run(100);
@@ -157,7 +158,7 @@ describe('a global lock', () => {
       const world = startedWithHolder(3);
       hold(world, 'r2', acquire('a'));
       // Without the reports, no exchange ends, so both requests are still undecided at the event.
-      world.passes = (_from, _to, { kind }) => kind !== 'positions';
+      world.passes = (_from, _to, message) => !mayDecide(message);
       world.run(ttlMs + lateMs);
       const renewal = beginWrite(world, 'r2', renew('a'));
       world.run(400);

@@ -14,6 +14,7 @@ import {
   isolate,
   leaveR2Behind,
   markOf,
+  mayDecide,
   outcomeOf,
   partitionOf,
   readGlobally,
@@ -426,7 +427,7 @@ describe('history 7: deadlines, collected deletes and refusals', () => {
   it('a create gets a version above a collected delete, although its request is older', () => {
     const world = withValue({ timing: { tombstoneKeepMs: 100 } });
     // No leader may evaluate the request before the tombstone is gone, and no repeat may renew its timestamp.
-    world.passes = (_, __, { kind }) => kind !== 'positions';
+    world.passes = (_, __, message) => !mayDecide(message);
     beginWrite(world, 'r3', { ...set('other', 'v'), with: { timeoutMs: 50 } }).settle();
     const create = beginWrite(world, 'r2', unscoped({ ...swap('k', 'x', null), with: { timeoutMs: 50 } }));
     create.settle();
@@ -440,7 +441,7 @@ describe('history 7: deadlines, collected deletes and refusals', () => {
 
   it('a delete that follows an open request is not collected before the commit arrives', () => {
     const world = withValue({ timing: { tombstoneKeepMs: 100 } });
-    world.passes = (_, __, { kind }) => kind !== 'positions';
+    world.passes = (_, __, message) => !mayDecide(message);
     const swapping = beginWrite(world, 'r2', unscoped(swap('k', 'x', 'v')));
     world.until(() => markOf(world, 'r1').proposal?.last === 2);
     world.ask('r2', del('k'));

@@ -22,6 +22,7 @@ import { RequestQueue } from './request-queue.ts';
 import { Retention } from './retention.ts';
 import { Task, type Steps } from './task.ts';
 import { turnRetriesMax, Turns } from './turns.ts';
+import { Learner, type DecidedBatch } from './learner.ts';
 import { LockExpiry } from './lock-expiry.ts';
 import { Orphans } from './orphans.ts';
 
@@ -52,6 +53,7 @@ export class Proposer {
   readonly retention: Retention;
   readonly locks: LockExpiry;
   readonly orphans: Orphans;
+  readonly learner: Learner;
   readonly #replica: Replica;
   readonly #voters: VotingRegions;
   readonly #global: GlobalState;
@@ -79,6 +81,7 @@ export class Proposer {
     this.retention = new Retention(replica);
     this.locks = new LockExpiry(replica);
     this.orphans = new Orphans(replica, voters);
+    this.learner = new Learner(this.#global);
     this.#turns = new Turns(replica.nodeContext);
   }
 
@@ -108,6 +111,7 @@ export class Proposer {
     // The sweep's requests have no caller that would ask for an era.
     else if (this.queue.oldestMs() !== null) this.#voters.requestEra();
     this.#tenure?.advance();
+    if (era !== undefined) this.#commitLearned(era);
     if (era === undefined || this.#tenure?.isRunning === true || !this.#isTakeoverDue(this.#global.markOf(era))) return;
     const { options } = this.#replica.nodeContext;
     const round = (this.#global.markOf(era).promised?.round ?? 0) + 1;
@@ -144,9 +148,18 @@ export class Proposer {
       yield () => compareRanks(mark().proposal, proposal) === 0;
       // The task continues only if the record still promises this ballot, which decides the proposal.
       yield* task.exchange();
-      if (!calls.every((call, at) => this.#log(commitCommand(call, { replica: era, sequence: first + at })))) return;
+      if (!this.#commit(era, { first, calls })) return;
       yield () => mark().prefix >= proposal.last;
     }
+  }
+
+  #commitLearned(era: Era): void {
+    const decided = this.learner.takeDecided(era, this.#voters.view.set);
+    if (decided !== null && this.#mayLead) this.#commit(era, decided);
+  }
+
+  #commit(era: Era, { first, calls }: DecidedBatch): boolean {
+    return calls.every((call, at) => this.#log(commitCommand(call, { replica: era, sequence: first + at })));
   }
 
   /** The first voters of whose writes this partition has none, although they may have some. Later voters have caught up. */

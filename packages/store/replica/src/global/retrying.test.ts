@@ -8,6 +8,7 @@ import {
   globalStateOf,
   isolate,
   markOf,
+  mayDecide,
   outcomeOf,
   prefixes,
   readGlobally,
@@ -124,7 +125,7 @@ describe('history 10: resolve says notApplied, and the first region returns', ()
     const world = startedWithHolder(3);
     // The holder waits for the reports on another write, so both requests queue up.
     const untilMs = world.nowMs + 200;
-    world.passes = (_from, _to, { kind }) => kind !== 'positions' || world.nowMs > untilMs;
+    world.passes = (_from, _to, message) => !mayDecide(message) || world.nowMs > untilMs;
     beginWrite(world, 'r1', set('other', 'v'));
     world.run(20);
     isolate(world, 'r2');

@@ -278,6 +278,7 @@ export class RegionLinks {
       case 'back':
       case 'voters':
       case 'eraAsk':
+      case 'accepted':
       case 'positionsAsk':
       case 'positions':
       case 'parcels':

@@ -204,6 +204,11 @@ export function isLogOf(region: string, message: LinkMessage): boolean {
   return message.kind === 'entries' && message.region === region;
 }
 
+/** True for the messages from which a region learns that a proposal is decided. */
+export function mayDecide({ kind }: LinkMessage): boolean {
+  return kind === 'positions' || kind === 'accepted';
+}
+
 export function carriesCommit(message: LinkMessage): boolean {
   return globalMessagesIn(message).some(({ kind }) => kind === 'commit');
 }
@@ -225,9 +230,9 @@ export function leaveR2Behind(world: RegionsWorld, write: () => void): void {
 export function catchUpR2(world: RegionsWorld): void {
   let hasDigests = false;
   connectOnly(world, 'r1r2');
-  world.passes = (_, to, { kind }) => {
-    hasDigests ||= to === 'r2' && kind === 'digests';
-    return kind !== 'positions';
+  world.passes = (_, to, message) => {
+    hasDigests ||= to === 'r2' && message.kind === 'digests';
+    return !mayDecide(message);
   };
   world.until(() => hasDigests && markOf(world, 'r2').prefix === markOf(world, 'r1').prefix, 20_000, 'anti-entropy');
   world.passes = () => true;
@@ -310,9 +315,9 @@ export function unscoped<T extends object>(write: T, oneWinner: OneWinner = { wa
   return { ...write, oneWinner };
 }
 
-/** Drops the messages to the region that carry a commit. It then learns of decisions only as proposals. */
+/** Drops the messages to the region that carry a commit or an acceptance. It then learns of decisions only as proposals. */
 export function withholdCommits(world: RegionsWorld, region: string): void {
-  world.passes = (_, to, message) => to !== region || !carriesCommit(message);
+  world.passes = (_, to, message) => to !== region || !(carriesCommit(message) || message.kind === 'accepted');
 }
 
 /** Begins a write in a region that is not the holder's, and runs until r1 has committed it. That region does not get the commit. */

@@ -38,6 +38,7 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
     },
   },
   eraAsk: { kind: 'eraAsk' },
+  accepted: { kind: 'accepted', version: 3, mark: { era: replicaId(21), promised: null, proposal: null, prefix: 2 } },
   outcomesAsk: { kind: 'outcomesAsk', exchange, era: replicaId(21), after: 3 },
   outcomes: {
     kind: 'outcomes',

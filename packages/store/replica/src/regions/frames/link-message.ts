@@ -104,6 +104,8 @@ export type VoterMessage =
   | { readonly kind: 'voters'; readonly record: VoterRecord }
   /** A global call waits for the voter set to get an era. */
   | { readonly kind: 'eraAsk' }
+  /** The sender counted as a voter of that version while it had the mark's proposal and no higher promise. It needs cluster version 0.9. */
+  | { readonly kind: 'accepted'; readonly version: number; readonly mark: Mark }
   /** Requests a report as soon as the partition has reached `after`, and has what `proof` names. */
   | (RoundFields & { readonly kind: 'positionsAsk'; readonly after: readonly LogPosition[] })
   | (RoundFields & {
@@ -254,7 +256,7 @@ const exchange = count;
 const next = optional(text);
 const roundFields = { node, round: count, purpose: oneOf('purpose of a round', roundPurposes), version: count };
 const logPositions = list(record<LogPosition>({ origin: replica, region, applied: count, received: count }));
-const voterCodes = { first: 16, last: 19 } as const;
+const voterCodes = { first: 16, last: 20 } as const;
 
 /** A field that is no longer used. The previous release still expects its bytes, so it is written as a constant and skipped when read. */
 function reserved<T>(field: Field<T>, constant: T): Field<void> {
@@ -397,7 +399,8 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   voters: [voterCodes.first, { record: voterRecordLayout }],
   positionsAsk: [17, { ...roundFields, after: logPositions, proof }],
   positions: [18, { ...roundFields, counts: bool, positions: logPositions, proof }],
-  eraAsk: [voterCodes.last, {}],
+  eraAsk: [19, {}],
+  accepted: [voterCodes.last, { version: count, mark: markLayout }],
 });
 
 export function encodeLinkFrame(partition: PartitionId, message: LinkMessage): Uint8Array {

@@ -13,8 +13,10 @@ export interface Delivery<Message extends VoterMessage = VoterMessage> {
   readonly message: Message;
 }
 
+export type Acceptance = Delivery<Extract<VoterMessage, { kind: 'accepted' }>>;
+
 /**
- * Carries voter messages to the node that needs them, in this region or another: a request for positions to the partition's leader, a
+ * Carries voter messages to the node that needs them, in this region or another: a request or an acceptance to the partition's leader, a
  * report to the node that requested it, and a voter record to every node. Messages may be lost.
  */
 export class VoterMessenger {

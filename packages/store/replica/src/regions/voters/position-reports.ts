@@ -1,8 +1,12 @@
+import type { RegionId } from '@skerry/base';
 import type { Proof, RoundPurpose, VoterMessage } from '../frames/link-message.ts';
 import { linkNumberOf } from '../frames/link-number.ts';
+import { openProposalOf, type Mark } from '../../state/global/global-state.ts';
+import { compareBallots } from '../../state/global/messages.ts';
+import { isAtLeast } from '../../state/upgrades/cluster-version.ts';
 import { isRetired } from '../../state/regions/retired-logs.ts';
 import type { NodeContext } from '../../node/node-context.ts';
-import { countsAsVoter, voterIn } from './agreement.ts';
+import { countsAsVoter, majorityOf, voterIn } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import { hasApplied, isExchange, isRead, positionsOf } from './progress.ts';
 import type { VoterView } from './voter-view.ts';
@@ -124,7 +128,13 @@ export class PositionReports {
       replica.links.hurry();
       const proof = this.#proofOf(replica, purpose);
       const report = { kind: 'positions', node, round, purpose, counts, positions, proof } as const;
-      const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });
+      const serve = (): void => {
+        const { version } = view.set;
+        messenger.send(from, slice, { ...report, version });
+        if (counts && version === message.version && proof?.mark !== undefined && purpose === 'exchange')
+          for (const learner of this.#learnersOf(replica, proof.mark))
+            messenger.send(learner, slice, { kind: 'accepted', version, mark: proof.mark });
+      };
       view.firstPartition.linearize({ serve, isOpen });
       this.isBehind = true;
     };
@@ -136,6 +146,16 @@ export class PositionReports {
     const awaitsTransactions = message.purpose === 'transaction' || message.purpose === 'everything';
     replica.lockedKeyReads.whenReadable(() => awaitsTransactions, { run, isOpen });
     this.isBehind = true;
+  }
+
+  /** If the holder's region and one other are a majority, that region can learn of the decision a round trip before the holder. */
+  #learnersOf({ state }: LinkedReplica, mark: Mark): readonly RegionId[] {
+    const { set, voters } = this.#parts.view.electorate;
+    const { region } = this.#nodeContext.options;
+    const ballot = openProposalOf(mark)?.ballot;
+    if (ballot === undefined || compareBallots(ballot, mark.promised) !== 0) return [];
+    if (majorityOf(set) !== 2 || !isAtLeast(state.header.clusterVersion, 9)) return [];
+    return ballot.region === region ? voters.filter((voter) => voter !== region) : [region];
   }
 
   #replicaOf({ slice }: PositionsRequest): LinkedReplica | null {

@@ -8,7 +8,7 @@ import type { NodeContext } from '../../node/node-context.ts';
 import { changeTimedOut, errorAnswer } from '../../writes/answers.ts';
 import { compareSets } from './agreement.ts';
 import { FreshReports } from './fresh-reports.ts';
-import { VoterMessenger, type Delivery } from './messenger.ts';
+import { VoterMessenger, type Acceptance, type Delivery } from './messenger.ts';
 import { PositionReports } from './position-reports.ts';
 import { PositionRounds } from './rounds.ts';
 import { VoterChanges } from './voter-changes.ts';
@@ -33,6 +33,7 @@ export class VotingRegions {
   readonly view: VoterView;
   readonly rounds: PositionRounds;
   readonly freshReports: FreshReports;
+  onAccepted: (delivery: Acceptance) => void = () => {};
   readonly #nodeContext: NodeContext;
   readonly #reports: PositionReports;
   readonly #changes: VoterChanges;
@@ -150,6 +151,7 @@ export class VotingRegions {
   #deliver({ from, slice, message }: Delivery): void {
     if (message.kind === 'positionsAsk') this.#reports.receive({ from, slice, message });
     else if (message.kind === 'eraAsk') this.#changes.requestEra();
+    else if (message.kind === 'accepted') this.onAccepted({ from, slice, message });
     else if (message.kind === 'positions') {
       this.rounds.receive({ from, slice, message });
       this.freshReports.receive({ from, slice, message });
