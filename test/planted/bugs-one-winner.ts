@@ -840,6 +840,32 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     caughtBy: test(commands, 'the notice of `region add` says what a second region changes, and that both must be up'),
   },
   {
+    name: 'cluster-init-omits-conditions',
+    what: '`cluster init` does not say what several regions change for applications.',
+    edits: [
+      { file: `${cli}/commands/cluster/warnings.ts`, find: 'regions.length > 1 ?', replace: 'regions.length > 2 ?' },
+    ],
+    caughtBy: test(
+      `${cli}/commands/cluster/plan.test.ts`,
+      'only a cluster of several regions gets the note about conditions',
+    ),
+  },
+  {
+    name: 'previous-clients-uncounted',
+    what: '`upgrade status` does not count the clients of 0.8.',
+    edits: [
+      {
+        file: 'packages/apps/node/src/clients/connection.ts',
+        find: 'isPreviousClient = !this.#isCurrentClient',
+        replace: 'isPreviousClient = this.#isCurrentClient',
+      },
+    ],
+    caughtBy: test(
+      'packages/apps/node/src/clients/connection.test.ts',
+      'counts it as a client of 0.8 until it announces a later feature',
+    ),
+  },
+  {
     name: 'cluster-init-omits-two-voters',
     what: '`cluster init` does not warn that two voting regions must both be up.',
     edits: [

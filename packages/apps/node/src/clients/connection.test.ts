@@ -6,6 +6,7 @@ import {
   nodeFeatures,
   pacingFeature,
   protocolVersion,
+  removalsFeature,
   type ClientMessage,
 } from '@skerry/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -136,6 +137,13 @@ describe('the greeting of a client', () => {
     connection.flush();
     socket.pass();
     expect(socket.frames.flat().at(-1)).toEqual({ kind: 'answer', requestId: 1, answer });
+  });
+
+  test('counts it as a client of 0.8 until it announces a later feature', () => {
+    greet(listing(...clientFeatures.filter((feature) => feature !== removalsFeature)));
+    expect(connection.isPreviousClient).toBe(true);
+    socket.emit('message', encodeFrame([{ kind: 'features', features: [...clientFeatures, removalsFeature] }]), true);
+    expect(connection.isPreviousClient).toBe(false);
   });
 });
 

@@ -6,13 +6,12 @@ import type { NatsPasswords } from './nats.ts';
 import { clusterPaths } from '../certs/paths.ts';
 import { planCluster, uniqueClusterName } from './plan.ts';
 import { reportJson, reportText } from './report.ts';
-import { planWarnings } from './warnings.ts';
+import { noticesText, planWarnings } from './warnings.ts';
 import { writeCluster } from './write.ts';
 import { formatJson, type OutputFormat } from '../../shared/output/format.ts';
 import { collect, onRun, parseCount, withOutput, type CliContext } from '../../shared/invocation/command.ts';
 import { groupOptions } from '../../shared/invocation/help.ts';
 import { resolveOutput } from '../../shared/invocation/settings.ts';
-import { severalRegionsNote } from '../../shared/regions/conditions.ts';
 
 export function clusterCommand(context: CliContext): Command {
   return new Command('cluster').addCommand(initCommand(context));
@@ -92,8 +91,7 @@ async function init({ terminal }: CliContext, flags: InitFlags, directory: strin
   const paths = clusterPaths(directory);
   await writeCluster(plan, paths, flags.days);
   const warnings = planWarnings(plan);
-  for (const warning of warnings) terminal.err(`Warning: ${warning}\n`);
-  if (plan.regions.length > 1) terminal.err(`${severalRegionsNote}\n`);
+  terminal.err(noticesText(plan, warnings));
   terminal.out(output === 'json' ? formatJson(reportJson(plan, paths, warnings)) : reportText(plan, paths));
   return exitCode.valid;
 }

@@ -14,7 +14,7 @@ import {
   type ClusterRequest,
 } from './plan.ts';
 import { reportJson, reportText } from './report.ts';
-import { planWarnings } from './warnings.ts';
+import { noticesText, planWarnings } from './warnings.ts';
 
 const token = 'a-token-of-sufficient-length';
 const north = 'north=10.0.1.1,10.0.1.2,10.0.1.3';
@@ -225,6 +225,11 @@ test('no message shows the password of NATS', () => {
   const printed = reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, planWarnings(cluster)));
   expect(printed).toContain('1. Set up NATS');
   expect(printed).not.toContain('u:secret');
+});
+
+test('only a cluster of several regions gets the note about conditions', () => {
+  expect(noticesText(plan([north, south]), ['one'])).toMatch(/^Warning: one\n.*SCOPE_REQUIRED.*\n$/);
+  expect(noticesText(plan([north]), [])).toBe('');
 });
 
 test.each<[string, ClusterPlan, string[]]>([

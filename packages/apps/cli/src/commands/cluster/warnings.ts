@@ -1,6 +1,11 @@
 import { isLoopbackHost } from '@skerry/base';
-import { twoVotersWarning } from '../../shared/regions/conditions.ts';
+import { severalRegionsNote, twoVotersWarning } from '../../shared/regions/conditions.ts';
 import { machineOf, natsServersOf, serversOf, type ClusterPlan, type PlannedRegion } from './plan.ts';
+
+export function noticesText({ regions }: ClusterPlan, warnings: readonly string[]): string {
+  const notes = regions.length > 1 ? [severalRegionsNote] : [];
+  return [...warnings.map((warning) => `Warning: ${warning}`), ...notes].map((line) => `${line}\n`).join('');
+}
 
 /** Describes the parts of a plan that work, but are unlikely to be intended in production. */
 export function planWarnings(plan: ClusterPlan): string[] {
