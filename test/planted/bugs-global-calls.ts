@@ -26,8 +26,8 @@ export const globalCallBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${global}/proposer.ts`,
-        find: '      yield* task.exchange();\n      if (!calls.every',
-        replace: '      if (!calls.every',
+        find: '      yield* task.exchange();\n      if (!this.#commit',
+        replace: '      if (!this.#commit',
       },
     ],
     caughtBy: test(
@@ -103,12 +103,12 @@ export const globalCallBugs: readonly PlantedBug[] = [
   },
   {
     name: 'global-timestamp-by-own-clock',
-    what: 'A holder with a slower clock gives its write an earlier timestamp than the write that it replaces.',
+    what: 'The write of a region with a slower clock gets an earlier timestamp than the write that it replaces.',
     edits: [
       {
-        file: `${global}/batch.ts`,
-        find: 'this.#clock = replica.state.header.clock;',
-        replace: 'this.#clock = { ...replica.state.header.clock, wallMs: 0 };',
+        file: `${global}/stamps.ts`,
+        find: ': shiftStamp(version, stepsPerWrite)',
+        replace: ': shiftStamp(floor, stepsPerWrite)',
       },
     ],
     caughtBy: test(`${global}/deciding.test.ts`, 'it changes nothing after the others have finished it and made %s'),

@@ -88,6 +88,8 @@ describe("history 2: the holder's region is lost", () => {
     const write = beginWrite(world, 'r1', swap('k', 'a', null));
     runToStep(world, 'r1', 'committed');
     isolate(world, 'r1');
+    // Otherwise r2 could take over, and reach the same result by evaluating the first request again.
+    forgetRequests(world, 'r2');
     const rival = beginAsHolder(world, 'r3', swap('k', 'b', null));
     world.run(500);
     expect(world.regions.map((region) => markOf(world, region).proposal?.last)).toEqual([2, 2, 1]);
