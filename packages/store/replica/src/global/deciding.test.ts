@@ -417,6 +417,7 @@ describe('history 6: regions compete', () => {
     expect(world.regions.map((region) => markOf(world, region).proposal?.last)).toEqual([2, 1, 1, 1]);
     world.stopRegion('r1');
     for (const region of ['r2', 'r3']) forgetRequests(world, region);
-    expect([write.settle(), readGlobally(world, 'r2')]).toEqual(['applied', 'a']);
+    // After ten seconds, the region's leader would repeat the request too.
+    expect([write.settle(8_000), readGlobally(world, 'r2')]).toEqual(['applied', 'a']);
   });
 });
