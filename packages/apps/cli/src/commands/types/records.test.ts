@@ -30,9 +30,22 @@ test('formatLine writes a key with a value of any type as one line, which parses
   );
 });
 
+test.each([
+  ['"value":"x"', 'expiresAtMs'],
+  ['"value":"x"', 'consulFlags'],
+  ['"value":"x"', 'valueBase64'],
+  ['"valueBase64":"/w=="', 'value'],
+  ['"type":"document","changesBase64":""', 'operations'],
+])('in a line with %s, a null %s counts as absent', (fields, name) => {
+  expect(parseLine(`{"key":"a",${fields},"${name}":null}`)).toEqual(parseLine(`{"key":"a",${fields}}`));
+});
+
 describe('an invalid line of an export is rejected with the reason', () => {
   test.each([
     ['{"key":"a","value":5}', '"value" must be a string: quote it, as in "5", or encode JSON values with jq\'s tojson'],
+    ['{"key":"a","value":{"b":1}}', '"value" must be a string, not an object: encode it'],
+    ['{"key":"a","value":"x","expiresAtMs":"1900000000000"}', 'not the string "1900000000000"'],
+    ['{"key":"a","value":"x","expiresAtMs":[1900000000000]}', 'not an array'],
     ['{"key":"a","value":"x","ttl":1}', 'a register has no field "ttl"'],
     ['{"key":"a"}', '"value" is missing'],
     ['{"value":"a"}', '"key" is missing or is not a string'],

@@ -143,7 +143,8 @@ function base64(bytes: Uint8Array): string {
 /** Parses the JSON value of a line. Throws an Error that describes the problem and the remedy. */
 export function lineOf(line: unknown): ExportLine {
   if (typeof line !== 'object' || line === null) throw new Error('expected a JSON object with a "key" field');
-  const fields = new Map(Object.entries(line));
+  // jq and databases write null for a field that has no value.
+  const fields = new Map(Object.entries(line).filter(([, value]) => value !== null));
   if (fields.has('skerry')) return markOf(fields);
   const key = fields.get('key');
   if (typeof key !== 'string') throw new Error('"key" is missing or is not a string');
@@ -162,8 +163,14 @@ export function lineOf(line: unknown): ExportLine {
 function toDeadline(value: unknown): number {
   if (typeof value === 'number' && expiryProblem({ kind: 'at', ms: value }) === null) return value;
   throw new Error(
-    `"expiresAtMs" must be an integer of milliseconds (not seconds) since the Unix epoch, not ${String(value)}`,
+    `"expiresAtMs" must be an integer of milliseconds (not seconds) since the Unix epoch, not ${describe(value)}`,
   );
+}
+
+function describe(value: unknown): string {
+  if (typeof value === 'string') return `the string ${JSON.stringify(value)}`;
+  if (typeof value !== 'object' || value === null) return String(value);
+  return Array.isArray(value) ? 'an array' : 'an object';
 }
 
 function markOf(fields: ReadonlyMap<string, unknown>): ExportLine {
@@ -248,6 +255,8 @@ function takeList(fields: Fields, name: string): Uint8Array[] {
 }
 
 export function toText(value: unknown, name: string): Uint8Array {
+  if (typeof value === 'object' && value !== null)
+    throw new Error(`"${name}" must be a string, not ${describe(value)}: encode it with jq's tojson`);
   if (typeof value !== 'string')
     throw new Error(
       `"${name}" must be a string: quote it, as in "${String(value)}", or encode JSON values with jq's tojson`,
