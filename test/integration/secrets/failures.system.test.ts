@@ -17,6 +17,9 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
   let site: Site;
   let identity: Identity;
   let stranger: Identity;
+  /** A Vault that never responds. */
+  const vault = createServer();
+  const vaultAddress = (): string => `http://127.0.0.1:${(vault.address() as AddressInfo).port}`;
 
   const database = (plaintext: string, to: Identity): string =>
     sopsEncrypt('db.sops.yaml', plaintext, { to: [to] }).toString();
@@ -32,10 +35,15 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
     await site.run('apply');
     const flags = ['--prefix', 'shop/', '--age-identity', identity.file, '--sops', '--command-timeout', '3s'];
     const reload = ['--reload', 'echo reloaded >> reloads'];
-    await Promise.all(['web-1', 'web-2'].map((name) => site.addInstance(name, [...flags, ...reload])));
+    await once(vault.listen(0, '127.0.0.1'), 'listening');
+    const env = { VAULT_ADDR: vaultAddress(), VAULT_TOKEN: 'dummy' };
+    await Promise.all(['web-1', 'web-2'].map((name) => site.addInstance(name, [...flags, ...reload], 0, env)));
   });
 
-  afterAll(() => site.stop());
+  afterAll(() => {
+    vault.close().closeAllConnections();
+    return site.stop();
+  });
 
   /** Applies the file together with a change of a plain file, and returns the reason that names the first instance. */
   async function reasonFor(name: string, content: string | Uint8Array, line = 'apply'): Promise<string> {
@@ -73,7 +81,8 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
 
   test('if a SOPS file is truncated, and the apply is told not to check it', async () => {
     const whole = database(rotated, identity);
-    const line = 'apply services/shop --prefix shop/ --generated db.sops.yaml --stages 1,100% --bake 200ms';
+    const line =
+      'apply services/shop --prefix shop/ --generated db.sops.yaml --stages 1,100% --bake 200ms --untested warn';
     expect(await reasonFor('db.sops.yaml', whole.slice(0, whole.indexOf('    mac:')), line)).toMatch(
       /^cannot decrypt "db.sops.yaml": /,
     );
@@ -86,12 +95,9 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
   });
 
   test('if sops hangs, because its key service never responds', async () => {
-    const vault = createServer().listen(0, '127.0.0.1');
-    onTestFinished(() => vault.close().closeAllConnections());
     const hangUp = once(vault, 'connection').then(([socket]) => once(socket as NodeJS.EventEmitter, 'close'));
-    await once(vault, 'listening');
     const key = {
-      vault_address: `http://127.0.0.1:${(vault.address() as AddressInfo).port}`,
+      vault_address: vaultAddress(),
       engine_path: 'transit',
       key_name: 'shop',
       created_at: '2026-01-01T00:00:00Z',

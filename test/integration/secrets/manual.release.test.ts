@@ -1,7 +1,4 @@
-import { once } from 'node:events';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -149,39 +146,6 @@ test.skipIf(!hasSops)(
     await reader.run('sops edit common/default/new.sops.yaml', 'new');
     const decrypt = 'SOPS_AGE_KEY_FILE=example-only.key sops decrypt common/default/new.sops.yaml';
     expect(await reader.run(decrypt)).toBe('password: new\n');
-  },
-);
-
-// The allowlist is a feature of sops.
-test.skipIf(!hasSops)(
-  "the agent's settings keep its Vault token from a server that a file names (skipped without age and sops)",
-  async () => {
-    const tokens = new Set<unknown>();
-    const vault = createServer(({ headers }, response) => {
-      tokens.add(headers['x-vault-token']);
-      response.writeHead(403).end();
-    }).listen(0, '127.0.0.1');
-    onTestFinished(() => vault.close().closeAllConnections());
-    await once(vault, 'listening');
-    const key = {
-      vault_address: `http://127.0.0.1:${(vault.address() as AddressInfo).port}`,
-      engine_path: 'transit',
-      key_name: 'shop',
-      created_at: '2026-01-01T00:00:00Z',
-      enc: 'vault:v1:AAAA',
-    };
-    const reader = await Reader.start();
-    const file = sopsEncrypt('db.sops.yaml', 'password: first\n', { to: [createIdentity(reader.root, 'bob')] });
-    const withVault = file.toString().replace('\nsops:\n', `$&    hc_vault: [${JSON.stringify(key)}]\n`);
-    writeFileSync(join(reader.root, 'db.sops.yaml'), withVault);
-    await reader.run('skerry kv set shop/db.sops.yaml - < ../db.sops.yaml');
-
-    const agent = 'VAULT_TOKEN=of-the-test skerry agent --once --prefix shop/ --dir ../shop --sops';
-    const [setting] = /^SOPS_HC_VAULT.*/m.exec(blocksOf('Run under systemd', 'text', 'docs/agent.md')[0] ?? '') ?? [];
-    await expect(reader.run(`${setting} ${agent}`)).rejects.toThrow('cannot decrypt');
-    expect([...tokens]).toEqual([]);
-    await expect(reader.run(agent)).rejects.toThrow('cannot decrypt');
-    expect([...tokens]).toEqual(['of-the-test']);
   },
 );
 

@@ -16,7 +16,7 @@ export interface Instance {
 }
 
 const manifest = `prune: true
-rollout: { stages: [1, 100%], bake: 200ms }
+rollout: { stages: [1, 100%], bake: 200ms, untested: warn }
 targets: [{ prefix: '{service}/', from: 'services/{service}/' }]
 `;
 
@@ -61,11 +61,11 @@ export class Site {
   }
 
   /** Starts an agent in the region with this index, and waits until it is healthy. */
-  async addInstance(name: string, flags: readonly string[], region = 0): Promise<Instance> {
+  async addInstance(name: string, flags: readonly string[], region = 0, variables = {}): Promise<Instance> {
     const root = join(this.root, name);
     mkdirSync(root);
     const usual = ['--instance', name, '--dir', 'files', '--layout', 'volume'];
-    const env = { SKERRY_ENDPOINTS: this.#endpointOf(region), TMPDIR: root };
+    const env = { SKERRY_ENDPOINTS: this.#endpointOf(region), TMPDIR: root, ...variables };
     const instance = { name, root, agent: startAgent([...usual, ...flags], { cwd: root, env }) };
     this.instances.push(instance);
     await instance.agent.prints(': healthy');

@@ -1,5 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { readEnvironment } from '@skerry/delivery';
 import { encryptionOf } from '@skerry/delivery-records';
@@ -31,9 +34,9 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
   async function decrypt(
     name: string,
     file: Uint8Array,
-    { identity = own.file, path = '', timeoutMs = 30_000 } = {},
+    { identity = own.file, path = '', timeoutMs = 30_000, variables = {} } = {},
   ): Promise<Buffer> {
-    const env = { PATH: path || process.env['PATH'], HOME: root };
+    const env = { PATH: path || process.env['PATH'], HOME: root, ...variables };
     const run = decrypterOf({ ageIdentity: identity, sops: true, env, timeoutMs, onOutput: null });
     const signal = new AbortController().signal;
     return Buffer.from(await run(file, { name, format: encryptionOf(name) ?? 'age', signal }));
@@ -42,6 +45,42 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     Buffer.from(edit(file.toString('latin1')), 'latin1');
   const withCrlf = (file: Buffer): Buffer => edited(file, (text) => text.replaceAll('\n', '\r\n'));
   const chunkBytes = 65_536;
+
+  test("a SOPS file gets the agent's Vault token sent only to a Vault that the agent's environment names", async () => {
+    const tokens: unknown[] = [];
+    const vault = createServer(({ headers }, response) => {
+      tokens.push(headers['x-vault-token']);
+      response.writeHead(403).end();
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => vault.close().closeAllConnections());
+    await once(vault, 'listening');
+    const address = `http://127.0.0.1:${(vault.address() as AddressInfo).port}`;
+    const key = {
+      vault_address: address,
+      engine_path: 'transit',
+      key_name: 'shop',
+      created_at: '2026-01-01T00:00:00Z',
+      enc: 'vault:v1:AAAA',
+    };
+    const withVault = (to: Identity): Buffer =>
+      edited(sopsEncrypt('db.sops.yaml', 'password: first\n', { to: [to] }), (text) =>
+        text.replace('\nsops:\n', `$&    hc_vault: [${JSON.stringify(key)}]\n`),
+      );
+    const sentWith = async (variables: object): Promise<unknown[]> => {
+      const decrypting = decrypt('db.sops.yaml', withVault(other), {
+        variables: { VAULT_TOKEN: 'dummy', ...variables },
+      });
+      await expect(decrypting).rejects.toThrow('sops exited with 128');
+      return tokens.splice(0);
+    };
+    expect(await sentWith({})).toEqual([]);
+    expect(await sentWith({ SOPS_HC_VAULT_ALLOWLIST: '' })).toEqual([]);
+    expect(await sentWith({ SOPS_HC_VAULT_ALLOWLIST: 'none', VAULT_ADDR: address })).toEqual([]);
+    expect(await sentWith({ VAULT_ADDR: address })).toEqual(['dummy']);
+    expect(await sentWith({ SOPS_HC_VAULT_ALLOWLIST: address })).toEqual(['dummy']);
+    await expect(decrypt('db.sops.yaml', withVault(other))).rejects.toThrow('VAULT_ADDR');
+    expect(String(await decrypt('db.sops.yaml', withVault(own)))).toBe('password: first\n');
+  });
 
   test.each([0, 1, 48, chunkBytes, 2 * chunkBytes + 1])(
     'the agent decrypts an age file of %i bytes to the same bytes as age',

@@ -11,6 +11,7 @@ export interface SopsOptions extends Pick<HookOptions, 'env'>, Pick<OutputPolicy
 }
 
 const noKeyCode = '128';
+const vaultRemark = '; it uses only a Vault that VAULT_ADDR or SOPS_HC_VAULT_ALLOWLIST names';
 
 /** What the exit codes of `sops` mean, because its output is usually discarded. */
 const meanings: Readonly<Record<string, string>> = {
@@ -36,7 +37,7 @@ export async function decryptSops(
   { ageIdentity, timeoutMs, onOutput, ...options }: SopsOptions & { readonly ageIdentity: string | null },
 ): Promise<Uint8Array> {
   const type = sopsTypeOf(name);
-  const env = ageIdentity === null ? options.env : await withIdentity(options.env, ageIdentity);
+  const env = withOwnVault(ageIdentity === null ? options.env : await withIdentity(options.env, ageIdentity));
   const output = { isQuoted: false, onOutput };
   const decryptAs = (outputType: string): Promise<Uint8Array> => {
     const command = `sops --decrypt --input-type ${type} --output-type ${outputType} /dev/stdin`;
@@ -55,8 +56,17 @@ export async function decryptSops(
       (mayBeIdentity ? await (await import('./age.ts')).identityProblem(ageIdentity) : null) ??
       (code === noKeyCode && type === 'ini' ? await iniMismatch(ciphertext, { env, timeoutMs, signal }) : null) ??
       meanings[code];
-    throw meaning === undefined ? error : new Error(`${message} (${meaning})`);
+    const namesVault = code === noKeyCode && Buffer.from(ciphertext).includes('vault_address');
+    throw meaning === undefined ? error : new Error(`${message} (${meaning}${namesVault ? vaultRemark : ''})`);
   }
+}
+
+/** A file names its own Vault, so any writer could otherwise have the agent's Vault token sent to a server of its choice. */
+function withOwnVault(env: SopsOptions['env']): SopsOptions['env'] {
+  const allowed = env['SOPS_HC_VAULT_ALLOWLIST'] || env['VAULT_ADDR'] || 'none';
+  // SOPS before 3.13 ignores the list, but its Vault client prefers this address to the file's. `none` is no URL, so no request is made.
+  const only = allowed !== 'all' && !allowed.includes(',') && { VAULT_AGENT_ADDR: env['VAULT_AGENT_ADDR'] || allowed };
+  return { ...env, SOPS_HC_VAULT_ALLOWLIST: allowed, ...only };
 }
 
 /**

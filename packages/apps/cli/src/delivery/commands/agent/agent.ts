@@ -74,9 +74,9 @@ The agent saves the name of its cluster with the files. If another cluster respo
 unhealthy, until its own cluster is back or --cluster names the other one.
 
 With --age-identity or --sops, layers are merged by the decrypted names, and a version that cannot be decrypted fails
-like a check. sops gets the identity as SOPS_AGE_KEY_FILE, and finds other keys as usual. While a version has secrets,
-the output of commands is discarded, because it could contain them. A version with a file that would stay encrypted
-fails too, unless you pass --allow-ciphertext.
+like a check. sops gets the identity as SOPS_AGE_KEY_FILE, and finds other keys as usual, but uses only a Vault that
+VAULT_ADDR or SOPS_HC_VAULT_ALLOWLIST names. While a version has secrets, the output of commands is discarded, because
+it could contain them. A version with a file that would stay encrypted fails too, unless you pass --allow-ciphertext.
 
 --cache keeps the last good stored version on a disk, as Skerry stores it. If a reboot empties --dir, the agent decrypts
 that version again, and starts without Skerry. Each agent needs its own directory.
