@@ -260,6 +260,52 @@ test('a hotfix branch changes only the services whose applied values it knows, a
   expect(await repository.apply(`${only} --prune`)).toEqual([0, 'unchanged', 'applied', 'applied']);
 });
 
+test('a shallow clone neither removes the service of another branch, nor prunes its keys with a later commit', async () => {
+  const repository = new Repository('flat');
+  const only = '--only flat/prod/';
+  const base = repository.commit({ 's/a/x': '1' });
+  repository.commit({ 's/a/new': '2', 's/added/x': '3' });
+  await repository.apply(only);
+  repository.git(['checkout', '-q', base]);
+  const cloneAfter = (name: string): string => {
+    repository.commit({ [name]: 'another branch' });
+    const clone = join(shop.root, name);
+    repository.git([
+      'clone',
+      '-q',
+      '--depth=1',
+      `file://${repository.directory}`,
+      clone,
+      '-c',
+      'advice.detachedHead=false',
+    ]);
+    return join(clone, 'skerry.yaml');
+  };
+  const first = cloneAfter('flat-first');
+  expect.soft(await repository.run('apply --remove flat/prod/added/', first)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('--unshallow'),
+  });
+  expect(await repository.apply(only, first)).toEqual([0, 'unchanged']);
+  expect(await repository.apply(`${only} --prune`, cloneAfter('flat-second'))).toEqual([2, 'skipped: diverged']);
+});
+
+test.each([
+  ['last', "{ prefix: 'last/{service}/', from: [common/, 's/{service}/base/', 's/{service}/prod/'] }"],
+  ['named', '{ prefix: named/web/, from: [common/, s/web/prod/], schemas: { a: s/web/schema.json } }'],
+])('the last service of a manifest entry can be removed (%s)', async (name, entry) => {
+  const repository = new Repository(name);
+  const files = { 'common/c': '1', 's/web/base/b': '1', 's/web/prod/a': '1', 's/web/schema.json': '{}' };
+  repository.commit({ ...files, 'skerry.yaml': `targets: [${entry}]` });
+  await repository.apply();
+  const remove = (): Promise<CommandResult> => repository.run(`apply --remove ${name}/web/`);
+  expect((await remove()).err).toContain('is still a target');
+  repository.git(['rm', '-rq', 's']);
+  repository.commit({});
+  expect([await remove(), await stored(`${name}/web/a`)]).toMatchObject([{ code: 0 }, null]);
+  expect((await repository.run('plan')).err).toMatch(/matches no directory.*delete its entry/);
+});
+
 test('a hotfix branch needs --allow-older to undo a revert or a prune, but a squashed history does not', async () => {
   const repository = new Repository('undone', 'prune: true');
   const only = '--only undone/prod/';

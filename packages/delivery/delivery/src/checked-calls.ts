@@ -76,7 +76,7 @@ const applyNames = [
 ] as const;
 const reading = ['bytes', 'generated', 'valueBytesMax', 'onProgress'] as const;
 const directoryNames = [...reading, 'isExcluded', 'onExecutable'] as const;
-const repositoryNames = [...reading, 'only', 'prune', 'exclude', 'rollout'] as const;
+const repositoryNames = [...reading, 'only', 'prune', 'exclude', 'rollout', 'forRemoval'] as const;
 const repositoryPlan = [...call, 'wallClock', 'confirmMs', 'checkout', 'predict', 'skipsWith', 'onProgress'] as const;
 const repositoryApply = [
   ...call,

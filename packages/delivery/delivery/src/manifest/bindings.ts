@@ -84,5 +84,8 @@ function remedyFor({ text, place }: Template, checkout: Checkout): string {
   const name = segments[absent] ?? '{';
   const suggestion = typeof names === 'string' || name.includes('{') ? null : place.suggest(name, names);
   if (suggestion !== null) return `did you mean ${segments.with(absent, suggestion).join('/')}?`;
-  return 'paths are relative to the manifest, and git keeps an empty directory only if it has a .gitkeep file';
+  return (
+    'paths are relative to the manifest, and git keeps an empty directory only if it has a .gitkeep file. ' +
+    'If you have deleted the last service, run skerry apply --remove PREFIX, and then delete its entry'
+  );
 }

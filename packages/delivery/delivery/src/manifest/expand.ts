@@ -34,9 +34,7 @@ export interface Expansion {
 /** Turns the entries into targets. An entry with a mistake gives none, and the others are still checked. */
 export function expand(manifest: Manifest, checkout: Checkout): Expansion {
   const sections = manifest.targets ?? [];
-  const entries = sections.flatMap((section, index): Entry[] =>
-    section?.prefix && section.from ? [{ ...section, prefix: section.prefix, from: section.from, index }] : [],
-  );
+  const entries = entriesOf(manifest);
   const generators = entries.filter((entry) => entry.prefix.names.length + lastPath(entry).names.length > 0);
   const generated = generators.map((entry) => generate(entry, checkout));
   const byPrefix = new Map<string, Outline>();
@@ -65,6 +63,19 @@ export function expand(manifest: Manifest, checkout: Checkout): Expansion {
   return { outlines, generators: generators.map(({ prefix }) => prefix) };
 }
 
+/** The prefixes whose own directories exist. Unlike {@link expand}, it accepts an entry whose directories were deleted. */
+export function existingPrefixes(manifest: Manifest, checkout: Checkout): string[] {
+  return entriesOf(manifest).flatMap((entry) =>
+    (bindingsOf(entry, checkout) ?? []).map((variables) => substitute(entry.prefix, variables)),
+  );
+}
+
+function entriesOf({ targets = [] }: Manifest): Entry[] {
+  return targets.flatMap((section, index): Entry[] =>
+    section?.prefix && section.from ? [{ ...section, prefix: section.prefix, from: section.from, index }] : [],
+  );
+}
+
 function lastPath({ from }: Entry): Template {
   return from.at(-1) as Template;
 }
@@ -77,19 +88,8 @@ function templatesOf(section: SharedSection): Template[] {
 
 function generate(entry: Entry, checkout: Checkout): Outline[] {
   const { prefix, index } = entry;
-  const last = lastPath(entry);
-  if (!canBind(last)) {
-    last.place.refuse(`${last.text} is the last path of "from", so each of its variables must be a whole segment`);
-    return [];
-  }
-  const isKnown = requireKnown(prefix, last.names);
-  const unused = isKnown ? last.names.filter((name) => !prefix.names.includes(name)) : [];
-  for (const name of unused)
-    prefix.place.refuse(
-      `the prefix ${prefix.text} must use {${name}}, or all directories of ${last.text} would share it`,
-    );
-  const bindings = bindVariables(last, checkout);
-  if (bindings === null || !checkEntry(entry, bindings, checkout) || !isKnown || unused.length > 0) return [];
+  const bindings = bindingsOf(entry, checkout);
+  if (bindings === null || !checkEntry(entry, bindings, checkout)) return [];
   return bindings.map((variables) => ({
     prefix: substitute(prefix, variables),
     entry,
@@ -97,6 +97,22 @@ function generate(entry: Entry, checkout: Checkout): Outline[] {
     position: index,
     generatedAt: index,
   }));
+}
+
+/** The variables of each directory that matches the entry's last path. Returns null after a mistake. */
+function bindingsOf(entry: Entry, checkout: Checkout): readonly Variables[] | null {
+  const [{ prefix }, last] = [entry, lastPath(entry)];
+  if (!canBind(last)) {
+    last.place.refuse(`${last.text} is the last path of "from", so each of its variables must be a whole segment`);
+    return null;
+  }
+  const isKnown = requireKnown(prefix, last.names);
+  const unused = isKnown ? last.names.filter((name) => !prefix.names.includes(name)) : [];
+  for (const name of unused)
+    prefix.place.refuse(
+      `the prefix ${prefix.text} must use {${name}}, or all directories of ${last.text} would share it`,
+    );
+  return isKnown && unused.length === 0 ? bindVariables(last, checkout) : null;
 }
 
 /** Checks the variables and the directories of an entry. Returns false if a variable is unknown. */

@@ -6,7 +6,7 @@ import { nodeFs, nodePath } from '../node-modules.ts';
 import { valueBytesMaxDefault } from '../read-directory.ts';
 import type { Repository, RepositoryOptions, Target } from '../repository/repository-types.ts';
 import { findIgnoredIn } from '../worktree/generated.ts';
-import { expand, type Outline } from './expand.ts';
+import { existingPrefixes, expand, type Outline } from './expand.ts';
 import { readManifestFile } from './manifest-file.ts';
 import { Mistakes } from './mistakes.ts';
 import { manifestType } from './options.ts';
@@ -35,6 +35,12 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
   const document = parseDocument(source.bytes, mistakes);
   const manifest = document && manifestType.read(document);
   if (!manifest) throw mistakes.toError();
+  if (options.forRemoval === true) {
+    const existing = new Set(existingPrefixes(manifest, source.checkout));
+    if (!mistakes.isEmpty) throw mistakes.toError();
+    const hasTarget = (prefix: string): boolean => existing.has(prefix);
+    return { file: nodePath().resolve(file), targets: [], unusedPatterns: [], hasTarget, isAbandoned: () => false };
+  }
   requireStages(manifest);
   const { outlines, generators } = expand(manifest, source.checkout);
   const selectors = only.map(selectorOf);

@@ -1,8 +1,9 @@
 import type { Origin } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
+import type { Commit } from '../record.ts';
 import { listText } from '../rollout/records/reasons.ts';
-import { commitText, type Checkout, type CommitOrder } from './checkout.ts';
+import { commitText, type Checkout } from './checkout.ts';
 import type { SoughtValue } from './history-search.ts';
 import type { Target } from './repository-types.ts';
 import type { ForeignValues, TargetPlan } from './run-types.ts';
@@ -17,7 +18,7 @@ import type { ForeignValues, TargetPlan } from './run-types.ts';
  * It also finds the keys that the other history has pruned, and that the plan creates again.
  */
 export async function findForeignValues(
-  { target, plan, order }: { readonly target: Target; readonly plan: Plan; readonly order: CommitOrder },
+  { target, plan }: { readonly target: Target; readonly plan: Plan },
   checkout: Checkout | null,
 ): Promise<Pick<TargetPlan, 'origin' | 'foreign' | 'lacksCommit'>> {
   if (checkout === null) return { lacksCommit: plan.record?.commit !== undefined };
@@ -26,22 +27,27 @@ export async function findForeignValues(
   const { record, prefix } = plan;
   const isOtherManifest = await hasOtherManifest(plan, checkout);
   const generated = [...(target.generated ?? [])];
-  const origin: Origin = { manifest, followsOther: isOtherManifest || order === 'diverged', generated };
-  // A shallow clone orders the commits by their times, so its history may have diverged too.
-  const isUnproven = order === 'newer' && !(await checkout.descendsFrom(record?.commit?.hash ?? ''));
-  const missing = order === 'diverged' || isUnproven ? record?.commit : undefined;
+  const missing = (await mayLack(checkout, record?.commit)) ? record?.commit : undefined;
+  const origin: Origin = { manifest, followsOther: isOtherManifest || missing !== undefined, generated };
   const [inherited, pruned] = [new Set(record?.inherited), new Set(missing && record?.pruned)];
   const sought = plan.entries.flatMap(({ key, action, stored, file }): SoughtValue | [] => {
     const path = key.slice(prefix.length);
     const sources = target.directories.map((directory) => directory + path);
     if (action === 'create' && file !== null && pruned.has(path)) return { key, value: file, sources, isPruned: true };
-    const isSuspect = origin.followsOther || isUnproven || inherited.has(path);
+    const isSuspect = origin.followsOther || inherited.has(path);
     if (!isSuspect || (action !== 'update' && action !== 'delete') || !stored?.value) return [];
     return { key, value: stored.value, sources };
   });
   if (sought.length === 0) return { origin };
   const bases = missing === undefined ? [] : await basesWith(missing);
   return { origin, foreign: { isOtherManifest, isOtherBranch: bases.length > 0, ...(await search(sought, bases)) } };
+}
+
+/** True if the histories have diverged. A shallow clone orders the commits by their times, so its history may have diverged too. */
+export async function mayLack(checkout: Checkout, applied: Commit | undefined): Promise<boolean> {
+  if (applied === undefined) return false;
+  const order = await checkout.orderOf(applied);
+  return order === 'diverged' || (order === 'newer' && !(await checkout.descendsFrom(applied.hash)));
 }
 
 export async function hasOtherManifest({ record }: Plan, { history }: Checkout): Promise<boolean> {

@@ -73,7 +73,7 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     plan: whole,
     unknownKeys: (planned.unmanagedKeys ?? []).filter((key) => !target.isUnmanaged(pathOf(key))),
     order,
-    ...(await findForeignValues({ target, plan: whole, order }, options.checkout)),
+    ...(await findForeignValues({ target, plan: whole }, options.checkout)),
     storedProblems: hasChanges ? storedClashes : [],
     warnings: [
       ...(hasChanges ? [] : storedClashes),

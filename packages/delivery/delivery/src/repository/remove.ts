@@ -18,7 +18,7 @@ import { bypassFor } from '../rules.ts';
 import { bypassOptionOf, callOptionsOf, explainForbidden } from '../store.ts';
 import { hidePrivateKeys } from '../worktree/generated.ts';
 import { commitText, readCheckout } from './checkout.ts';
-import { hasOtherManifest } from './foreign-values.ts';
+import { hasOtherManifest, mayLack } from './foreign-values.ts';
 import type { RepositoryClient } from './plan-repository.ts';
 import type { Repository } from './repository-types.ts';
 
@@ -44,7 +44,7 @@ export interface RemoveOptions extends ApplyOptions {
   readonly force?: boolean | undefined;
 }
 
-/** Plans the removal of a prefix that the repository no longer has. */
+/** Plans the removal of a prefix that the repository no longer has. Read the repository with `forRemoval`. */
 export async function planRemoval(
   db: RepositoryClient,
   repository: Repository,
@@ -95,7 +95,7 @@ async function requireOwnPrefix(repository: Repository, planned: Plan): Promise<
       'OTHER_MANIFEST',
       `${prefix} was applied from the manifest ${record.manifest}. Name that manifest with --file, or pass --allow-older`,
     );
-  if (order !== 'diverged') return;
+  if (!(await mayLack(checkout, record.commit))) return;
   // The manifest no longer names the directories of the prefix, so any file of the history counts.
   const values = planned.entries.flatMap(({ key, action, stored, generated }) =>
     action === 'delete' && stored?.value ? { key, value: stored.value, generated } : [],
@@ -105,10 +105,16 @@ async function requireOwnPrefix(repository: Repository, planned: Plan): Promise<
   const isRelated = ((await checkout.history?.basesWith(record.commit)) ?? []).length > 0;
   const sought = isRelated || tracked.length > 0 ? tracked : values;
   const unknown = (await checkout.history?.searchAnywhere(sought)) ?? [];
+  const remedy =
+    order === 'newer'
+      ? 'Fetch the whole history with git fetch --unshallow'
+      : isRelated
+        ? 'Merge or rebase first'
+        : 'Run the command in the repository and branch of that commit';
   if (unknown.length > 0)
     throw new DeliveryError(
       'DIVERGED',
-      `${prefix} was applied from the commit ${commit}, which this history lacks, and no file here ever held the values of ${listText(unknown)}. ${isRelated ? 'Merge or rebase first' : 'Run the command in the repository and branch of that commit'}, or pass --allow-older`,
+      `${prefix} was applied from the commit ${commit}, which this history lacks, and no file here ever held the values of ${listText(unknown)}. ${remedy}, or pass --allow-older`,
     );
 }
 

@@ -106,6 +106,8 @@ export interface RepositoryOptions {
   readonly generated?: readonly string[] | undefined;
   /** Each option that is present replaces that of every target. */
   readonly rollout?: RolloutChoices | undefined;
+  /** Reads no target, and accepts an entry whose directories were deleted. The result serves only `planRemoval`. */
+  readonly forRemoval?: boolean | undefined;
   /** The cluster's limit on a value. The default is 512 KiB. */
   readonly valueBytesMax?: number | undefined;
   /** Called with the number of files read so far. */

@@ -24,7 +24,7 @@ import { printFailure, printPlan } from './write-directory.ts';
 
 /** Deletes what the repository once applied to a prefix. */
 export async function removeTarget(context: CliContext, prefix: string, flags: RepositoryApplyFlags): Promise<number> {
-  const repository = await loadRepository(context.terminal, flags).catch(throwAsCliError);
+  const repository = await loadRepository(context.terminal, flags, { forRemoval: true }).catch(throwAsCliError);
   return runInvocation(context, flags, async (invocation) => {
     const { terminal, output } = invocation;
     const { db } = invocation;

@@ -21,7 +21,7 @@ const fileBytesMax = 16 * 1_024 * 1_024;
 export async function loadRepository(
   terminal: Terminal,
   { file = 'skerry.yaml', only, prune, exclude, bytes, generated }: SourceFlags,
-  overrides: Pick<RepositoryOptions, 'rollout' | 'valueBytesMax'> = {},
+  overrides: Pick<RepositoryOptions, 'rollout' | 'valueBytesMax' | 'forRemoval'> = {},
 ): Promise<Repository> {
   const spinner = new Spinner(terminal);
   const onProgress = (count: number): void => spinner.show(`Reading: ${countOf(count, 'file')}`);
