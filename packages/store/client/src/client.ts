@@ -38,6 +38,7 @@ import {
   listChangeRules,
   setChangeRule,
   type ChangeRuleResponse,
+  type SetChangeRuleOptions,
 } from './operations/change-rules.ts';
 import { deletePrefix } from './operations/delete-prefix.ts';
 import type {
@@ -576,10 +577,10 @@ export class Client extends TypedValues {
     return listChangeRules(this.#calls, options);
   }
 
-  /** Creates or replaces a protection or a freeze. It needs the right to operate. */
-  async setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
-    checkOptions('setChangeRule()', options, names.writeNames);
-    return setChangeRule(this.#calls, rule, options);
+  /** Creates or replaces a protection or a freeze. It needs the right to operate, and `allowWeaker` to weaken a rule. */
+  async setChangeRule(rule: ChangeRuleInput, options: SetChangeRuleOptions = {}): Promise<ChangeRuleResponse> {
+    checkOptions('setChangeRule()', options, names.setChangeRuleNames);
+    return setChangeRule(this.#calls, rule, { ...options, wallMs: this.runtime.wallMs?.() ?? Date.now() });
   }
 
   /** Deletes a protection or a freeze, if it exists. It needs the right to operate. */

@@ -57,7 +57,7 @@ export type {
   WriteResponse,
 } from './types.ts';
 export type * from './operations/history-types.ts';
-export type { ChangeRuleResponse } from './operations/change-rules.ts';
+export type { ChangeRuleResponse, SetChangeRuleOptions } from './operations/change-rules.ts';
 export { documentChange, type RestoreOptions } from './operations/restore.ts';
 export type { ValueToValidate } from './operations/validate.ts';
 export type {

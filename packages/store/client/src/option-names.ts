@@ -43,6 +43,7 @@ export const restoreNames: OptionNames = new Set([...write, ...deadline, 'mode']
 export const deleteNames: OptionNames = new Set(localWrite);
 export const deletePrefixNames: OptionNames = new Set([...localWrite, 'all', 'onProgress']);
 export const writeNames: OptionNames = new Set(write);
+export const setChangeRuleNames: OptionNames = new Set([...write, 'allowWeaker']);
 export const watchNames: OptionNames = new Set([...follow, 'as', 'prefix', 'fromNow']);
 export const wholeWatchNames: OptionNames = new Set(['prefix', 'tokens', 'consistent', 'signal', 'failover']);
 export const leaseNames: OptionNames = new Set(['key', 'id', 'signal']);

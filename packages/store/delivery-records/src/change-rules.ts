@@ -58,7 +58,7 @@ export const changeRuleNouns: Readonly<Record<ChangeRule['kind'], string>> = {
 /** Identifies a rule. */
 export type ChangeRuleName = Pick<ChangeRule, 'kind' | 'name'>;
 
-/** A rule whose fields with defaults may be absent. By default, a rule has no exceptions, message, minimum times, stages or beginning. */
+/** A rule whose fields with defaults may be absent. By default, a protection begins with one instance and bakes for a minute. */
 export type ChangeRuleInput =
   | (Pick<Protection, 'kind' | 'name' | 'keys'> & Partial<Protection>)
   | (Pick<GlobalProtection, 'kind' | 'name' | 'keys'> & Partial<GlobalProtection>)
@@ -100,7 +100,22 @@ export function compareChangeRules(a: ChangeRuleName, b: ChangeRuleName): number
   return compareText(a.kind, b.kind) || compareText(a.name, b.name);
 }
 
-/** Fills in the defaults, and drops unknown fields. */
+/**
+ * The rule that a caller sets with this input. Without stages and a bake time, a rollout could reach all instances at once, so a caller
+ * must ask for that with `stages: []` and `minBakeMs: 0`. A stored rule omits those values.
+ */
+export function newChangeRule(input: ChangeRuleInput): ChangeRule {
+  if (input.kind !== 'protection') return changeRuleOf(input);
+  const { stages = ['1'], minBakeMs = 60_000 } = input;
+  return changeRuleOf({ ...input, stages, minBakeMs });
+}
+
+/** The input with which {@link newChangeRule} gives this rule. */
+export function changeRuleInputOf(rule: ChangeRule): ChangeRuleInput {
+  return rule.kind === 'protection' ? { stages: [], minBakeMs: 0, ...rule } : rule;
+}
+
+/** Gives a stored rule all its fields, and drops unknown ones. */
 export function changeRuleOf(input: ChangeRuleInput): ChangeRule {
   const { name, keys, except = [], message = null } = input;
   const scope = { name, keys, except, message };

@@ -26,6 +26,13 @@ export function safeguardWarnings(change: SafeguardChange, nowMs: number): strin
   return [...warnings, ...patternWarnings(after.keys), ...patternWarnings(exceptionsOf(after))];
 }
 
+/** Says why a write may not replace a rule without `option`, or returns null. A write replaces the whole rule, so an omission can weaken it. */
+export function weakeningProblem(change: SafeguardChange, nowMs: number, option: string): string | null {
+  const weakenings = weakeningsOf(change, nowMs);
+  if (weakenings.length === 0) return null;
+  return `${weakenings.join('; ')}. Nothing was changed. Repeat the settings that should stay, or pass ${option}`;
+}
+
 const schemaKeyword =
   /(?:\$ref|\b(?:type|enum|const|required|items|contains|pattern|not|if|\w+Of|(?:min|max|exclusive|dependen|unique|prefix)(?:imum|cies|[A-Zt]\w+)|\w*[pP]ropert\w+))["']?\s*:/;
 

@@ -7,6 +7,8 @@ import {
   changeRulesIn,
   changeRulesPrefix,
   encodeChangeRule,
+  newChangeRule,
+  weakeningProblem,
   type ChangeRule,
   type ChangeRuleInput,
   type ChangeRuleName,
@@ -20,6 +22,12 @@ import { listKeys } from './pages.ts';
 
 /** The result of `db.setChangeRule()` and `db.deleteChangeRule()`. With `regions`, `replicatedTo` names the regions that have the change. */
 export type ChangeRuleResponse = WriteResponse;
+
+/** Options for `db.setChangeRule()`. */
+export interface SetChangeRuleOptions extends CallOptions {
+  /** Replaces a rule although the new one allows changes that it refused. */
+  readonly allowWeaker?: boolean | undefined;
+}
 
 const fieldsOfKind = { protection: ['minRolloutMs', 'stages', 'minBakeMs'], global: [], freeze: ['fromMs', 'untilMs'] };
 
@@ -41,7 +49,7 @@ export async function listChangeRules(calls: CallRunner, given: ConsistencyOptio
 export async function setChangeRule(
   calls: CallRunner,
   rule: ChangeRuleInput,
-  options: CallOptions,
+  { allowWeaker, wallMs, ...given }: SetChangeRuleOptions & { readonly wallMs: number },
 ): Promise<ChangeRuleResponse> {
   requireValid(rule, changeRuleProblem);
   checkOptions(`A ${changeRuleNouns[rule.kind]}`, rule, [
@@ -52,11 +60,15 @@ export async function setChangeRule(
     'message',
     ...fieldsOfKind[rule.kind],
   ]);
-  return write(
-    calls,
-    { kind: 'set', key: changeRuleKey(rule), value: encodeChangeRule(rule), consistent: true },
-    options,
-  );
+  checkKinds(given);
+  const [key, after, options] = [changeRuleKey(rule), newChangeRule(rule), calls.timeouts.start(given)];
+  if (allowWeaker !== true) {
+    const rules = await listChangeRules(calls, { ...options, regions: 1 });
+    const before = rules.find((one) => changeRuleKey(one) === key) ?? null;
+    const detail = weakeningProblem({ before, after }, wallMs, 'allowWeaker: true');
+    if (detail !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail });
+  }
+  return write(calls, { kind: 'set', key, value: encodeChangeRule(after), consistent: true }, options);
 }
 
 /** Implements `Client.deleteChangeRule`. */

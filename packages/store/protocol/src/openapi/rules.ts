@@ -6,7 +6,19 @@ import {
   httpProtectionBodySchema,
   httpRulesResponseSchema,
 } from '../http/rules.ts';
-import { blocking, consistent, json, keyAnswer, operation, path, regions, timeout, type JsonObject } from './parts.ts';
+import {
+  blocking,
+  consistent,
+  flag,
+  json,
+  keyAnswer,
+  operation,
+  path,
+  query,
+  regions,
+  timeout,
+  type JsonObject,
+} from './parts.ts';
 
 export const ruleSchemas: Readonly<Record<string, z.ZodType>> = {
   ProtectionBody: httpProtectionBodySchema,
@@ -15,6 +27,8 @@ export const ruleSchemas: Readonly<Record<string, z.ZodType>> = {
   RulesResponse: httpRulesResponseSchema,
   RuleWriteResponse: httpRuleWriteResponseSchema,
 };
+
+const allowWeaker = query('allowWeaker', flag, 'Replace a rule with a weaker one, instead of failing with 400.');
 
 function rulePath(kind: 'Protection' | 'GlobalProtection' | 'Freeze', effect: string): JsonObject {
   const noun = kind.replace(/\B[A-Z]/, ' $&').toLowerCase();
@@ -26,7 +40,7 @@ function rulePath(kind: 'Protection' | 'GlobalProtection' | 'Freeze', effect: st
   return {
     parameters: [path('name', `The name of the ${noun}: 1 to 64 characters from A-Z a-z 0-9 . _ -.`)],
     put: {
-      ...operation(`set${kind}`, summary, parameters, responses),
+      ...operation(`set${kind}`, summary, [...parameters, allowWeaker], responses),
       requestBody: { required: true, content: json(`${kind}Body`) },
     },
     delete: operation(`delete${kind}`, `Delete a ${noun}. Requires the right to operate.`, parameters, responses),
