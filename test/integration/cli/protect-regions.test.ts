@@ -16,7 +16,7 @@ test('a forced promotion in another region is refused until the time is up', asy
   const cli = await startCli({ nodes: [1, 1], partitions: 2 });
   const { cluster, db } = cli;
   onTestFinished(() => cluster.close());
-  const { out } = await cli.line('protect set held --keys held/** --min-rollout 1m --wait-regions all');
+  const { out } = await cli.line('protect set held --keys held/** --min-rollout 1m --min-bake 0s --wait-regions all');
   expect(out).toContain('confirmed by region-1, region-2\n');
   const planned = await cluster.finish(plan(db, new Map([['a', Buffer.from('1')]]), { prefix }));
   await cluster.finish(startRollout(db, planned, { settings }));

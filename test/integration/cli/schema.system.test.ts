@@ -127,7 +127,12 @@ test('HTTP names what a change of a rule or schema weakens, and a reader finds e
   const warning = (text: string) => ({ warnings: expect.arrayContaining([expect.stringContaining(text)]) });
   const [keys, untilMs] = [['web/**/*.yaml', 'billing/**'], Date.now() + 3_600_000];
   expect(await put('rules/freeze/web', { keys, untilMs })).toMatchObject(warning("add 'web/*.yaml'"));
-  expect(await put('rules/freeze/web', { keys, untilMs: untilMs - 1 })).toMatchObject(warning('this shortens'));
+  const shorter = { keys, untilMs: untilMs - 1 };
+  expect(await put('rules/freeze/web', shorter)).toMatchObject({
+    status: 400,
+    detail: expect.stringContaining('allowWeaker'),
+  });
+  expect(await put('rules/freeze/web?allowWeaker=true', shorter)).toMatchObject(warning('this shortens'));
   expect((await secure.http('DELETE /v1/rules/freeze/web')).body).toMatchObject(warning('this ends the freeze web'));
   expect(await put('schemas/web', { keys, secret: true })).toMatchObject(warning('matches no stored key'));
   expect((await run('schema set web --keys web/**')).err).toMatch(/no longer hidden.*\n.*no longer covers 'billing/);
@@ -159,6 +164,7 @@ test('the plan of a directory warns of a pattern that misses its top level, and 
     secure.http(`PUT /v1/rules/${path}`, { body: { keys: ['soon/**'], ...body } });
   const [nowMs, hourMs] = [Date.now(), 3_600_000];
   await put('protection/soon', { minRolloutMs: 2 * hourMs });
+  expect((await run('protect ls')).out).toMatch(/\nsoon +2h +1 +1m /);
   await put('freeze/soon', { fromMs: nowMs + hourMs, untilMs: nowMs + 3 * hourMs });
   const { code, out, err } = await run(`plan ${directory} --prefix soon/ --generated **/*.json`);
   expect([code, out]).toEqual([0, expect.stringContaining("add '*.json'")]);

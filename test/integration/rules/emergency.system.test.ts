@@ -114,7 +114,7 @@ targets:
   const endpoints = [region.secure.server.clientUrl];
   admin = await connect({ endpoints, accessToken: bootstrapToken });
   onCall = await connect({ endpoints, accessToken: token });
-  await succeed('protect set prod --keys prod/shop/**', bootstrapToken);
+  await succeed('protect set prod --keys prod/shop/** --no-stages --min-bake 0s', bootstrapToken);
 });
 
 afterAll(async () => {

@@ -40,10 +40,17 @@ beforeAll(async () => {
   ]);
   const connectAs = (accessToken: string, url = clientUrl) => connect({ endpoints: [url], accessToken });
   [admin, pipeline, onCall] = await Promise.all([connectAs(bootstrapToken), connectAs(token), connectAs(onCallToken)]);
+  const unstaged = { stages: [], minBakeMs: 0 };
   const rule = { kind: 'protection', name: 'prod', keys: ['prod/**', 'billing/**'], except: ['billing/x'] } as const;
-  const { replicatedTo } = await admin.setChangeRule({ ...rule, minRolloutMs: 1 }, { regions: 'all' });
+  const { replicatedTo } = await admin.setChangeRule({ ...rule, ...unstaged, minRolloutMs: 1 }, { regions: 'all' });
   expect(replicatedTo?.toSorted()).toEqual(['north', 'south']);
-  await admin.setChangeRule({ kind: 'protection', name: 'slow', keys: ['prod/slow/*'], minRolloutMs: hourMs });
+  await admin.setChangeRule({
+    kind: 'protection',
+    name: 'slow',
+    keys: ['prod/slow/*'],
+    ...unstaged,
+    minRolloutMs: hourMs,
+  });
   await admin.replicated({ regions: 'all' });
   const southUrl = south.node('b').server?.clientUrl ?? '';
   const headers = { authorization: `Bearer ${token}`, connection: 'close' };

@@ -118,6 +118,7 @@ export interface Parameters {
   readonly skipSchema?: boolean | undefined;
   readonly bypass?: string | undefined;
   readonly allowExisting?: boolean | undefined;
+  readonly allowWeaker?: boolean | undefined;
   readonly prefixes?: boolean | undefined;
   readonly schema?: string | undefined;
   readonly mode?: string | undefined;
@@ -158,6 +159,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   skipSchema: flag,
   bypass: text,
   allowExisting: flag,
+  allowWeaker: flag,
   prefixes: flag,
   schema: text,
   mode: text,

@@ -92,9 +92,10 @@ export class GuardsRun implements Workload {
   async #setRules(db: Client): Promise<void> {
     const [{ minRolloutMs }, except] = [this.#plan, [`${typedPrefix}*/${exceptedName}`]];
     const keys = [`${typedPrefix}protected/*`, `${stagedPrefix}**`];
-    await db.setChangeRule({ kind: 'protection', name: 'guards', keys, except, minRolloutMs });
+    const [scope, options] = [{ name: 'guards', except }, { allowWeaker: true }];
+    await db.setChangeRule({ kind: 'protection', ...scope, keys, minRolloutMs, stages: [], minBakeMs: 0 }, options);
     const untilMs = startWallMs + foreverMs;
-    await db.setChangeRule({ kind: 'freeze', name: 'guards', keys: [`${typedPrefix}frozen/*`], except, untilMs });
+    await db.setChangeRule({ kind: 'freeze', ...scope, keys: [`${typedPrefix}frozen/*`], untilMs }, options);
     await this.#writes.tighten(db, () => this.#spread(db));
   }
 

@@ -159,7 +159,7 @@ it('resumed after every line, it lists each lost write and each change of a rule
     for (const [at, db] of [far, near].entries()) {
       await cluster.run(100);
       for (const key of keys) await cluster.finish(db.set(key, `${at}`));
-      await cluster.finish(db.setChangeRule({ ...rule, minRolloutMs: 10 * keys.length - at }));
+      await cluster.finish(db.setChangeRule({ ...rule, minRolloutMs: 10 * keys.length - at }, { allowWeaker: true }));
     }
     cluster.set(2, 'heal');
     await cluster.finish(far.replicated({ regions: 'all' }));

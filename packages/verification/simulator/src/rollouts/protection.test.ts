@@ -15,7 +15,7 @@ import {
   type RolloutChoices,
   type Stage,
 } from '@skerry/delivery';
-import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
+import { changeRuleInputOf, changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
 import { proxyOf, startVirtualCluster, startWallMs } from '@skerry/testing/internal';
 import { describe, expect, it } from 'vitest';
 import { txnOverride } from '../fleet/fleet.ts';
@@ -77,7 +77,7 @@ class Site {
   async setRules(...rules: ChangeRule[]): Promise<void> {
     const { db, cluster } = this;
     for (const rule of await cluster.finish(db.changeRules())) await cluster.finish(db.deleteChangeRule(rule));
-    for (const rule of rules) await cluster.finish(db.setChangeRule(rule));
+    for (const rule of rules) await cluster.finish(db.setChangeRule(changeRuleInputOf(rule)));
   }
 
   async stored(): Promise<string | null> {
@@ -261,7 +261,8 @@ describe('a protection that fixes the stages', () => {
     await site.pipeline.apply('1');
     const switchMs: number[] = [];
     const activate = (): void => void switchMs.push(site.cluster.nowMs);
-    for (const instance of ['a', 'b', 'c', 'd']) followPrefix(site.db, { prefix, instance, activate });
+    for (const instance of ['a', 'b', 'c', 'd'])
+      followPrefix(site.db, { prefix, instance, health: () => true, activate });
     await site.cluster.run(1_500);
     await site.setRules(changeRuleOf(fixed));
     switchMs.length = 0;
@@ -350,6 +351,7 @@ describe('a protection that fixes the stages', () => {
       followPrefix(db, {
         prefix,
         instance,
+        health: () => true,
         activate: ({ values }) => void (values.has('a') && switchMs.push(cluster.nowMs)),
       });
     await cluster.run(1_500);

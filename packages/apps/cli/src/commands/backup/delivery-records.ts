@@ -1,5 +1,13 @@
 import { equalBytes } from '@skerry/base';
-import { encodeChangeRule, hasEnded, nameText, recordKey, schemaKeys, type ChangeRule } from '@skerry/delivery-records';
+import {
+  changeRuleInputOf,
+  encodeChangeRule,
+  hasEnded,
+  nameText,
+  recordKey,
+  schemaKeys,
+  type ChangeRule,
+} from '@skerry/delivery-records';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import { createTogether } from '../types/conditional-writes.ts';
@@ -117,7 +125,8 @@ async function addRecord(
 async function addRule(rule: ChangeRule, { db, checkOrigin, call, terminal }: Target): Promise<boolean> {
   const present = (await readRules(db, call)).find(({ kind, name }) => kind === rule.kind && name === rule.name);
   const { consistent: _, ...options } = call;
-  if (present === undefined && !checkOrigin(await db.setChangeRule(rule, options)).valid) throw timedOut();
+  if (present === undefined && !checkOrigin(await db.setChangeRule(changeRuleInputOf(rule), options)).valid)
+    throw timedOut();
   if (present !== undefined && !equalBytes(encodeChangeRule(present), encodeChangeRule(rule)))
     terminal.err(`Warning: ${nameText(rule)} differs from the backup, and was kept\n`);
   return present === undefined;

@@ -1,5 +1,5 @@
 import { durationMsOf, durationText } from '@skerry/base';
-import { changeRuleOf, stageText, type GlobalProtection, type Protection, type Stage } from '@skerry/delivery-records';
+import { newChangeRule, stageText, type GlobalProtection, type Protection, type Stage } from '@skerry/delivery-records';
 import { CliError } from '@skerry/processes';
 import { Command, InvalidArgumentError } from 'commander';
 import type { Column } from '../../../shared/output/format.ts';
@@ -10,7 +10,8 @@ import type { CliContext } from '../../../shared/invocation/command.ts';
 interface ProtectFlags extends ScopeFlags {
   readonly global?: boolean;
   readonly minRollout?: number;
-  readonly stages?: readonly Stage[];
+  /** False for `--no-stages`. */
+  readonly stages?: readonly Stage[] | false;
   readonly minBake?: number;
 }
 
@@ -19,8 +20,7 @@ export function protectCommand(context: CliContext): Command {
     'after',
     `
 Nodes refuse every change of a protected key, through every API, except the promotion of a rollout. skerry apply uses a
-rollout by itself. Any other change needs --bypass REASON. Without --stages and --min-bake, a rollout can give a change to all
-instances at once.
+rollout by itself. Any other change needs --bypass REASON.
 
 With --global, nodes instead refuse every change except a global set, delete or swap. See docs/protect.md.
 
@@ -36,14 +36,11 @@ Examples:
       'how long a rollout must last before its promotion, such as 2m (default: no minimum)',
       parseMinimum,
     )
-    .option(
-      '--stages <stages>',
-      'the stages with which a rollout must begin, such as 1,25%; needs --min-bake (default: any)',
-      parseStages,
-    )
+    .option('--stages <stages>', 'the stages with which a rollout must begin, such as 1,25% (default: 1)', parseStages)
+    .option('--no-stages', 'allow any stages, also one that gives a change to all instances at once')
     .option(
       '--min-bake <duration>',
-      'the shortest bake time that a rollout may have, such as 1m (default: no minimum)',
+      'the shortest bake time that a rollout may have, or 0s for any (default: 1m)',
       parseMinimum,
     )
     .option('--global', 'require global calls instead of rollouts');
@@ -54,13 +51,14 @@ Examples:
         '--global cannot be combined with --min-rollout, --stages or --min-bake, because a rollout is not a global call. Choose one kind of protection',
       );
     }
-    const { minRollout = 0, stages = [], minBake = 0 } = flags;
-    if (stages.length > 0 && flags.minBake === undefined)
-      throw new CliError(
-        'without --min-bake, a rollout with --bake 1ms passes these stages within seconds. Give a time, such as --min-bake 1m, or accept that with --min-bake 0s',
-      );
-    const staging = { stages: stages.map(stageText), minBakeMs: minBake };
-    return changeRuleOf({ kind: 'protection', ...scope, minRolloutMs: minRollout, ...staging });
+    const { minRollout = 0, stages, minBake } = flags;
+    return newChangeRule({
+      kind: 'protection',
+      ...scope,
+      minRolloutMs: minRollout,
+      ...(stages !== undefined && { stages: stages === false ? [] : stages.map(stageText) }),
+      ...(minBake !== undefined && { minBakeMs: minBake }),
+    });
   });
   const list = listCommand<Protection | GlobalProtection>(context, 'protection', [
     {

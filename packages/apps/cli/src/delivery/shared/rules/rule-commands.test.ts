@@ -12,12 +12,12 @@ test('a rule is set, listed and deleted, and each change names the regions that 
   await cli.db.set('prod/shop/kill', new Uint8Array());
   expect(await cli.line('protect set prod --keys prod/** --except prod/*/kill --min-rollout 90s -m a\u001bb')).toEqual({
     code: 0,
-    out: 'set the protection prod on prod/** except prod/*/kill: changes need a rollout of at least 1m30s (a\\u001bb)\nconfirmed by region-1\n',
+    out: 'set the protection prod on prod/** except prod/*/kill: changes need a rollout of at least 1m30s that begins with the stages 1 and bakes for at least 1m (a\\u001bb)\nconfirmed by region-1\n',
     err: expect.stringMatching(/^Warning: not confirmed by region-2\. /),
   });
   await cli.line('freeze set prod --keys prod/** --until 1h');
   expect((await cli.line('protect ls')).out).toMatch(
-    /^NAME.*\nprod +1m30s +- +- +prod\/\*\* +prod\/\*\/kill +a\\u001bb\n$/,
+    /^NAME.*\nprod +1m30s +1 +1m +prod\/\*\* +prod\/\*\/kill +a\\u001bb\n$/,
   );
   expect(JSON.parse((await cli.line('protect rm prod -o json')).out)).toMatchObject({
     name: 'prod',
@@ -28,7 +28,7 @@ test('a rule is set, listed and deleted, and each change names the regions that 
   expect(await cli.line('protect rm prod')).toMatchObject({ code: 2, err: expect.stringContaining('protect ls') });
 });
 
-test('a protection shows its stages and bake time, and stages without a bake time need --min-bake 0s', async () => {
+test('a protection shows its stages and bake time, which by default are one instance and a minute', async () => {
   const cli = await startCli();
   await cli.db.set('a', '');
   expect(await cli.line('protect set p --keys a --stages 01,25.0% --min-bake 90s')).toMatchObject({
@@ -36,12 +36,12 @@ test('a protection shows its stages and bake time, and stages without a bake tim
     err: '',
   });
   expect((await cli.line('protect ls')).out).toMatch(/\np +0s +1,25% +1m30s +a /);
-  expect(await cli.line('protect set q --keys a --stages 1')).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('--min-bake 0s'),
-  });
-  expect(await cli.db.changeRules()).toHaveLength(1);
-  expect(await cli.line('protect set q --keys a --stages 1 --min-bake 0s')).toMatchObject({ code: 0, err: '' });
+  for (const flags of ['q', 'r --stages 2', 's --no-stages --min-bake 0s'])
+    await cli.line(`protect set ${flags} --keys a`);
+  await cli.cluster.finish(cli.db.setChangeRule({ kind: 'protection', name: 't', keys: ['a'] }));
+  expect((await cli.line('protect ls')).out).toMatch(
+    /\nq +0s +1 +1m .*\nr +0s +2 +1m .*\ns +0s +- +- .*\nt +0s +1 +1m /,
+  );
 });
 
 test('a global protection is set, listed, narrowed, logged and deleted like any other', async () => {
@@ -57,7 +57,7 @@ test('a global protection is set, listed, narrowed, logged and deleted like any 
     code: 2,
     err: expect.stringContaining('--wait-regions global'),
   });
-  expect((await cli.line('protect set names --keys name/a* --global')).err).toContain(
+  expect((await cli.line('protect set names --keys name/a* --global --allow-weaker')).err).toContain(
     'this narrows the global protection names',
   );
   expect((await cli.line('protect rm names')).out).toContain('deleted the global protection names');
@@ -132,7 +132,7 @@ test('a pattern that matches no stored key gets a warning, unless there are too 
   const cli = await startCli({ limits: { listLimitMax: 1 } });
   for (const key of ['prod/shop/app.yaml', 'prod/shop/kill-switch.json']) await cli.db.set(key, new Uint8Array());
   const warned = async (patterns: string): Promise<string[]> => {
-    const { code, err } = await cli.line(`freeze set f ${patterns} --until 1h`);
+    const { code, err } = await cli.line(`freeze set f ${patterns} --until 1h --allow-weaker`);
     expect(code).toBe(0);
     return err.match(/(?<=^Warning: ).*(?= matches no stored key)/gm) ?? [];
   };

@@ -1,9 +1,11 @@
 import {
+  changeRuleInputOf,
   changeRuleNouns,
   changeRuleProblem,
   nameText,
   safeguardText,
   safeguardWarnings,
+  weakeningProblem,
   wholePrefixAdvice,
   type ChangeRule,
   type RuleScope,
@@ -36,6 +38,7 @@ export interface ScopeFlags extends CallFlags {
   readonly keys: readonly string[];
   readonly except?: readonly string[];
   readonly message?: string;
+  readonly allowWeaker?: boolean;
 }
 
 /** The rules of one command. Those of `skerry protect` include the global protections. */
@@ -67,7 +70,8 @@ export function setCommand(kind: Kind): Command {
       collectPattern,
     )
     .option('--except <pattern>', 'keys to leave out, such as a kill switch; repeatable', collectPattern)
-    .option('-m, --message <text>', 'a note that every refusal shows');
+    .option('-m, --message <text>', 'a note that every refusal shows')
+    .option('--allow-weaker', 'replace the rule of this name although it refuses changes that the new one allows');
 }
 
 /** A prefix in place of a pattern would cover nothing, and nobody would notice until the rule is needed. */
@@ -96,8 +100,13 @@ export function onSet<Flags extends ScopeFlags>(
           `Adding or omitting --global cannot replace ${safeguardText(namesakes[0])}. Choose another name, or first run skerry protect rm ${name}`,
           exitCode.refused,
         );
+      const weakening = weakeningProblem({ before, after: rule }, Date.now(), '--allow-weaker');
+      if (weakening !== null && flags.allowWeaker !== true) throw new CliError(visible(weakening), exitCode.refused);
       const code = await changeRule(invocation, flags, {
-        write: (options) => invocation.db.setChangeRule(rule, options).then(invocation.checkOrigin),
+        write: (options) =>
+          invocation.db
+            .setChangeRule(changeRuleInputOf(rule), { ...options, allowWeaker: true })
+            .then(invocation.checkOrigin),
         text: `set ${safeguardText(rule)}`,
         json: ruleJson(rule),
         warnings: safeguardWarnings({ before, after: rule }, Date.now()),

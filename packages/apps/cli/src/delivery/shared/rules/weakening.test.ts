@@ -11,18 +11,39 @@ async function changes(cli: TestCli, prefix: string): Promise<string[]> {
   return out.split('\n').filter((line) => line !== '' && !line.startsWith('Gap'));
 }
 
+test('neither the library nor a command replaces a rule with a weaker one, unless it is told to', async () => {
+  const cli = await startCli();
+  const set = (...call: Parameters<TestCli['db']['setChangeRule']>) =>
+    cli.cluster.finish(cli.db.setChangeRule(...call));
+  const scope = { name: 'p', keys: ['prod/**'] };
+  const protection = { kind: 'protection', ...scope, stages: ['1', '25%'], minBakeMs: 120_000 } as const;
+  const freeze = { kind: 'freeze', ...scope, untilMs: Date.UTC(2099, 0) } as const;
+  for (const rule of [protection, protection, freeze]) await set(rule);
+  await expect(set({ kind: 'protection', ...scope })).rejects.toThrow(/weakens the protection p.*allowWeaker/);
+  await expect(set({ ...protection, except: ['prod/a'] })).rejects.toThrow('narrows');
+  await expect(set({ ...freeze, untilMs: Date.UTC(2098, 0) })).rejects.toThrow('shortens');
+  for (const line of ['protect set p --keys prod/**', 'freeze set p --keys prod/** --until 1h'])
+    expect(await cli.line(line)).toMatchObject({ code: 2, err: expect.stringContaining('--allow-weaker') });
+  expect(await cli.db.changeRules()).toMatchObject([freeze, protection]);
+  await set({ ...protection, minBakeMs: 180_000 });
+  await set({ ...protection, minBakeMs: 1 }, { allowWeaker: true });
+  expect(await cli.db.changeRules()).toMatchObject([freeze, { minBakeMs: 1 }]);
+});
+
 test('a freeze that replaces the one in force says so, and each change of a rule has a line under its prefixes', async () => {
   const cli = await startCli();
   await cli.db.set('prod/shop/app.yaml', '');
   const first = 'freeze set f --keys prod/** --until 2098-01-01T00:00Z';
   for (const line of [first, first]) expect((await cli.line(line)).err).toBe('');
   const ended = 'this ends the freeze f on prod/**, which was in force until 2098-01-01T00:00:00Z';
-  const next = await cli.line('freeze set f --keys prod/** --from 2099-01-01T00:00Z --until 2099-02-01T00:00Z -o json');
+  const next = await cli.line(
+    'freeze set f --keys prod/** --from 2099-01-01T00:00Z --until 2099-02-01T00:00Z --allow-weaker -o json',
+  );
   expect(next).toMatchObject({ code: 0, err: expect.stringContaining(`Warning: ${ended}`) });
   expect(JSON.parse(next.out)).toMatchObject({ warnings: [expect.stringContaining(ended)] });
   expect((await cli.line('freeze rm f')).err).toContain('this cancels the freeze f');
   expect((await cli.line('protect set p --keys prod/shop/**/*.yaml')).err).toContain("add 'prod/shop/*.yaml'");
-  await cli.line('protect set p --keys staging/**');
+  await cli.line('protect set p --keys staging/** --allow-weaker');
   await cli.line('protect rm p');
   expect((await changes(cli, 'prod/shop/')).slice(1)).toEqual([
     expect.stringMatching(/region-1 .* set the freeze f on prod\/\*\*: no changes until 2098-01-01T00:00:00Z$/),

@@ -1,11 +1,12 @@
 import {
   changeRuleKey,
-  changeRuleOf,
   changeRuleProblem,
   changeRulesIn,
   changeRulesPrefix,
   encodeChangeRule,
+  newChangeRule,
   safeguardWarnings,
+  weakeningProblem,
   type ChangeRule,
   type ChangeRuleInput,
   type ChangeRuleName,
@@ -39,7 +40,7 @@ export function addRuleRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, 
       const rule = ruleIn(request, kind, nameIn(request.url, path));
       const problem = changeRuleProblem(rule);
       if (problem !== null) throw new HttpError('BAD_REQUEST', problem);
-      return writeRule(dispatcher, reply, { ...rule, after: changeRuleOf(rule) });
+      return writeRule(dispatcher, reply, { ...rule, after: newChangeRule(rule) });
     });
     app.delete(`${path}*`, async (request, reply) =>
       writeRule(dispatcher, reply, { kind, name: nameIn(request.url, path), after: null }),
@@ -65,11 +66,18 @@ async function writeRule(
   reply: FastifyReply,
   { kind, name, after }: ChangeRuleName & { readonly after: ChangeRule | null },
 ): Promise<unknown> {
-  const leftMs = countdown(timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout'])));
+  const parameters = dispatcher.parameters(reply, [
+    'blocking',
+    'timeout',
+    ...(after ? (['allowWeaker'] as const) : []),
+  ]);
+  const leftMs = countdown(timeoutMsOf(parameters));
   const rules = await dispatcher.withoutRegions(reply, () =>
     readRules(dispatcher, reply, { consistent: true, leftMs }),
   );
   const before = rules.find((rule) => rule.kind === kind && rule.name === name) ?? null;
+  const problem = after && weakeningProblem({ before, after }, Date.now(), '?allowWeaker=true');
+  if (problem !== null && parameters.allowWeaker !== true) throw new HttpError('BAD_REQUEST', problem);
   const key = changeRuleKey({ kind, name });
   const write: RuleWrite =
     after === null
