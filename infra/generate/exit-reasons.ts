@@ -43,7 +43,7 @@ const aborts: Descriptions<AbortReason | 'unknown'> = {
   'gate-timeout': 'The gate missed the deadline.',
   'nobody-selected': 'A stage selects no instance.',
   'region-unreachable': "A stage's region is unreachable.",
-  untested: 'No instance tested a changed key.',
+  untested: 'No instance tested a changed key, or an instance has no health check.',
   operator: 'An operator aborted it.',
   hotfix: 'A key was changed outside the rollout.',
   superseded: 'A concurrent rollout won.',

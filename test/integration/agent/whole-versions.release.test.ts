@@ -65,7 +65,7 @@ test('canaries that restart while Skerry is down keep a direct write that was ma
   const status = async (): Promise<string> =>
     (await skerry(endpoint, ['rollout', 'status', 'shop/', '-o', 'json'])).out;
   await expect.poll(status, patience).toMatch(/"agent".*"binding"|"binding".*"agent"/s);
-  await apply('new', '--stages', '100%', '--bake', '100ms', '--hold');
+  await apply('new', '--stages', '100%', '--bake', '100ms', '--hold', '--untested', 'warn');
   await commit(db, 'shop/', { payments: 'off' });
   await expect
     .poll(() => [host.files(), config.value], patience)

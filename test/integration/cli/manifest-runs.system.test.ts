@@ -64,7 +64,7 @@ async function startInstance(prefix: string): Promise<void> {
     prefix,
     schema,
     startTimeoutMs: 60_000,
-    rollout: { prefix, instance: 'web-1', healthIntervalMs: 10 },
+    rollout: { prefix, instance: 'web-1', health: () => true, healthIntervalMs: 10 },
   });
   onTestFinished(() => config.close());
   const states = async () =>

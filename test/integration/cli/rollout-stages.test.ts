@@ -1,5 +1,6 @@
-import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
+import { bindConfig, followPrefix, type Config, type ConfigOptions } from '@skerry/config';
 import {
+  abortRollout,
   apply,
   plan,
   rolloutStatus,
@@ -45,9 +46,13 @@ async function startShop(...names: string[]) {
     await cluster.advance(200);
     return config;
   };
-  const start = async (settings: Partial<RolloutSettings>): Promise<string> =>
+  const start = async (settings: Partial<RolloutSettings>, { retry = false } = {}): Promise<string> =>
     cluster.finish(
-      startRollout(db, await cluster.finish(planOf('2')), { ...options, settings: { ...usualSettings, ...settings } }),
+      startRollout(db, await cluster.finish(planOf('2')), {
+        ...options,
+        retry,
+        settings: { ...usualSettings, ...settings },
+      }),
     );
   const run = (gate?: Gate) => runRollout(db, prefix, { ...options, ...(gate && { gate }) });
   return { cli, cluster, db, bind, start, run };
@@ -116,4 +121,31 @@ test('if a rollout stage adds no instance, its gate receives the start time of t
   await cluster.finish(run(async ({ stageStartMs }) => (starts.push(stageStartMs), null)));
   expect(starts).toEqual([starts[0], starts[0]]);
   expect(starts[0]).toBeGreaterThanOrEqual(beforeMs);
+});
+
+test('an instance without a health check stops a rollout, unless a gate judges it or the risk is accepted', async () => {
+  const { cluster, db, bind, start, run } = await startShop('t');
+  await bind('checked');
+  const blind = followPrefix(db, { prefix, instance: 'blind', activate: () => {} });
+  onTestFinished(() => cluster.finish(blind.close()));
+  await cluster.advance(1_000);
+  await expect(start({})).rejects.toMatchObject({
+    reason: 'untested',
+    message: expect.stringMatching(/health check.*: blind .*--untested warn/),
+  });
+  await start({ untested: 'warn', hold: true });
+  expect(await cluster.finish(run())).toMatchObject({ state: 'held', gaps: { instances: [{ name: 'blind' }] } });
+  await cluster.finish(abortRollout(db, prefix));
+  await start({ hasGate: true }, { retry: true });
+  expect(await cluster.finish(run(async () => null))).toMatchObject({ state: 'promoted', gaps: { instances: [] } });
+});
+
+test('an instance without a health check that joins a rollout prevents the promotion', async () => {
+  const { cluster, db, bind, start, run } = await startShop('t');
+  await bind('checked');
+  await start({});
+  const blind = followPrefix(db, { prefix, instance: 'blind', activate: () => {} });
+  onTestFinished(() => cluster.finish(blind.close()));
+  await cluster.advance(1_000);
+  expect(await cluster.finish(run())).toMatchObject({ state: 'aborted', reason: 'untested' });
 });

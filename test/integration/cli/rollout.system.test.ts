@@ -160,12 +160,12 @@ test('a rollout tests a change on the instances whose layers it affects, and nam
     2,
     expect.stringContaining('these do not: inner (under shop/layered/north/)'),
   ]);
-  const refused = await shop.run(...applying({ 'default/t': '6' }, '--stages 1 --bake 30ms --untested refuse -o json'));
+  const refused = await shop.run(...applying({ 'default/t': '6' }, '--stages 1 --bake 30ms -o json'));
   expect([refused.code, JSON.parse(refused.out)]).toMatchObject([
     2,
     { reason: 'untested', rollout: null, gaps: { keys: [`${prefix}north/t`], instances: [{ name: 'inner' }] } },
   ]);
-  const warned = await shop.run(...applying({}, '--stages 1 --bake 30ms'));
+  const warned = await shop.run(...applying({}, '--stages 1 --bake 30ms --untested warn'));
   expect(warned.out.match(/warning: untested: shop\/layered\/north\/t\n.*untested: inner/g)).toHaveLength(2);
   expect((await shop.run('rollout', 'status', prefix)).out).toContain(`Promoted untested: ${prefix}north/t`);
 });

@@ -37,6 +37,7 @@ export const settings: RolloutSettings = {
   tolerate: { count: 0 },
   hasGate: false,
   hold: true,
+  untested: 'warn',
 };
 
 export function planOf(db: Client, prefix: string, files: Values): Promise<Plan> {

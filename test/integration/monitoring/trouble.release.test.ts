@@ -42,7 +42,7 @@ test('a killed agent and a hotfix on which the command exits show in the status 
   const files = join(directory, 'files');
   mkdirSync(files);
   writeFileSync(join(files, 'next'), 'new');
-  const applied = await run('apply', files, '--prefix', 'web/', '--stages', '1', '--bake', '1ms');
+  const applied = await run('apply', files, '--prefix', 'web/', '--stages', '1', '--bake', '1ms', '--untested', 'warn');
   expect(applied).toContain('warning: 1 vanished instance may keep the old values');
 
   agent('web/', 'web-3');

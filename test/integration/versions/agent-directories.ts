@@ -24,7 +24,8 @@ export async function recordAgentDirectory(
     const operator = { bin, accessToken: bootstrapToken };
     writeRelease(region, 1);
     await runAs(region, operator, 'apply config --prefix shop/');
-    const flags = `--prefix shop/ --dir agent/files --layout ${layout} --instance web --reload true`.split(' ');
+    const flags =
+      `--prefix shop/ --dir agent/files --layout ${layout} --instance web --reload true --health true`.split(' ');
     const agent = startAgent([...flags, ...flagsOf(region, operator)], { bin, cwd: region.folder });
     try {
       await agent.until('the report', async () =>

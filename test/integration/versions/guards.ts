@@ -21,7 +21,7 @@ export async function recordGuards(fixture: string, release: Release): Promise<v
   const skerry = (line: string): Promise<string> => outputOf(run(release, line));
   commit(plain, 'old');
   for (const line of ['upgrade finalize', 'apply']) await skerry(line);
-  const web = agent(release, '--prefix shop/ --dir ../files --instance web --reload true');
+  const web = agent(release, '--prefix shop/ --dir ../files --instance web --reload true --health true');
   await web.until('the report', async () => (await skerry('rollout status shop/ -o json')).includes('"healthy"'));
   commit(plain, 'next');
   for (const line of [

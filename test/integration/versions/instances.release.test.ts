@@ -58,7 +58,7 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)(
         (await run(region, skerryBin, 'rollout status shop/ -o json').ended).stdout;
       await expect.poll(async () => (await status()).match(/"process"/g), patience).toHaveLength(5);
 
-      await apply(2, ' --stages 1,100% --bake 1s');
+      await apply(2, ' --stages 1,100% --bake 1s --untested warn');
       await apply(3);
       const files = (): string[] =>
         ['old/default/default', 'new/default'].map((path) => readFileSync(join(region.folder, path), 'utf8'));

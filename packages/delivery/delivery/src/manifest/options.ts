@@ -39,7 +39,8 @@ const rolloutOptions: Options<RolloutSection> = {
   },
   untested: {
     type: types.oneOf(['warn', 'refuse']),
-    about: 'What to do if an instance would get a changed key that none has tested. The default is refuse.',
+    about:
+      'What to do if an instance would get a changed key that none has tested, or has no health check. The default is refuse.',
   },
   includeUnhealthy: {
     type: types.boolean,

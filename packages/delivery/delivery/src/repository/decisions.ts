@@ -29,7 +29,7 @@ import type { RepositoryApplyOptions, RepositoryPlan, Skip, TargetPlan, TargetRe
 
 /** Fills in the defaults. Returns null without stages. */
 export function rolloutSettingsOf(choices: RolloutChoices): RolloutSettings | null {
-  const { stages = [], bakeMs = bakeMsDefault, tolerate = { count: 0 }, hold = false, untested } = choices;
+  const { stages = [], bakeMs = bakeMsDefault, tolerate = { count: 0 }, hold = false, untested = 'refuse' } = choices;
   if (stages.length === 0) return null;
   return {
     stages,
@@ -38,7 +38,7 @@ export function rolloutSettingsOf(choices: RolloutChoices): RolloutSettings | nu
     tolerate,
     hasGate: choices.gate !== undefined,
     hold,
-    ...(untested !== undefined && { untested }),
+    untested,
     ...(choices.includeUnhealthy === true && { includeUnhealthy: true }),
     ...(choices.minInstances !== undefined && { minInstances: choices.minInstances }),
   };
@@ -46,16 +46,17 @@ export function rolloutSettingsOf(choices: RolloutChoices): RolloutSettings | nu
 
 export type StageDecisions = RuleDecisions & Pick<RepositoryApplyOptions, 'noStages'>;
 
-/** Under a protection, a plan without stages of its own gets the fixed ones or else the default ones, and the minimum bake time. */
+/** Under a protection, a plan without stages of its own gets the default ones if they conform, or else the fixed ones, and the minimum bake time. */
 export function choicesFor(plan: Plan, choices: RolloutChoices, decisions: StageDecisions): RolloutChoices {
   if (decisions.noStages === true) return {};
   if (findProtection(plan, decisions) === null) return choices;
   const required = requiredStaging(bindingRules(plan, decisions));
   const { stages = [], bakeMs } = choices;
   if (stages.length > 0) return { ...choices, bakeMs: bakeMs ?? Math.max(bakeMsDefault, required.bakeMs) };
+  const allowsDefault = required.stages.every((stage) => 'count' in stage && stage.count === 1);
   return {
     ...choices,
-    stages: required.stages.length > 0 ? required.stages : protectedStages,
+    stages: allowsDefault ? protectedStages : required.stages,
     bakeMs: bakeMs ?? (required.bakeMs > 0 ? required.bakeMs : bakeMsDefault),
   };
 }
@@ -65,12 +66,11 @@ export function stagesOf(plan: Plan, choices: RolloutChoices, decisions: StageDe
   return choicesFor(plan, choices, decisions).stages ?? [];
 }
 
-/** A repository refuses untested changes unless it is told otherwise. */
 export function settingsOf(
   { target: { rollout }, plan }: TargetPlan,
   decisions: StageDecisions,
 ): RolloutSettings | null {
-  return rolloutSettingsOf({ ...choicesFor(plan, rollout, decisions), untested: rollout.untested ?? 'refuse' });
+  return rolloutSettingsOf(choicesFor(plan, rollout, decisions));
 }
 
 export function headOfPlan({ commit, checkout }: Pick<RepositoryPlan, 'commit' | 'checkout'>): Head | undefined {

@@ -8,6 +8,7 @@ import type { World } from '../world.ts';
 
 const settings = {
   stages: [{ count: 1 }],
+  untested: 'warn' as const,
   bakeMs: 100,
   deadlineMs: 2_000,
   tolerate: { count: 0 },

@@ -177,6 +177,7 @@ export class Writers {
     const files = new Map(rolloutKeys.map((key) => [key, utf8Encode(value)]));
     const settings = {
       stages: [{ percent: 100 }],
+      untested: 'warn' as const,
       bakeMs: 30_000,
       deadlineMs: 60_000,
       tolerate: { percent: 100 },

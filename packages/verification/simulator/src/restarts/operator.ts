@@ -199,7 +199,14 @@ export class Operator {
     const [one, all] = [{ count: 1 }, { percent: 100 }];
     const hasGate = change === 'gatedRollout';
     const stages = hasGate ? [all] : randomPick<Stage[]>(random, [[one], [all], [one, all]]);
-    const settings = { ...stageTiming, stages, tolerate: { count: 0 }, hasGate, hold: false };
+    const settings = {
+      ...stageTiming,
+      stages,
+      tolerate: { count: 0 },
+      hasGate,
+      hold: false,
+      untested: 'warn' as const,
+    };
     const id = await this.#start(db, app, settings);
     trace.line(`operator rolls out ${app} as ${id} in ${JSON.stringify(stages)}`);
     if (change === 'hotfixedRollout')

@@ -6,6 +6,7 @@ const whyTexts: Readonly<Record<Exclude<UntestedInstance['why'], 'other-prefix'>
   unreachable: 'unreachable',
   unhealthy: 'unhealthy',
   gone: 'gone',
+  unchecked: 'no health check',
   'not-selected': 'has not baked it',
 };
 

@@ -13,15 +13,18 @@ export interface UntestedInstance {
   readonly region: string | null;
   /** The prefix under which it registered. */
   readonly prefix: string;
-  /** `gone`: it was selected, and has stopped or disappeared. `not-selected`: it has not baked the candidate. */
-  readonly why: 'other-prefix' | 'unreachable' | 'unhealthy' | 'gone' | 'not-selected';
+  /**
+   * `gone`: it was selected, and has stopped or disappeared. `not-selected`: it has not baked the candidate. `unchecked`: neither a health
+   * check nor a gate would notice that its service is down.
+   */
+  readonly why: 'other-prefix' | 'unchecked' | 'unreachable' | 'unhealthy' | 'gone' | 'not-selected';
 }
 
 /** What a rollout does not test (I25). */
 export interface Gaps {
   /** The changed keys that an instance would run, and that none has confirmed. */
   readonly keys: readonly string[];
-  /** The instances that would run those keys, and all affected instances that are registered under another prefix. */
+  /** The instances that would run those keys, and all affected instances that are unchecked or registered under another prefix. */
   readonly instances: readonly UntestedInstance[];
 }
 
@@ -84,10 +87,14 @@ export function findGaps(situation: Situation, survey: Survey, tested: ReadonlyS
   for (const { indexes, instance } of exposures(situation, survey)) {
     const untested = indexes.filter((index) => !tested.has(index));
     for (const index of untested) missing.add(index);
-    if ((instance.why === 'other-prefix' ? indexes : untested).length > 0) instances.push(instance);
+    if ((cannotTest(instance) ? indexes : untested).length > 0) instances.push(instance);
   }
   const keys = situation.start.changes.filter((_, index) => missing.has(index)).map(({ key }) => key);
   return { keys, instances: instances.sort((a, b) => compareText(a.name, b.name)) };
+}
+
+function cannotTest({ why }: UntestedInstance): boolean {
+  return why === 'other-prefix' || why === 'unchecked';
 }
 
 interface Exposure {
@@ -96,16 +103,16 @@ interface Exposure {
 }
 
 /** Yields every instance that would run a change. This includes vanished members, which the change may have crashed. */
-function* exposures({ records, reachable, members }: Situation, { effects, outsiders }: Survey): Generator<Exposure> {
+function* exposures(situation: Situation, { effects, outsiders }: Survey): Generator<Exposure> {
+  const { records, members } = situation;
   const { prefix, instances } = records;
   const corrected = effects.correctedBy(instances);
   for (const report of instances) {
-    const { name, region, state, reads } = report;
+    const { name, region, reads } = report;
     // Within the prefix, the token sees every override. A report that disagrees comes from a region that lags.
     const isVisible = reads.every(({ key }) => key.startsWith(prefix));
-    const why = isReachable(report, reachable) ? (state === 'unhealthy' ? state : 'not-selected') : 'unreachable';
     yield {
-      instance: { name, region, prefix, why },
+      instance: { name, region, prefix, why: whyOf(report, situation) },
       indexes: isVisible ? effects.predicted(report) : corrected(report),
     };
   }
@@ -119,6 +126,12 @@ function* exposures({ records, reachable, members }: Situation, { effects, outsi
   }
 }
 
+function whyOf(report: InstanceReport, { start, reachable }: Situation): UntestedInstance['why'] {
+  if (!isReachable(report, reachable)) return 'unreachable';
+  if (report.state === 'unhealthy') return 'unhealthy';
+  return report.hasCheck === true || start.hasGate ? 'not-selected' : 'unchecked';
+}
+
 export function hasGaps({ keys, instances }: Gaps): boolean {
   return keys.length > 0 || instances.length > 0;
 }
@@ -127,20 +140,24 @@ const whyTexts = {
   unreachable: 'unreachable',
   unhealthy: 'unhealthy',
   gone: 'gone',
+  unchecked: 'no health check',
   'not-selected': 'has not baked it',
 };
 
-/** One sentence for the untested keys, and one for the instances under other prefixes. Names in them are untrusted text. */
+/** One sentence each for the untested keys, the unchecked instances, and those under other prefixes. Names in them are untrusted text. */
 export function describeGaps({ keys, instances }: Gaps): string[] {
-  const names = instances.map(({ name, region, prefix, why }) => {
-    const remark = why === 'other-prefix' ? `registered under ${prefix}` : whyTexts[why];
-    return { why, text: `${name} (${region === null ? '' : `${region}, `}${remark})` };
-  });
-  const [own, others] = [false, true].map((isOther) =>
-    listText([...new Set(names.filter(({ why }) => (why === 'other-prefix') === isOther).map(({ text }) => text))]),
-  );
+  const textOf = ({ name, region, prefix, why }: UntestedInstance): string =>
+    `${name} (${region === null ? '' : `${region}, `}${why === 'other-prefix' ? `registered under ${prefix}` : whyTexts[why]})`;
+  const namesOf = (test: (instance: UntestedInstance) => boolean): string =>
+    listText([...new Set(instances.filter(test).map(textOf))]);
+  const own = namesOf((instance) => !cannotTest(instance));
+  const unchecked = namesOf(({ why }) => why === 'unchecked');
+  const others = namesOf(({ why }) => why === 'other-prefix');
   return [
     ...(keys.length === 0 ? [] : [`untested: ${listText(keys)}${own === '' ? '' : `, which would reach ${own}`}`]),
+    ...(unchecked === ''
+      ? []
+      : [`without a health check or a --gate, would pass even if the service is down: ${unchecked}`]),
     ...(others === '' ? [] : [`cannot be selected, and would get the change untested: ${others}`]),
   ];
 }

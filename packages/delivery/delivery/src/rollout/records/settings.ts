@@ -21,7 +21,10 @@ export interface RolloutSettings {
   /** The gate itself is never stored, because another machine would then run a command from the store. */
   readonly hasGate: boolean;
   readonly hold: boolean;
-  /** What happens if a changed key or an instance that would run it stays untested. The default is `warn`, which only names them. */
+  /**
+   * What happens if a changed key or an instance that would run it stays untested. The default is `refuse`, and `warn` only names them.
+   * A stored start without this field means `warn`.
+   */
   readonly untested?: 'warn' | 'refuse';
   /** Selects unhealthy instances first, which must then recover within the deadline. The default is false. */
   readonly includeUnhealthy?: boolean;
@@ -32,7 +35,7 @@ export interface RolloutSettings {
 export const bakeMsDefault = 60_000;
 /** The default deadline is the bake time plus this. */
 export const deadlineMarginMs = 60_000;
-/** The stages of a change that has none of its own, but that a protection without fixed stages allows only as a rollout. */
+/** The stages of a change that has none of its own, but that a protection allows only as a rollout. */
 export const protectedStages: readonly Stage[] = [{ count: 1 }, { percent: 100 }];
 
 /** Why a rollout cannot run with these settings; null if it can. */

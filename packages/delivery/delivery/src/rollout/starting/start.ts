@@ -163,7 +163,8 @@ function startOf(
     ...(secret && { secret }),
   }));
   const replacesSchemas = schemas && { schemas: { replaces: schemas.version } };
-  return { ...rest, changes: encoded, ...replacesSchemas, recordVersion, message, hasHeartbeat: true };
+  const { untested = 'refuse' } = rest;
+  return { ...rest, untested, changes: encoded, ...replacesSchemas, recordVersion, message, hasHeartbeat: true };
 }
 
 function sizeProblem(candidate: Candidate, start: StartRecord): string | null {
@@ -225,7 +226,8 @@ async function checkStages(
   requireStagesReach(rules, gaps);
   requireNoNestedReaders(rules, store.prefix, outsiders);
   const fault = untestedFault(start.untested, gaps);
-  if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
+  if (fault !== null)
+    throw new RolloutRefusal(fault.code, `${fault.reason}; repair those instances, or pass --untested warn`);
 }
 
 function writesOf(

@@ -40,7 +40,7 @@ export async function applyInStages(invocation: Invocation, plan: Plan, staged: 
   const onGaps = (found: Gaps): void => {
     gaps = found;
     // With `--untested refuse`, the error message already lists the untested keys and instances.
-    if (flags.untested !== 'refuse') for (const line of gapLines(found)) printProgress(invocation, line);
+    if (flags.untested === 'warn') for (const line of gapLines(found)) printProgress(invocation, line);
   };
   const onWaiting = (headcount: Headcount): void => printProgress(invocation, awaitingText(headcount));
   try {

@@ -42,7 +42,7 @@ const stageOnlyFlags = {
 } as const;
 
 export function untestedOption(defaultText: string): Option {
-  const about = `what to do if an instance would get a changed key that none has tested (default: ${defaultText})`;
+  const about = `what to do if an instance would get a changed key that none has tested, or has no health check (default: ${defaultText})`;
   return new Option('--untested <action>', about).choices(['warn', 'refuse']);
 }
 
@@ -77,7 +77,7 @@ export function withStages(command: Command): Command {
       'how many selected instances may disappear without a clean stop, such as 2 or 10% (rounded down)',
       parseTolerance,
     )
-    .addOption(untestedOption('refuse with a manifest, and otherwise warn'))
+    .addOption(untestedOption('refuse'))
     .option('--include-unhealthy', 'test a fix on unhealthy instances first; they must recover within the deadline')
     .option(
       '--min-instances <count>',
