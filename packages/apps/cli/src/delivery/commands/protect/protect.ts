@@ -6,6 +6,7 @@ import type { Column } from '../../../shared/output/format.ts';
 import { parseStages } from '../../shared/rollout/flags.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../../shared/rules/rule-commands.ts';
 import type { CliContext } from '../../../shared/invocation/command.ts';
+import { groupOptions } from '../../../shared/invocation/help.ts';
 
 interface ProtectFlags extends ScopeFlags {
   readonly global?: boolean;
@@ -44,6 +45,10 @@ Examples:
       parseMinimum,
     )
     .option('--global', 'require global calls instead of rollouts');
+  groupOptions(set, {
+    'Define the rule:': ['--keys', '--except', '--message', '--global', '--allow-weaker'],
+    'Require of a rollout:': ['--stages', '--no-stages', '--min-bake', '--min-rollout'],
+  });
   onSet<ProtectFlags>(context, set, (scope, flags) => {
     if (flags.global === true) {
       if ((flags.minRollout ?? flags.stages ?? flags.minBake) === undefined) return { kind: 'global', ...scope };
