@@ -140,9 +140,9 @@ export const rolloutBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${controller}/decisions/gaps.ts`,
-        find: '    const { name, region, state, reads } = report;\n',
+        find: '    const { name, region, reads } = report;\n',
         replace:
-          '    if (!isReachable(report, reachable)) continue;\n    const { name, region, state, reads } = report;\n',
+          '    if (!isReachable(report, situation.reachable)) continue;\n    const { name, region, reads } = report;\n',
       },
     ],
     caughtBy: plan('rollouts-106017'),
