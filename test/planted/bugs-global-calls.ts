@@ -596,7 +596,7 @@ export const globalCallBugs: readonly PlantedBug[] = [
         replace: 'const slowLinkMsMax = Infinity;',
       },
     ],
-    caughtBy: test(`${global}/calls.test.ts`, 'that has waited through a long outage ends soon after it'),
+    caughtBy: test(`${global}/calls.test.ts`, 'that has waited through a long outage ends soon after it, as %s'),
   },
   {
     name: 'global-forwarded-timeout-definite',

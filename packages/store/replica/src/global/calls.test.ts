@@ -14,6 +14,7 @@ import {
   isolate,
   leaveR2Behind,
   markOf,
+  outcomeOf,
   partitionOf,
   prefixes,
   readGlobally,
@@ -40,15 +41,17 @@ describe('a global write', () => {
     expect([logsOf(world, 'r2'), finalValue(world)]).toEqual([before, null]);
   });
 
-  it('that has waited through a long outage ends soon after it', () => {
+  // The leader repeats an open write too, but only the node repeats a `resolve`.
+  it.each(['applied', 'notApplied'])('that has waited through a long outage ends soon after it, as %s', (outcome) => {
     const world = startedWithHolder(3);
     connectOnly(world, 'r2r3');
-    const write = beginWrite(world, 'r2', create);
+    const call =
+      outcome === 'applied' ? beginWrite(world, 'r2', create).call : beginWrite(world, 'r1', create).beginResolve('r2');
     world.run(100);
     connectOnly(world);
     world.run(65_000);
     connectOnly(world, 'r2r3');
-    expect(write.settle(6_000)).toBe('applied');
+    expect(outcomeOf(world.settle(call, 6_000))).toBe(outcome);
   });
 
   it('works in a non-voter, which takes no ballot and counts for no majority', () => {

@@ -76,10 +76,14 @@ export class GlobalWrite {
 
   /** Runs a `resolve` of this write, and returns its {@link outcomeOf}. */
   resolve(region: string, options: CallOptions = {}): string {
+    return outcomeOf(this.#world.settle(this.beginResolve(region, options)));
+  }
+
+  beginResolve(region: string, options: CallOptions = {}): Call {
     const { key } = this.#operation as { key: string };
     const idempotencyName = this.#idempotency?.name;
     const ticket = globalTicketText({ key, client: this.#client, sequence: 1, idempotencyName });
-    return outcomeOf(this.#world.ask(region, { kind: 'resolve', ticket }, options));
+    return this.#world.call(region, { kind: 'resolve', ticket }, options);
   }
 
   #attempt(region: string, { node, timeoutMs, retry }: CallOptions & { retry: boolean }): Call {
