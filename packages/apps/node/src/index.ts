@@ -32,6 +32,7 @@ export { Rights, allRights, type AccessAction } from './callers/rights.ts';
 export { anyone, callerKey, type Caller } from './callers/table.ts';
 export { prefixWarnings, bindingWarnings, bypassWarnings, keyWarnings, lockoutWarnings } from './callers/warnings.ts';
 export type { ClientSocket } from './clients/client-socket.ts';
+export { countedErrorOf } from './clients/counted-error.ts';
 export { rejectWithGoodbye, ClientGateway, type ConnectingClient } from './clients/gateway.ts';
 export { defaultClientLimits, type ClientLimits } from './clients/limits.ts';
 export { untilCaughtUp } from './lifecycle/catch-up.ts';

@@ -29,6 +29,7 @@ import {
 import { closeReason } from '@skerry/base';
 import type { NodeAnswer, WatchPage } from '@skerry/replica';
 import type { ClientLimits } from './limits.ts';
+import { countedErrorOf } from './counted-error.ts';
 import { RenewableCaller } from '../callers/caller-view.ts';
 import { anyone, type Caller } from '../callers/table.ts';
 import { overloadError } from '../requests/admission-stage.ts';
@@ -189,7 +190,8 @@ export class ClientConnection implements RequestOwner {
       this.goodbye('SLOW_CONSUMER', 'the client reads watch events more slowly than they arrive');
       return;
     }
-    if (answer.kind === 'error') this.#host.countError(answer.code);
+    const counted = countedErrorOf(answer);
+    if (counted !== null) this.#host.countError(counted);
     this.#sendAppliedPositions();
     const isUrgent = this.#renewals.size > 0 && this.#renewals.delete(requestId);
     if (answer === overloadError && this.#wantsFeatures) this.#outbox.push({ kind: 'rejected', requestId });

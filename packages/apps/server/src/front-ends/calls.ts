@@ -16,6 +16,7 @@ import {
   callerKey,
   starting,
   countdown,
+  countedErrorOf,
   ClientIdPool,
   systemRuntime,
   type Caller,
@@ -197,7 +198,8 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   }
 
   #deliver(answer: Answer): void {
-    if (answer.kind === 'error') this.#options.countError(answer.code);
+    const counted = countedErrorOf(answer);
+    if (counted !== null) this.#options.countError(counted);
     try {
       this.#receiver.onAnswer(answer);
     } catch (error) {

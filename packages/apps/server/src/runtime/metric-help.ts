@@ -12,7 +12,7 @@ export const metricGroups: readonly MetricGroup[] = [
     help: {
       request_duration_seconds: 'Request latency, by operation.',
       client_requests_total: 'Requests over all APIs, by operation.',
-      client_request_errors_total: 'Error responses, by code.',
+      client_request_errors_total: 'Error responses, by code. `TIMEOUT` counts the reads and writes that timed out.',
       client_requests_open: 'Client requests in progress.',
       admission_queue_seconds: 'A histogram of the time that requests waited for admission.',
       admission_queued: 'Requests waiting for admission.',
