@@ -38,7 +38,8 @@ async function tellStory() {
   console.log(`Follow along on the Rollouts page of the console, ${page}`);
 
   console.log('\n1. Store the first version and a schema, and start two instances in each region.\n');
-  await skerry('apply v1 --prefix demo/ -m "first version" --drift overwrite');
+  // The instances end with this example, so the prefix must not count them as missing afterwards.
+  await skerry('apply v1 --prefix demo/ -m "first version" --drift overwrite --min-instances 0');
   await skerry('schema set demo schema.json --keys "demo/app.json"');
   await startServices();
   await showServices(2000);

@@ -1,12 +1,14 @@
 import { connect } from '@skerry/client';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
+import { chromiumPath, launch } from '../../support/chromium.ts';
 import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 import { Program } from '../../support/harness/program.ts';
 import { freePorts } from '../../support/ports.ts';
+import { openPage } from '../console/browser.ts';
 import { repository } from './project.ts';
 
-/* The example's failures. The tests of the installed packages run it to its end. */
+/* The example's failures, and what it leaves behind. The tests of the installed packages run it to its end. */
 
 function startExample(endpoint: string): Program {
   const example = new Program([process.execPath, 'examples/rollout/demo.mjs', endpoint], { cwd: repository });
@@ -42,3 +44,19 @@ test('the rollout example runs again after it was killed, and cleans up after SI
     stdout: expect.stringMatching(/^Waiting for .*\nAborted [^]*\nAborted the unfinished rollout, .+\n$/),
   });
 });
+
+test.skipIf(chromiumPath === null)(
+  'the rollout example leaves no alarm in the console (skipped without chromium)',
+  { timeout: 120_000 },
+  async () => {
+    const region = await startRegion(['a']);
+    const endpoint = endpointOf(region, 'a');
+    expect(await skerry(endpoint, ['upgrade', 'finalize'])).toMatchObject({ code: 0 });
+    expect(await startExample(endpoint).ended).toMatchObject({ code: 0 });
+    const browser = await launch();
+    onTestFinished(() => browser.close());
+    const { page } = await openPage(browser, `http://127.0.0.1:${region.node('a').ports[2]}/#/rollouts`);
+    await page.getByRole('link', { name: 'demo/' }).first().waitFor();
+    expect(await page.getByText('missing').allTextContents()).toEqual([]);
+  },
+);
