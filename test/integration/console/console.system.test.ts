@@ -1,19 +1,26 @@
 import { connect, type Client } from '@skerry/client';
-import { runRollout } from '@skerry/delivery';
+import { promoteRollout, runRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/delivery-records';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { filesOf } from '../../../packages/apps/cli/src/commands/certs/files.ts';
+import { makeCertificates } from '../../../packages/apps/cli/src/commands/certs/folder.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath } from '../../support/chromium.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { checkDeadlines } from './deadlines.ts';
 import { checkEditorWarnings } from './editor-warnings.ts';
 import { checkEncryptedKeys } from './encrypted-keys.ts';
 import { settingsOf, startFleet } from './fleet.ts';
+import { testKeyForms } from './key-forms.ts';
 import { nasty, setSchema } from './keys.ts';
 import { putReports } from './records.ts';
 import { checkRules } from './rules.ts';
 import { address, clientUrl, openView, order, startThreeRegions, stopThreeRegions } from './three-regions.ts';
+import { testUnsavedText } from './unsaved-text.ts';
+import { testUnseenChanges } from './unseen-changes.ts';
+import { type Site, visit } from './visit.ts';
 
 const bootstrapToken = 'a-token-that-is-long-enough-for-everybody';
 
@@ -40,6 +47,7 @@ describe.skipIf(chromiumPath === null)(
     }, 30_000);
 
     const view = (name: string): Promise<void> => openView(page, name);
+    const site = (): Site => ({ browser, db, other });
 
     test('the map shows regions, nodes, leaders and links, and reports a healthy cluster', async () => {
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
@@ -91,9 +99,8 @@ describe.skipIf(chromiumPath === null)(
         for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
       };
       await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages });
-      await promote();
-      await page.getByText('was not promoted: the rollout is in stage 0 of 3').waitFor();
       await page.getByRole('button', { name: 'Abort…' }).press('Enter');
+      expect(await page.getByRole('button', { name: 'Promote…' }).count()).toBe(0);
       await page.keyboard.press('Escape');
       await runRollout(db, 'web/');
       await page.getByText('waits for an operator').waitFor();
@@ -109,6 +116,21 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('web/app')).value).toBe(settingsOf('green'));
       await expect.poll(() => page.getByText('3 healthy on stored values').count(), { timeout: 15_000 }).toBe(3);
       await db.delete('web/app');
+    });
+
+    test('the refusal of a promotion disappears once the rollout has been promoted', async () => {
+      const fleet = await startFleet([db], 'late/');
+      await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages: [{ count: 1 }] });
+      await runRollout(db, 'late/');
+      const rule = { kind: 'freeze', name: 'late' } as const;
+      await db.setChangeRule({ ...rule, keys: ['late/**'], untilMs: Date.now() + 600_000 });
+      const late = await visit(site(), 'rollouts/late%2F');
+      for (const name of ['Promote…', 'Promote', 'Cancel']) await late.button(name).click();
+      await late.see('was not promoted');
+      await db.deleteChangeRule(rule);
+      await promoteRollout(db, 'late/');
+      await late.see('stored for all readers');
+      expect(await late.page.getByText('was not promoted').count()).toBe(0);
     });
 
     test('keys are found in the tree by keyboard, and one is edited', async () => {
@@ -242,6 +264,7 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('The last writer wins: the winning timestamp').waitFor();
       await inspect(page, 'conflicts');
       await page.getByRole('button', { name: 'Restore discarded write' }).click();
+      await page.getByRole('button', { name: 'Restore', exact: true }).click();
       await page.getByText('The write was restored').waitFor();
       expect((await db.get('app/mode')).value).toBe('from one');
     });
@@ -283,6 +306,20 @@ describe.skipIf(chromiumPath === null)(
     test('rules show where they apply, a refused change asks for a reason, and the hotfix is on the page of its prefix', () =>
       checkRules(page, db, address));
 
+    testUnsavedText(site);
+    testUnseenChanges(site);
+    testKeyForms(site);
+
+    test('the traffic view shows writes that time out as errors', async () => {
+      const node = await ErrorNode.start({ alone: true });
+      onTestFinished(() => node.stop());
+      const client = await connect({ endpoints: [node.server.clientUrl] });
+      onTestFinished(() => client.close({ force: true }));
+      expect((await client.set('k', 'v', { blocking: false, timeoutMs: 200 })).timeout).toBe(true);
+      const traffic = await visit(site(), 'traffic', `${node.server.adminUrl}/`);
+      await traffic.page.getByRole('rowheader', { name: 'TIMEOUT' }).waitFor();
+    });
+
     test('the traffic view shows request rates without an external monitoring system', async () => {
       await view('Traffic');
       await page.getByRole('region', { name: 'Requests per second' }).getByRole('rowheader', { name: 'set' }).waitFor();
@@ -304,6 +341,32 @@ describe.skipIf(chromiumPath === null)(
       await start.waitFor({ state: 'detached' });
     });
 
+    test('replication: a write stays credited to its region, and a write in a stopped region fails', async () => {
+      const { page: demonstration, button, see } = await visit(site(), 'try');
+      await button('Write a key').click();
+      await see('was committed by a majority of region-1');
+      await demonstration.getByRole('combobox', { name: 'Write in' }).selectOption('region-3');
+      expect.soft(await demonstration.getByText('was committed by').textContent()).toContain('region-1');
+
+      // The next test needs these writes.
+      const third = await connect({ endpoints: [clientUrl(3, 1)], region: 'region-3' });
+      const { receipt = '' } = await third.set('settled', 'v', { consistent: false });
+      await third.receipt(receipt).wait();
+      await third.close();
+      await order(1, 'chaos/nodes', { action: 'kill', node: 'region-3-1' });
+      onTestFinished(() => order(1, 'chaos/nodes', { action: 'restart', node: 'region-3-1' }));
+      await demonstration.getByRole('row', { name: 'region-3-1' }).getByText('unreachable').waitFor();
+      await button('Write a key').click();
+      await see('The write in region-3 failed');
+    });
+
+    test('the traffic view does not count the earlier writes of a restarted node again', async () => {
+      const traffic = await visit(site(), 'traffic/region-3');
+      const cells = traffic.page.getByRole('row', { name: 'settled per second' }).getByRole('cell');
+      await cells.first().waitFor({ timeout: 30_000 });
+      expect(await cells.allTextContents()).toEqual(['0', '0']);
+    });
+
     test('scaling: the page shows partition placement, and how to start a cluster that can scale', async () => {
       await view('Try it');
       await page.getByRole('link', { name: 'Scaling' }).click();
@@ -311,6 +374,29 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('combobox', { name: 'Region' }).selectOption('region-2');
       await page.getByRole('table', { name: 'Partition placement in region-2' }).getByText('1 of 1').waitFor();
       expect(problems).toEqual([]);
+    });
+
+    test('over TLS, the console signs in and saves a key, and opens no plaintext connection', async () => {
+      const folder = temporaryDirectory();
+      const nodes = [{ cluster: 'test', region: 'region-1', node: 'a', hosts: ['127.0.0.1'] }];
+      await makeCertificates({ folder, nodes, clients: [], days: 30 });
+      const { ca: tlsCa, cert: tlsCert, key: tlsKey } = filesOf(folder, 'a');
+      const node = await ErrorNode.start({ config: { cluster: 'test', bootstrapToken, tlsCa, tlsCert, tlsKey } });
+      onTestFinished(() => node.stop());
+      // The browser does not know the CA of this test.
+      const secure = await browser.newPage({ ignoreHTTPSErrors: true });
+      onTestFinished(() => secure.close());
+      const schemes = new Set<string>();
+      secure.on('request', (request) => schemes.add(new URL(request.url()).protocol));
+      secure.on('websocket', (socket) => schemes.add(new URL(socket.url()).protocol));
+      await secure.goto(`${node.server.adminUrl}/#/keys/secured`);
+      await secure.getByLabel('Access token').fill(bootstrapToken);
+      for (const name of ['Sign in', 'Create key']) await secure.getByRole('button', { name }).click();
+      await secure.getByRole('textbox', { name: 'Value' }).fill('over TLS');
+      for (const name of ['Review…', 'Save']) await secure.getByRole('button', { name }).click();
+      await secure.getByLabel('Value', { exact: true }).getByText('over TLS').waitFor();
+      await secure.getByRole('button', { name: 'Edit' }).waitFor();
+      expect([...schemes].toSorted()).toEqual(['https:', 'wss:']);
     });
 
     test('outside a dev cluster, the console asks for a token, explains one that is too large, and offers no fault injection', async () => {

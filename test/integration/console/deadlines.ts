@@ -22,4 +22,5 @@ export async function checkDeadlines(page: Page, address: string, db: Client): P
   await click('Review…');
   await page.getByText('The saved value will never expire.').waitFor();
   await page.locator('summary').getByText('expired').waitFor();
+  for (const name of ['Back', 'Cancel']) await click(name);
 }

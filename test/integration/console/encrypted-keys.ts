@@ -31,7 +31,7 @@ export async function checkEncryptedKeys(page: Page, db: Client): Promise<void> 
     'password',
     'user',
   ]);
-  expect(await card.getByRole('button').allInnerTexts()).toEqual(['Delete…']);
+  expect(await card.getByRole('button').allInnerTexts()).toEqual(['Set deadline', 'Delete…']);
   await page.getByRole('table').getByText('(encrypted with SOPS').first().waitFor();
 
   const history = page.getByRole('region', { name: 'History' });
@@ -46,6 +46,7 @@ export async function checkEncryptedKeys(page: Page, db: Client): Promise<void> 
   await page.getByRole('textbox', { name: 'Name' }).fill('vault/new.sops.yaml');
   await page.getByText('Fix 1 error before you save.').waitFor();
   expect(await page.getByRole('button', { name: 'Review…' }).isDisabled()).toBe(true);
+  await page.locator('.new').getByRole('button', { name: 'Cancel' }).click();
 
   await db.set('vault/cache.max.age', '3600');
   await page.goto(new URL(`#/keys/${encodeURIComponent('vault/cache.max.age')}`, page.url()).href);

@@ -246,6 +246,7 @@ describe.skipIf(chromiumPath === null)(
       await button('Save').click();
       await page.getByText('The key already exists.').waitFor();
       expect((await db.get('shop/test/app.yaml')).value).toContain('slow');
+      for (const name of ['Back', 'Cancel']) await button(name).click();
     });
 
     test('no view shows a secret, even briefly, until the user reveals it', async () => {
@@ -267,6 +268,7 @@ describe.skipIf(chromiumPath === null)(
       expect(await page.content()).not.toContain('hunter');
       await button('Show secret value').first().click();
       expect([await field().inputValue(), await wasShown(), problems]).toEqual(['hunter3', true, []]);
+      await button('Cancel').click();
       await open('changes');
       await page.getByLabel('Key prefix').fill('shop/secrets/');
       await page.locator('.changes').getByText('hidden').first().waitFor();
@@ -296,10 +298,8 @@ describe.skipIf(chromiumPath === null)(
       await open('rollouts', 'vault/');
       await signIn((await runOn(dev, 'access', 'token', 'create', 'bob', '--role', 'viewer')).out.trim());
       const wasShown = await watchFor(page, 'swordfish');
-      for (const name of ['Promote…', 'Promote']) await button(name).click();
-      await page.getByText('not promoted, because your token needs "write"').waitFor();
-      for (const name of ['Abort…', 'Abort']) await button(name).click();
-      await page.getByText('not aborted, because your token needs "write"').waitFor();
+      await button('Show secret value').waitFor();
+      expect(await page.getByRole('button', { name: /Promote|Abort/ }).count()).toBe(0);
       expect(await wasShown()).toBe(false);
       await button('Show secret value').click();
       await page.getByLabel('Diff of vault/app').getByText('swordfish').waitFor();

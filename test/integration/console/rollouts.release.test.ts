@@ -388,7 +388,7 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText(markup).waitFor();
     });
 
-    test('an undo hides secrets, and says when a right is missing, a key has changed or a value was purged', async () => {
+    test('an undo needs a right, hides secrets, and says when a key has changed or a value was purged', async () => {
       const prefix = 'vault/';
       const schema = { keys: ['vault/**'], format: 'text' as const, secret: true, token: accessToken };
       await setSchema(dev.nodes()[0]?.client ?? '', 'vault', schema);
@@ -397,6 +397,11 @@ describe.skipIf(chromiumPath === null)(
       await forceRollout(db, await planOf(db, prefix, { 'db key': 'hunter2' }), 'Rotate the password');
       await open('rollouts', prefix);
       await signInWith('viewer', { [prefix]: ['read'] });
+      await page.locator('header').getByText('viewer').waitFor();
+      await page.getByText('stored for all readers').waitFor();
+      expect(await button('Undo…').count()).toBe(0);
+
+      await signIn(accessToken);
       const wasShown = await watchFor(page, 'hunter');
       await button('Undo…').click();
       const reveal = page.locator('form').getByRole('button', { name: 'Show secret value' });
@@ -404,12 +409,6 @@ describe.skipIf(chromiumPath === null)(
       expect(await wasShown()).toBe(false);
       await reveal.click();
       expect(await changedLines(page.getByLabel('Effect of the undo'))).toEqual(['hunter2', 'hunter1']);
-      await button('Undo').click();
-      await page.getByText('not undone, because your token needs "write"').waitFor();
-
-      await signIn(accessToken);
-      await button('Undo…').click();
-      await reveal.waitFor();
       await db.set('vault/db key', 'hunter3');
       await button('Undo').click();
       await page.getByText(/^The rollout was not undone: vault\/db key has changed since the promotion/).waitFor();
@@ -433,8 +432,6 @@ describe.skipIf(chromiumPath === null)(
       await startRollout(db, await plan(db, files, { prefix, schemas }), { settings });
       await open('rollouts', prefix);
       await page.getByText('This rollout also changes the schemas of the prefix.').waitFor();
-      await button('Promote…').click();
-      await page.getByText('and the new schemas take effect.').waitFor();
       await inspect(page, 'schemas-open');
       await promoteRollout(db, prefix, { force: true });
 

@@ -2,7 +2,8 @@
 import type { Client } from '@skerry/client';
 import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
 import { expect, onTestFinished, test } from 'vitest';
-import { NoMajorityError, saveDraft, type Draft } from '../../../packages/apps/console/src/views/keys/editor/draft.ts';
+import { NoMajorityError } from '../../../packages/apps/console/src/io/write.ts';
+import { saveDraft, type Draft } from '../../../packages/apps/console/src/views/keys/editor/draft.ts';
 
 async function start(): Promise<{ cluster: VirtualCluster; eu: Client; us: Client }> {
   const cluster = await startVirtualCluster({ regions: { eu: 1, us: 1 } });
@@ -36,6 +37,13 @@ test('a save without a majority names the missing region, and a blind save then 
   cluster.heal();
   await cluster.advance(30_000);
   expect((await us.get('k')).value).toBe('blind');
+});
+
+test('a blind save does not replace a change that its own region has', async () => {
+  const { cluster, eu } = await start();
+  const draft = await draftOf(eu, 'blind');
+  await eu.set('k', 'theirs');
+  expect(await cluster.finish(saveDraft(eu, draft, 'blind'))).toBe(false);
 });
 
 test('a value with flags is saved in its region, and keeps them', async () => {

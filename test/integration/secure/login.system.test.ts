@@ -1,10 +1,11 @@
 import { readdirSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../support/harness/until.ts';
 import { chromiumPath } from '../../support/chromium.ts';
 import { inspect, openPage } from '../console/browser.ts';
+import { type Visit, visit } from '../console/visit.ts';
 import {
   admin,
   browser,
@@ -47,6 +48,63 @@ describe.skipIf(chromiumPath === null)('signing in with oidc-provider (skipped w
     expect((await admin('kv history shop/banner')).out).toContain('corp:alice@example.com');
     await inspect(page, 'signed in');
     expect([problems, urls.filter((url) => url.includes('eyJ'))]).toEqual([[], []]);
+  });
+
+  test('an edit survives the expiry of its token, and a new sign-in', async () => {
+    await admin('set shop/motto old');
+    const token = (await admin('access token create brief --role shop')).out.trim();
+    const { page, button, field, see } = await visit({ browser }, 'keys/shop%2Fmotto', consoleUrl);
+    await page.getByLabel('Access token').fill(token);
+    for (const name of ['Use token', 'Edit']) await button(name).click();
+    await field('Value').fill('typed');
+    provider.tokenSeconds = 4;
+    expect((await admin('access token del brief')).code).toBe(0);
+    await button('Sign in with corp').click();
+    await signInAs(page, 'alice');
+    await page.locator('header').getByText('corp:alice@example.com').waitFor();
+    provider.state = 'down';
+    await see('has expired');
+    [provider.state, provider.tokenSeconds] = ['up', 600];
+    await page.locator('header').getByText('corp:alice@example.com').waitFor();
+    for (const name of ['Review…', 'Save']) await button(name).click();
+    await button('Edit').waitFor();
+    expect((await admin('get shop/motto')).out.trim()).toBe('typed');
+  });
+
+  describe('a token that may only read some keys', () => {
+    let token: string;
+    beforeAll(async () => {
+      await admin('access role set reader --allow read:shop/');
+      token = (await admin('access token create reader --role reader')).out.trim();
+      for (const line of ['set shop/title a', 'set shop/title b', 'map update shop/map a=1', 'set vault/key a'])
+        expect((await admin(line)).code).toBe(0);
+    });
+
+    async function read(key: string): Promise<Visit> {
+      const opened = await visit({ browser }, `keys/${encodeURIComponent(key)}`, consoleUrl);
+      await opened.page.getByLabel('Access token').fill(token);
+      await opened.button('Use token').click();
+      return opened;
+    }
+
+    test('is told that it may not read a key, and not that the key is missing', async () => {
+      const { page, see } = await read('vault/key');
+      await see('Your token may not read this key.');
+      expect(await page.getByText(/does not exist|not found|Create key/).count()).toBe(0);
+    });
+
+    test('is offered no change', async () => {
+      const { page, see } = await read('shop/title');
+      const offers = (): Promise<string[]> =>
+        page.locator('.key :is(button, input), .new, nav a[href*=try]').allTextContents();
+      await page.locator('.changes summary').first().click();
+      await page.getByLabel(/^Diff of revision/).waitFor();
+      expect(await offers()).toEqual([]);
+      await page.goto(`${consoleUrl}#/keys/shop%2Fmap`);
+      await page.getByRole('table', { name: 'Fields' }).waitFor();
+      await see('Your token may not change this key.');
+      expect(await offers()).toEqual([]);
+    });
   });
 
   test('skerry login works in the browser, parallel commands refresh it once, and logout revokes it', async () => {

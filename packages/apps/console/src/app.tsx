@@ -4,12 +4,15 @@ import { useEffect } from 'preact/hooks';
 import { tokenWanted } from './io/access.ts';
 import { linkTo, route } from './io/route.ts';
 import { type Store, useStore } from './io/store.ts';
-import { concernsOf, type Fleet } from './model/fleet.ts';
+import { concernsOf, type Caller, type Fleet } from './model/fleet.ts';
 import type { Incident } from './model/incidents/tracker.ts';
 import { timeText } from './model/text.ts';
+import { latestOf, useAsked } from './parts/asked.ts';
 import { BypassDialog } from './parts/bypass-dialog.tsx';
 import { FleetBanner } from './parts/fleet-banner.tsx';
+import { may, type Rights, RightsContext } from './parts/rights.ts';
 import { SignedInAs, TokenForm } from './parts/token.tsx';
+import { UnsavedBanner } from './parts/unsaved.tsx';
 import { ChangesView } from './views/changes.tsx';
 import { ConflictsView } from './views/conflicts.tsx';
 import { EventsView } from './views/events.tsx';
@@ -26,7 +29,7 @@ interface View {
   readonly name: string;
   readonly title: string;
   readonly component: ComponentType<ViewProps>;
-  /** The view exists only in clusters with fault injection. */
+  /** The view exists only in clusters with fault injection, and only for operators. */
   readonly isForTrying?: true;
   /** The view is reached through links, and is not in the navigation. */
   readonly isUnlisted?: true;
@@ -54,11 +57,13 @@ export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
   const incidents = useStore(nodes.incidents);
   const fleet = useStore(fleetStore);
   const { view: name, rest } = useStore(route);
-  const views = allViews.filter((each) => each.isForTrying !== true || isForTrying(cluster));
-  const view = views.find((each) => each.name === name) ?? views[0];
   const wanted = useStore(tokenWanted);
   const isTokenWanted = wanted !== null;
   const known = guideOf(cluster);
+  const rights = useRights(nodes, known !== null && !isTokenWanted);
+  const mayTry = isForTrying(cluster) && (rights === 'waiting' || may(rights, 'operate', null));
+  const views = allViews.filter((each) => each.isForTrying !== true || mayTry);
+  const view = views.find((each) => each.name === name) ?? views[0];
   const open = isTokenWanted ? [] : incidents.open;
   const problemCount = open.length + concernsOf(fleet).length;
   const title = `${problemCount === 0 ? '' : `(${problemCount}) `}${view?.title ?? ''} · ${known?.cluster ?? 'Skerry'}`;
@@ -66,7 +71,7 @@ export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
     document.title = title;
   }, [title]);
   return (
-    <>
+    <RightsContext.Provider value={rights}>
       <header>
         <a class="brand" href={linkTo('map')}>
           Skerry
@@ -85,7 +90,7 @@ export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
             <span class="where">
               {known.cluster} <span class="by">via {known.node}</span>
             </span>
-            {!isTokenWanted && <SignedInAs nodes={nodes} />}
+            {!isTokenWanted && <SignedInAs />}
           </div>
         )}
       </header>
@@ -93,6 +98,7 @@ export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
         <IncidentBanner open={open} isOnMap={view?.name === 'map'} />
         <FleetBanner fleet={fleet} />
         {!isTokenWanted && <ConnectionBanner cluster={cluster} />}
+        <UnsavedBanner />
       </div>
       <main>
         {isTokenWanted && <TokenForm problem={wanted.problem} />}
@@ -102,8 +108,14 @@ export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
         )}
       </main>
       <BypassDialog />
-    </>
+    </RightsContext.Provider>
   );
+}
+
+function useRights(nodes: AppProps['nodes'], isSignedIn: boolean): Rights {
+  const read = async (): Promise<Rights> => (isSignedIn ? nodes.readClientApi<Caller>('v1/access/self') : 'waiting');
+  const asked = useAsked(read, [isSignedIn], { everyMs: 5_000 });
+  return latestOf(asked) ?? (asked.state === 'waiting' ? 'waiting' : 'unknown');
 }
 
 /** The map lists the incidents in full, so there the banner exists only for screen readers. */

@@ -4,8 +4,9 @@ import { type Fleet, scopeOf } from '../model/fleet.ts';
 import { tokenWanted } from './access.ts';
 import type { Databases } from './databases.ts';
 import type { Nodes } from './nodes.ts';
-import { patience, readCaller } from './rollouts.ts';
+import { readCaller } from './rollouts.ts';
 import { Store } from './store.ts';
+import { patience } from './write.ts';
 
 /** Each attempt loads all reports, so the pause after a failure doubles up to the limit. */
 const againMs = { first: 1_000, max: 15_000 } as const;

@@ -57,16 +57,17 @@ export async function conflictsOf(db: Client, key: string): Promise<Conflict<Uin
 
 const scanLimit = 1_000;
 
-/** Scans all keys for a substring. Yields the matches of each page, and the number of keys scanned. */
+/** Scans all keys for a substring, in any letter case. Yields the matches of each page, and the number of keys scanned. */
 export async function* searchKeys(
   list: ListKeys,
   text: string,
 ): AsyncGenerator<{ readonly found: readonly string[]; readonly seen: number }> {
+  const wanted = text.toLowerCase();
   let seen = 0;
   for (let after: string | null = null; ;) {
     const page = await list('', { after, limit: scanLimit });
     seen += page.keys.length;
-    yield { found: page.keys.filter((key) => key.includes(text)), seen };
+    yield { found: page.keys.filter((key) => key.toLowerCase().includes(wanted)), seen };
     if (page.next === null) return;
     after = page.next;
   }

@@ -3,16 +3,19 @@ import {
   type BypassOptions,
   type Client,
   type Conflict,
+  type Entry,
   type RestoreOptions,
+  type TxnStep,
   type UpdateOptions,
   type ValueChange,
+  type View,
 } from '@skerry/client';
 import { safeguardLabel, safeguardRestoreAdvice } from '@skerry/delivery-records';
-import { contentVersionOf, restoredDeadline } from '@skerry/protocol';
+import { contentVersionOf, isSameEntry, restoredDeadline } from '@skerry/protocol';
 import { readEntry, readKey } from './keys.ts';
+import { patience } from './write.ts';
 
 type Record = Conflict<Uint8Array>;
-const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
 /** Returns why a discarded write cannot be restored, or null if it can. */
 export function whyNotRestored({ key, loser, reason }: Record): string | null {
@@ -30,45 +33,59 @@ export function whyNotRestored({ key, loser, reason }: Record): string | null {
     : null;
 }
 
+/** The value that a restore leaves. Null means that it deletes the key. */
+export function restoredView(current: View<Uint8Array> | null, loser: Record['loser']): Record['loser'] {
+  if (current?.type === 'map' && loser?.type === 'map') return { ...loser, map: { ...current.map, ...loser.map } };
+  if (current?.type === 'counter' && loser?.type === 'counter') return { ...loser, total: current.total + loser.total };
+  if (current?.type === 'multiRegister' && loser?.type === 'multiRegister')
+    return { ...loser, values: [...current.values, ...loser.values] };
+  if (current?.type !== 'set' || loser?.type !== 'set') return loser;
+  const elements = new Map([...current.elements, ...loser.elements].map((element) => [element.join(), element]));
+  return { ...loser, elements: [...elements.values()] };
+}
+
+interface RestoreRequest extends BypassOptions {
+  /** The entry that the user saw, or null if the key did not exist. */
+  readonly seen: Entry<Uint8Array> | null;
+}
+
 /**
- * Repeats a discarded write. Resolves to the outcome of the last write or of the first that failed, or to a
- * refusal of `restoredDeadline`.
+ * Repeats a discarded write. Resolves to the outcome of the last write or of the first that failed, to a refusal of
+ * `restoredDeadline`, or to `refused` if the write would replace a change that the user has not seen.
  */
-export async function restore(db: Client, record: Record, bypass: BypassOptions): Promise<string> {
+export async function restore(db: Client, record: Record, { seen, ...bypass }: RestoreRequest): Promise<string> {
   const { key, loser, loserExpiresAtMs } = record;
   const bounded = { ...patience, ...bypass };
   const hasPassed = loserExpiresAtMs !== undefined && loserExpiresAtMs <= ((await db.status()).timeMs ?? 0);
   const stored = await readEntry(db, key, { consistent: true, withExpired: true });
   const current = stored?.expired === true ? null : stored;
-  const remove = async (version: string | null): Promise<string> =>
-    (
-      await db
-        .txn()
-        .if({ key, version })
-        .then({ delete: key })
-        .commit({ ...bounded, ...inCurrentRegion })
-    ).outcome;
-  if (loser === null) return remove(current && contentVersionOf(current));
-  if (loser.type === 'register') {
-    if (hasPassed) return 'expired';
-    const options = { ...bounded, ...inCurrentRegion, expiresAtMs: loserExpiresAtMs ?? null };
-    // Compare-and-swap protects a concurrent write from being overwritten.
-    return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
-  }
+  // An addition replaces nothing, so a busy counter or set can still be restored.
+  const isAddition = (loser?.type === 'counter' || loser?.type === 'set') && seen?.view?.type === loser.type;
+  if (isAddition ? current?.view?.type !== loser.type : !isSameEntry(seen, current)) return 'refused';
+  const replace = async (step: TxnStep, base = current): Promise<string> => {
+    const txn = { if: [{ key, version: base && contentVersionOf(base) }], then: [step] };
+    const { outcome, succeeded } = await db.txn(txn, { ...bounded, ...inCurrentRegion });
+    return outcome === 'applied' && !succeeded ? 'refused' : outcome;
+  };
+  if (loser === null) return replace({ delete: key });
+  if (loser.type === 'register')
+    return hasPassed ? 'expired' : replace({ set: key, value: loser.value, expiresAtMs: loserExpiresAtMs });
   const expiresAtMs = restoredDeadline(record, { isOwnKey: true, current: stored, hasPassed });
   if (typeof expiresAtMs === 'string') return expiresAtMs;
+  if (loser.type === 'map') return replace({ map: key, update: loser.map, expiresAtMs });
+  if (loser.type === 'flag') return replace({ flag: key, enabled: loser.enabled, expiresAtMs });
   const options = { ...bounded, expiresAtMs };
   const outcome =
     (await restoreWhole(db, { key, loser }, { ...options, mode: current === null ? 'create' : 'update' })) ??
     (await update(db, { key, loser }, options));
   if (expiresAtMs === undefined || outcome !== 'applied' || (await readKey(db, key, true)) !== null) return outcome;
   // The deadline passed between two writes, so only a part of the value is hidden, and an extension would show it.
-  await remove(null);
+  await replace({ delete: key }, null);
   return 'expired';
 }
 
 /**
- * Writes fields, or several elements or values, in one step that is refused if the key has appeared or vanished since it
+ * Writes several elements or values, in one step that is refused if the key has appeared or vanished since it
  * was read. Returns null if the loser needs one other write.
  */
 async function restoreWhole(
@@ -80,9 +97,7 @@ async function restoreWhole(
   if (loser?.type === 'set') changes = loser.elements.map((element) => ({ type: 'set', action: 'add', element }));
   if (loser?.type === 'multiRegister')
     changes = loser.values.map((value) => ({ type: 'multiRegister', value, context: null }));
-  if (loser?.type === 'map')
-    changes = [{ type: 'map', action: 'update', fields: new TextEncoder().encode(JSON.stringify(loser.map)) }];
-  else if (changes.length < 2) return null;
+  if (changes.length < 2) return null;
   return (await db.restore(key, changes, options)).outcome ?? 'applied';
 }
 
@@ -94,6 +109,7 @@ async function update(
   switch (loser.type) {
     case 'register':
     case 'map':
+    case 'flag':
     case 'boundedCounter':
       throw new Error(`an update cannot restore a value of the type ${loser.type}`);
     case 'multiRegister':
@@ -102,10 +118,6 @@ async function update(
       return (await db.counter(key).add(loser.total, bounded)).outcome ?? 'applied';
     case 'set':
       return all(loser.elements, (element) => db.setOf(key, { as: 'bytes' }).add(element, bounded));
-    case 'flag':
-      return (
-        (await (loser.enabled ? db.flag(key).enable(bounded) : db.flag(key).disable(bounded))).outcome ?? 'applied'
-      );
     case 'document':
       return all(loser.chunks, (chunk) => db.document(key).apply(chunk, bounded));
   }

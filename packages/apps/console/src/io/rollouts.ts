@@ -17,6 +17,7 @@ import {
 import type { Caller } from '../model/fleet.ts';
 import { withBypass } from './bypass.ts';
 import type { Nodes } from './nodes.ts';
+import { patience } from './write.ts';
 
 /** The region whose records the page shows and changes. */
 export interface RolloutSource {
@@ -32,8 +33,6 @@ interface RolloutName {
   readonly prefix: string;
   readonly id: string;
 }
-
-export const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
 /**
  * Yields the status whenever it changes. If the token lacks the `watch` right, it yields only once, because the watch

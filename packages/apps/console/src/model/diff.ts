@@ -1,4 +1,5 @@
 import { structuredPatch } from 'diff';
+import { commonLength, excerptOf } from './text.ts';
 import { contentOf } from './value.ts';
 
 export interface DiffLine {
@@ -32,12 +33,21 @@ export function diffOf(
   const isJson = before?.kind === 'json' && after?.kind === 'json' && before.pretty !== after.pretty;
   const lines = isJson ? compare(before.pretty, after.pretty) : compare(before?.text ?? null, after?.text ?? null);
   if (lines.length === 0) return [{ kind: 'note', text: 'The value is unchanged' }];
-  const shown = lines
-    .slice(0, linesMax)
-    .map(({ kind, text }) => ({ kind, text: text.length > lineLengthMax ? `${text.slice(0, lineLengthMax)}…` : text }));
+  const shown = lines.slice(0, linesMax).map((line, _, all) => shorten(line, all));
   if (lines.length <= linesMax) return shown;
   const advice = isInHistory ? '. To see all, run: skerry kv diff' : ' are not shown';
   return [...shown, { kind: 'note', text: `${lines.length - linesMax} more lines${advice}` }];
+}
+
+/** A long line is cut where it differs from the most similar line of the other value. */
+function shorten({ kind, text }: DiffLine, all: readonly DiffLine[]): DiffLine {
+  if (text.length < lineLengthMax) return { kind, text };
+  const otherKind = kind === 'removed' ? 'added' : kind === 'added' ? 'removed' : null;
+  const [closest] = all
+    .filter((line) => line.kind === otherKind)
+    .map((line) => ({ ...line, common: commonLength(text, line.text) }))
+    .toSorted((a, b) => b.common - a.common);
+  return { kind, text: excerptOf(text, closest?.text ?? '', lineLengthMax) };
 }
 
 function compare(before: string | null, after: string | null): DiffLine[] {

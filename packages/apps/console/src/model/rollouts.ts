@@ -58,6 +58,13 @@ export function reasonText(reason: EndReason | null): string | null {
   return reason !== null && Object.hasOwn(reasonTexts, reason) ? reasonTexts[reason] : reason;
 }
 
+/** False if the status already shows that a promotion would be refused. */
+export function isPromotable({ state, failure }: RolloutSummary, open: OpenRollout): boolean {
+  const { hotfix, stages, tally, settings } = open;
+  if (failure !== null || hotfix !== null) return false;
+  return state === 'held' || (stages.at(-1)?.state !== 'waiting' && tally.pending === 0 && !settings.hasGate);
+}
+
 export function instanceCount(groups: readonly InstanceGroup[]): number {
   return groups.reduce((sum, { instances }) => sum + instances.length, 0);
 }

@@ -1,5 +1,6 @@
 import type { Conflict, View } from '@skerry/client';
 import { safeguardLabel } from '@skerry/delivery-records';
+import { excerptOf } from './text.ts';
 import { typeNameOf } from './views.ts';
 
 type Record = Conflict<Uint8Array>;
@@ -11,15 +12,22 @@ export interface Story {
   readonly why: string;
 }
 
+/** The story cuts longer values. */
+export const storyLengthMax = 200;
+
 /** Explains a ledger record. `lineOf` formats a value of the record's key as one line. */
 export function storyOf(record: Record, lineOf: (view: View<Uint8Array>) => string): Story {
   const { reason, loser, winner, loserRegion, winnerRegion } = record;
+  const excerpt = (view: View<Uint8Array>): string => {
+    const other = view === loser ? winner : loser;
+    return excerptOf(lineOf(view), other === null ? '' : lineOf(other), storyLengthMax);
+  };
   const describe = (view: View<Uint8Array> | null, none: string): string =>
     view === null
       ? none
       : safeguardLabel(record.key) !== null
         ? lineOf(view)
-        : `the ${record.field === undefined ? typeNameOf(view) : 'field'} “${lineOf(view).slice(0, 200)}”`;
+        : `the ${record.field === undefined ? typeNameOf(view) : 'field'} “${excerpt(view)}”`;
   return {
     lost: `${describe(loser, 'a delete')}, written in ${loserRegion ?? 'an unknown region'}`,
     to:

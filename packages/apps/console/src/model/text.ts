@@ -34,3 +34,26 @@ export function orUnknown(value: number | null, format: (value: number) => strin
 export function shortHash(hash: string): string {
   return hash.slice(0, 7);
 }
+
+/** Converts the local time of a `datetime-local` field. Throws if it has passed, because the value would disappear. */
+export function deadlineFrom(localTime: string): number {
+  const atMs = new Date(localTime).getTime();
+  if (Number.isNaN(atMs)) throw new Error(`The deadline ${localTime} is not a valid time.`);
+  if (atMs <= Date.now()) throw new Error('The deadline has already passed. Choose a later time.');
+  return atMs;
+}
+
+/** The number of characters with which both texts begin. */
+export function commonLength(text: string, other: string): number {
+  let length = 0;
+  while (length < text.length && text[length] === other[length]) length++;
+  return length;
+}
+
+/** Cuts a text to `lengthMax` characters, in such a way that its first difference from `other` stays visible. */
+export function excerptOf(text: string, other: string, lengthMax: number): string {
+  const common = text === other ? 0 : commonLength(text, other);
+  const start = common < lengthMax ? 0 : common - Math.min(40, Math.floor(lengthMax / 4));
+  const end = start + lengthMax;
+  return `${start > 0 ? '…' : ''}${text.slice(start, end)}${end < text.length ? '…' : ''}`;
+}

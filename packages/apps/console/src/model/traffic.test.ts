@@ -91,3 +91,10 @@ test('quorum-less writes that several nodes report are counted once', () => {
     ['settled per second', null, null, 2],
   ]);
 });
+
+test('a restart causes no spike', () => {
+  const restarted = [sample(2, { settled: 900 }), sample(1, { settled: null }), sample(0, { settled: 900 })];
+  expect(ends(promotions([node('a1', ...restarted)], nowMs))).toEqual([['pending', 0, 0, 0]]);
+  const close = [sample(0), sample(0, { atMs: nowMs + 10, requests: { get: 5 } })];
+  expect(ends(callsPerSecond([node('a1', ...close)], nowMs))).toEqual([['get', null, null, 1]]);
+});

@@ -5,7 +5,8 @@ export interface Sample {
   readonly atMs: number;
   readonly requests: Readonly<Record<string, number>>;
   readonly latencies: Readonly<Record<string, { readonly medianMs: number; readonly highMs: number }>>;
-  readonly settled: number;
+  /** This total survives a restart. Null means unknown. */
+  readonly settled: number | null;
   readonly pending: number;
   readonly conflicts: number;
   readonly errors: Readonly<Record<string, number>>;
@@ -109,8 +110,9 @@ function growth(now: number, before: number): number {
   return now >= before ? now - before : now;
 }
 
+/** The samples around a restart can be only milliseconds apart, and their rates are then added up in one step. */
 function rate(now: number, before: number, [sample, previous]: readonly [Sample, Sample]): number {
-  return growth(now, before) / ((sample.atMs - previous.atMs) / 1_000);
+  return growth(now, before) / (Math.max(stepMs, sample.atMs - previous.atMs) / 1_000);
 }
 
 export function callsPerSecond(nodes: readonly NodeHistory[], nowMs: number): ChartData {
@@ -168,12 +170,15 @@ export function unconfirmed(figure: 'writes' | 'seconds'): (nodes: readonly Node
 
 /** Quorum-less writes that were settled, and those that are pending. */
 export function promotions(nodes: readonly NodeHistory[], nowMs: number): ChartData {
-  const of: Of = ({ sample, previous }) => [
-    ['pending', sample.pending] as const,
-    ...(previous === null
-      ? []
-      : [['settled per second', rate(sample.settled, previous.settled, [sample, previous])] as const]),
-  ];
+  const of: Of = function* ({ sample, previous }) {
+    yield ['pending', sample.pending];
+    if (sample.settled === null || previous?.settled == null) return;
+    // The total falls when the node gives up a replica.
+    yield [
+      'settled per second',
+      rate(Math.max(sample.settled, previous.settled), previous.settled, [sample, previous]),
+    ];
+  };
   // Every node of a region settles the same writes.
   return chart(nodes, nowMs, { of, join: Math.max });
 }

@@ -25,6 +25,14 @@ export function lineOf(view: View<Uint8Array> | null): string {
   }
 }
 
+/** A value of any type, as a diff compares it. */
+export function bytesOf(view: View<Uint8Array> | null): Uint8Array | null {
+  if (view === null) return null;
+  if (view.type === 'register') return view.value;
+  const list = view.type === 'set' ? view.elements : view.type === 'multiRegister' ? view.values : null;
+  return new TextEncoder().encode(list?.map(textOf).toSorted().join('\n') ?? lineOf(view));
+}
+
 /** True if the page describes this value instead of showing it. The description is not secret, even if the value is. */
 export function isEncryptedFile(
   key: string,
@@ -42,8 +50,8 @@ function textOf(data: Uint8Array): string {
       : content.text;
 }
 
-export function typeNameOf(view: View<Uint8Array>): string {
-  return typeNames[view.type];
+export function typeNameOf({ type }: Pick<View, 'type'>): string {
+  return typeNames[type];
 }
 
 const typeNames: Readonly<Record<View['type'], string>> = {

@@ -3,7 +3,14 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 export type Asked<T> =
   | { readonly state: 'waiting' }
   | { readonly state: 'here'; readonly value: T }
-  | { readonly state: 'failed'; readonly why: string };
+  /** `last` is the value of the last load that succeeded. */
+  | { readonly state: 'failed'; readonly why: string; readonly last?: T | undefined };
+
+/** The newest value that is known. A view that holds input or a confirmation renders this, so that a failed reload does not remove them. */
+export function latestOf<T>(asked: Asked<T>): T | undefined {
+  if (asked.state === 'waiting') return undefined;
+  return asked.state === 'here' ? asked.value : asked.last;
+}
 
 interface AskedOptions {
   readonly everyMs?: number | null;
@@ -34,7 +41,7 @@ export function useAsked<T>(
         const value = isSkipped ? null : { value: await latest.current.ask() };
         if (!isOver && value !== null) setAsked({ state: 'here', ...value });
       } catch (error) {
-        if (!isOver) setAsked({ state: 'failed', why: whyOf(error) });
+        if (!isOver) setAsked((known) => ({ state: 'failed', why: whyOf(error), last: latestOf(known) }));
       }
       if (!isOver && everyMs !== null) timer = setTimeout(() => void round(true), everyMs);
     };

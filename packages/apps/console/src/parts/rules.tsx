@@ -24,7 +24,8 @@ export function useRules(database: () => Promise<Client>): Asked<RuleMatcher> {
   );
   const inForce = asked.state === 'here' && asked.value.map((rule) => isInForce(rule, Date.now()));
   return useMemo(
-    () => (asked.state === 'here' ? { state: 'here', value: new RuleMatcher(asked.value) } : asked),
+    () =>
+      asked.state === 'here' ? { state: 'here', value: new RuleMatcher(asked.value) } : { ...asked, last: undefined },
     [JSON.stringify([asked, inForce])],
   );
 }

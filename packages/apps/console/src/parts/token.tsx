@@ -1,19 +1,25 @@
 import type { LoginIssuer } from '@skerry/protocol';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useContext } from 'preact/hooks';
 import { signOut, takeToken } from '../io/access.ts';
-import type { Nodes } from '../io/nodes.ts';
+import { drafts, expectReturn } from '../io/drafts.ts';
 import { beginSignIn, readIssuers } from '../io/sign-in.ts';
+import { useAction } from './action.ts';
 import { useAsked, whyOf } from './asked.ts';
 import { fieldOf } from './field.ts';
+import { RightsContext } from './rights.ts';
 
 /** Offers the cluster's identity providers, and prompts for a token. */
 export function TokenForm({ problem }: { readonly problem: string | null }): JSX.Element {
   const asked = useAsked(readIssuers, [], { everyMs: 5_000 });
   const issuers = asked.state === 'here' ? asked.value : [];
-  const [failure, setFailure] = useState<string | null>(null);
+  const { error, run } = useAction();
+  const failure = error === null ? null : `Signing in failed: ${whyOf(error)}.`;
   const signIn = (issuer: LoginIssuer): void =>
-    void beginSignIn(issuer).catch((error: unknown) => setFailure(`Signing in failed: ${whyOf(error)}.`));
+    run(() => {
+      expectReturn();
+      return beginSignIn(issuer);
+    });
   return (
     <section class="card" aria-labelledby="token">
       <h1 id="token">Authentication required</h1>
@@ -39,6 +45,7 @@ export function TokenForm({ problem }: { readonly problem: string | null }): JSX
         class="buttons"
         onSubmit={(event) => {
           event.preventDefault();
+          expectReturn();
           takeToken(fieldOf(event.currentTarget, 'token').trim());
         }}
       >
@@ -54,17 +61,22 @@ export function TokenForm({ problem }: { readonly problem: string | null }): JSX
 }
 
 /** Shows who is signed in; nothing while access control is off. */
-export function SignedInAs({ nodes }: { readonly nodes: Nodes }): JSX.Element | null {
-  const read = (): Promise<{ readonly author: string | null }> => nodes.readClientApi('v1/access/self');
-  const self = useAsked(read, [], { everyMs: 60_000 });
-  if (self.state !== 'here' || self.value.author === null) return null;
+export function SignedInAs(): JSX.Element | null {
+  const rights = useContext(RightsContext);
+  if (typeof rights === 'string' || rights.author === null) return null;
+  // The next user of this tab must not find the drafts.
+  const leave = (): void => {
+    if (Object.keys(drafts.value).length > 0 && !confirm('Sign out, and discard your unsaved text?')) return;
+    drafts.set({});
+    void signOut();
+  };
   return (
     <span class="who">
       <span>
         <span class="unseen">Signed in as </span>
-        {self.value.author}
+        {rights.author}
       </span>
-      <button type="button" onClick={() => void signOut()}>
+      <button type="button" onClick={leave}>
         Sign out
       </button>
     </span>

@@ -3,7 +3,7 @@ import { countText, guideOf, regionNames } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { secretKeys } from '../io/validation.ts';
-import { useAsked } from '../parts/asked.ts';
+import { latestOf, useAsked } from '../parts/asked.ts';
 import { RegionFilter } from '../parts/region-filter.tsx';
 import { Records } from './conflicts/records.tsx';
 import type { ViewProps } from './props.ts';
@@ -29,6 +29,7 @@ export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Elem
     [region, prefix, count],
     { everyMs },
   );
+  const ledger = latestOf(asked);
   return (
     <>
       <h1>Conflicts</h1>
@@ -45,21 +46,15 @@ export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Elem
             The ledger of {region} cannot be read: {asked.why}. The console keeps retrying.
           </p>
         )}
-        {asked.state === 'here' && (
+        {ledger !== undefined && (
           <>
             <p role="status" class="hint">
-              {asked.value.records.length === 0
+              {ledger.records.length === 0
                 ? `The ledger has no conflicts${prefix === '' ? '' : ' for this prefix'}.`
-                : `${countText(asked.value.records.length, 'record')}${asked.value.hasMore ? ' shown, older records available' : ''}. The list updates automatically.`}
+                : `${countText(ledger.records.length, 'record')}${ledger.hasMore ? ' shown, older records available' : ''}. The list updates automatically.`}
             </p>
-            <Records
-              records={asked.value.records}
-              secrets={asked.value.secrets}
-              region={region}
-              databases={databases}
-              withKeys
-            />
-            {asked.value.hasMore && (
+            <Records records={ledger.records} secrets={ledger.secrets} region={region} databases={databases} withKeys />
+            {ledger.hasMore && (
               <button type="button" onClick={() => setCount(count + pageRecords)}>
                 Show older records
               </button>

@@ -1,8 +1,9 @@
 import { guideOf } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { Databases } from '../io/databases.ts';
 import { goTo } from '../io/route.ts';
+import { useMay } from '../parts/rights.ts';
 import { KeyView } from './keys/key.tsx';
 import { NewKey } from './keys/new-key.tsx';
 import { Search } from './keys/search.tsx';
@@ -30,6 +31,12 @@ const open = (key: string): void => goTo('keys', key);
 export function KeysView({ cluster, databases, rest }: ViewProps): JSX.Element {
   const region = guideOf(cluster)?.region ?? '';
   const tree = useMemo(() => treeOf(region, databases), [region]);
+  const mayCreate = useMay('change', null);
+  const [listings, setListings] = useState(0);
+  const listAgain = (): void => {
+    void tree.reload();
+    setListings((count) => count + 1);
+  };
   // Status polls must not redraw the tree.
   const drawn = useMemo(() => <KeyTree tree={tree} selected={rest} open={open} />, [tree, rest]);
   return (
@@ -37,16 +44,18 @@ export function KeysView({ cluster, databases, rest }: ViewProps): JSX.Element {
       <h1>Keys</h1>
       <div class="keys">
         <div class="card side">
-          <Search key={region} database={() => databases.ofRegion(region)} open={open}>
+          <Search database={() => databases.ofRegion(region)} again={`${region} ${listings}`} open={open}>
             {drawn}
           </Search>
-          <NewKey
-            database={() => databases.ofRegion(region)}
-            onMade={(key) => {
-              void tree.reload();
-              open(key);
-            }}
-          />
+          {mayCreate && (
+            <NewKey
+              database={() => databases.ofRegion(region)}
+              onMade={(key) => {
+                listAgain();
+                open(key);
+              }}
+            />
+          )}
         </div>
         {rest === '' ? (
           <p class="hint">Select a key to see its value in this region, on each node, and in the other regions.</p>
@@ -57,7 +66,7 @@ export function KeysView({ cluster, databases, rest }: ViewProps): JSX.Element {
             region={region}
             cluster={cluster}
             databases={databases}
-            onGone={() => void tree.reload()}
+            onListingOutdated={listAgain}
           />
         )}
       </div>

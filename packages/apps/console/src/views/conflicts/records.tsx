@@ -1,21 +1,22 @@
 import type { Conflict } from '@skerry/client';
 import { safeguardLabel } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { withBypass } from '../../io/bypass.ts';
+import { useMemo, useState } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
-import { restore, whyNotRestored } from '../../io/restore.ts';
+import { whyNotRestored } from '../../io/restore.ts';
 import { linkTo } from '../../io/route.ts';
-import { storyOf } from '../../model/story.ts';
-import { isEncryptedFile } from '../../model/views.ts';
-import { whyOf } from '../../parts/asked.ts';
+import { storyLengthMax, storyOf } from '../../model/story.ts';
+import { bytesOf, isEncryptedFile } from '../../model/views.ts';
 import { useLineOf } from '../../parts/encrypted.tsx';
 import { InlineSecret, Secret } from '../../parts/secret.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
-import { timeText } from '../../model/text.ts';
-import { outcomeTexts } from '../keys/outcome.ts';
+import { excerptOf, timeText } from '../../model/text.ts';
+import { Diff } from '../history/diff.tsx';
+import { Restore } from './restore.tsx';
 
 type Record = Conflict<Uint8Array>;
+
+const previewLengthMax = 40;
 
 interface RecordsProps {
   readonly records: readonly Record[];
@@ -43,12 +44,12 @@ export function Records({ records, withKeys = false, ...rest }: RecordsProps): J
 function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const lineOf = useLineOf(record.key);
-  const preview = (view: Record['loser']): JSX.Element | string =>
+  const preview = (view: Record['loser'], other: Record['loser']): JSX.Element | string =>
     view === null ? (
       'a delete'
     ) : (
       <InlineSecret name={record.key} isSecret={rest.secrets.has(record.key) && !isEncryptedFile(record.key, view)}>
-        <Preview text={lineOf(view)} lengthMax={40} />
+        <Preview text={excerptOf(lineOf(view), other === null ? '' : lineOf(other), previewLengthMax)} />
       </InlineSecret>
     );
   return (
@@ -63,7 +64,7 @@ function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Elemen
             {': '}
           </>
         )}
-        {preview(record.loser)} lost to {preview(record.winner)}
+        {preview(record.loser, record.winner)} lost to {preview(record.winner, record.loser)}
       </summary>
       {isOpen && <Explained record={record} withKeys={withKeys} {...rest} />}
     </details>
@@ -73,26 +74,11 @@ function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Elemen
 type ExplainedProps = Omit<RecordsProps, 'records'> & { readonly record: Record };
 
 function Explained({ record, secrets, region, databases, withKeys = false }: ExplainedProps): JSX.Element {
-  const [said, setSaid] = useState('');
   const { lost, to, why } = storyOf(record, useLineOf(record.key));
   const hasValues = [record.loser, record.winner].some((view) => view !== null && !isEncryptedFile(record.key, view));
   const hindrance = whyNotRestored(record);
-  const again = async (): Promise<void> => {
-    try {
-      const db = await databases.ofRegion(region);
-      const outcome = await withBypass((bypass) => restore(db, record, bypass));
-      const texts: Readonly<{ [outcome: string]: string }> = {
-        ...outcomeTexts,
-        applied: 'The write was restored and will replicate to the other regions.',
-        expired: 'The write was not restored because its deadline has passed.',
-        gone: 'The write was not restored because its key has expired or was deleted.',
-        refused: 'The write was not restored because the key changed concurrently. Try again.',
-      };
-      setSaid(texts[outcome] ?? outcome);
-    } catch (error) {
-      setSaid(whyOf(error));
-    }
-  };
+  const [loser, winner] = useMemo(() => [bytesOf(record.loser), bytesOf(record.winner)], [record.id]);
+  const isCut = loser !== null && winner !== null && Math.max(loser.length, winner.length) > storyLengthMax;
   return (
     <div class="explained">
       <Secret name={record.key} isSecret={secrets.has(record.key) && hasValues}>
@@ -108,17 +94,26 @@ function Explained({ record, secrets, region, databases, withKeys = false }: Exp
           <dt>Reason</dt>
           <dd>{why}</dd>
         </dl>
-      </Secret>
-      <p class="buttons">
-        {hindrance === null && (
-          <button type="button" onClick={() => void again()}>
-            Restore discarded write
-          </button>
+        {isCut && safeguardLabel(record.key) === null && (
+          <Diff
+            name={record.key}
+            label="Difference between the discarded value and the winner"
+            from={loser}
+            to={winner}
+            isInHistory={false}
+          />
         )}
-        {withKeys && safeguardLabel(record.key) === null && <a href={linkTo('keys', record.key)}>View key</a>}
-      </p>
-      {hindrance !== null && <p class="hint">{hindrance}</p>}
-      {said !== '' && <p role="status">{said}</p>}
+      </Secret>
+      {hindrance === null ? (
+        <Restore record={record} isSecret={secrets.has(record.key)} database={() => databases.ofRegion(region)} />
+      ) : (
+        <p class="hint">{hindrance}</p>
+      )}
+      {withKeys && safeguardLabel(record.key) === null && (
+        <p>
+          <a href={linkTo('keys', record.key)}>View key</a>
+        </p>
+      )}
     </div>
   );
 }

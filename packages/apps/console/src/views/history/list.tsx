@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { type ChangeFilter, readChanges } from '../../io/changes.ts';
 import type { Databases } from '../../io/databases.ts';
-import { useAsked } from '../../parts/asked.ts';
+import { latestOf, useAsked } from '../../parts/asked.ts';
 import { ChangeLine } from './change.tsx';
 
 interface ListProps {
@@ -23,16 +23,16 @@ const everyMs = 2_000;
 const restMsPerScannedChange = 4;
 
 /** The changes of a key or prefix, newest first. The list is not refreshed while a change is open, so that it cannot scroll away. */
-export function ChangeList(props: ListProps): JSX.Element {
+export function ChangeList(props: ListProps): JSX.Element | null {
   const { name, isPrefix, filter, pageChanges, region, databases, onWritten } = props;
   const [count, setCount] = useState(pageChanges);
   const list = useRef<HTMLUListElement>(null);
   const restsUntilMs = useRef(0);
   const asked = useAsked(
     async () => {
-      const changes = await readChanges(await databases.ofRegion(region), { name, isPrefix, count, filter });
-      restsUntilMs.current = Date.now() + (changes?.scanned ?? 0) * restMsPerScannedChange;
-      return changes;
+      const read = await readChanges(await databases.ofRegion(region), { name, isPrefix, count, filter });
+      restsUntilMs.current = Date.now() + (read?.scanned ?? 0) * restMsPerScannedChange;
+      return read;
     },
     [name, region],
     {
@@ -42,14 +42,16 @@ export function ChangeList(props: ListProps): JSX.Element {
     },
   );
   if (asked.state === 'waiting') return <p class="hint">Reading the history…</p>;
-  if (asked.state === 'failed') return <p role="alert">The history cannot be read: {asked.why}.</p>;
-  if (asked.value === null)
+  const changes = latestOf(asked);
+  const problem = asked.state === 'failed' ? <p role="alert">The history cannot be read: {asked.why}.</p> : null;
+  if (changes === undefined) return problem;
+  if (changes === null)
     return (
       <p>
         History is off in {region}. To record changes from now on, run: <code>skerry history enable</code>
       </p>
     );
-  const { entries, scanned, hasMore, hasConflicts } = asked.value;
+  const { entries, scanned, hasMore, hasConflicts } = changes;
   const afterWrite = (): void => {
     // This reloads the list, with room for both the new change and the open one.
     setCount((shown) => shown + 1);
@@ -57,6 +59,7 @@ export function ChangeList(props: ListProps): JSX.Element {
   };
   return (
     <>
+      {problem}
       {scanned === 0 && <p>No changes are recorded. History covers only registers.</p>}
       {scanned > 0 && entries.length === 0 && !hasMore && <p>No changes match the filters.</p>}
       <ul class="records changes" ref={list}>

@@ -1,13 +1,9 @@
-import type { Difference } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { withBypass } from '../../io/bypass.ts';
 import type { Databases } from '../../io/databases.ts';
-import { whyOf } from '../../parts/asked.ts';
-import { Secret } from '../../parts/secret.tsx';
-import { ManagedWarning } from '../keys/editor/managed.tsx';
-import { outcomeTexts } from '../keys/outcome.ts';
-import { Diff } from './diff.tsx';
+import { outcomeTexts, patience } from '../../io/write.ts';
+import { type Plan, PreviewedWrite, type Result } from './previewed.tsx';
 
 interface RollbackProps {
   readonly name: string;
@@ -21,7 +17,6 @@ interface RollbackProps {
   readonly onWritten: () => void;
 }
 
-const patience = { as: 'bytes', blocking: false, timeoutMs: 5_000 } as const;
 const texts = {
   ...outcomeTexts,
   applied: 'The key was rolled back. The change will replicate to the other regions.',
@@ -33,63 +28,24 @@ const texts = {
 /** Shows what a rollback would change, and then writes it only if the key still has the version that the user saw. */
 export function Rollback(props: RollbackProps): JSX.Element {
   const { name, isSecret, revision, label, message, region, databases, onWritten } = props;
-  const [plan, setPlan] = useState<Difference<Uint8Array> | null>(null);
-  const [status, setStatus] = useState('');
-  const preview = async (): Promise<string> => {
-    const db = await databases.ofRegion(region);
-    const { changes, timeout, expired } = await db.rollback(name, { ...patience, revision, dryRun: true });
-    setPlan(changes[0] ?? null);
-    if (timeout) return outcomeTexts.notApplied;
-    if (expired !== undefined) return texts.expired;
-    return changes.length === 0 ? 'The key already has this value.' : '';
-  };
-  const write = async (ifVersion: string | null): Promise<string> => {
-    setPlan(null);
-    const db = await databases.ofRegion(region);
+  const database = (): Promise<Client> => databases.ofRegion(region);
+  const options = { ...patience, as: 'bytes', revision } as const;
+  const write = async (ifVersion: string | null): Promise<Result> => {
+    const db = await database();
     const { outcome, expired } = await withBypass((bypass) =>
-      db.rollback(name, { ...patience, ...bypass, revision, ifVersion, message }),
+      db.rollback(name, { ...options, ...bypass, ifVersion, message }),
     );
     onWritten();
-    return texts[expired === undefined ? outcome : 'expired'];
+    return { text: texts[expired === undefined ? outcome : 'expired'] };
   };
-  const report = (step: Promise<string>): void => void step.catch(whyOf).then(setStatus);
-  return (
-    <>
-      {plan === null ? (
-        <p class="buttons">
-          <button type="button" onClick={() => report(preview())}>
-            {label}
-          </button>
-        </p>
-      ) : (
-        <div class="between">
-          <p>
-            {plan.to === null
-              ? 'Delete this key in all regions?'
-              : 'Change the current value in all regions like this?'}
-          </p>
-          {plan.to !== null && plan.fromExpiresAtMs !== plan.toExpiresAtMs && (
-            <p>
-              {plan.toExpiresAtMs === undefined
-                ? 'The key will no longer expire.'
-                : `The key will expire at ${new Date(plan.toExpiresAtMs).toISOString()}.`}
-            </p>
-          )}
-          <ManagedWarning name={name} database={() => databases.ofRegion(region)} />
-          <Secret name={name} isSecret={isSecret}>
-            <Diff name={name} label="Effect of the rollback" from={plan.from} to={plan.to} />
-          </Secret>
-          <p class="buttons">
-            <button type="button" class="main" onClick={() => report(write(plan.version))}>
-              Roll back
-            </button>
-            <button type="button" onClick={() => setPlan(null)}>
-              Cancel
-            </button>
-          </p>
-        </div>
-      )}
-      {status !== '' && <p role="status">{status}</p>}
-    </>
-  );
+  const preview = async (db: Client): Promise<Plan | Result> => {
+    const { changes, timeout, expired } = await db.rollback(name, { ...options, dryRun: true });
+    const [change] = changes;
+    if (timeout) return { text: outcomeTexts.notApplied };
+    if (expired !== undefined) return { text: texts.expired };
+    if (change === undefined) return { text: 'The key already has this value.' };
+    return { ...change, write: () => write(change.version) };
+  };
+  const labels = { open: label, diff: 'Effect of the rollback', confirm: 'Roll back' };
+  return <PreviewedWrite {...{ name, isSecret, database, labels, preview }} />;
 }

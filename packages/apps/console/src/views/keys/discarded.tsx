@@ -3,7 +3,7 @@ import { useId } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { conflictsOf } from '../../io/keys.ts';
 import { secretKeys } from '../../io/validation.ts';
-import { useAsked } from '../../parts/asked.ts';
+import { latestOf, useAsked } from '../../parts/asked.ts';
 import { Records } from '../conflicts/records.tsx';
 
 interface DiscardedProps {
@@ -25,16 +25,17 @@ export function DiscardedWrites({ name, region, databases, title = 'Discarded wr
     [name, region],
     { everyMs: 2_000 },
   );
+  const ledger = latestOf(asked);
   return (
     <section class="card" aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
       {asked.state === 'waiting' && <p class="hint">Reading the ledger…</p>}
       {asked.state === 'failed' && <p role="alert">The conflict ledger cannot be read: {asked.why}.</p>}
-      {asked.state === 'here' &&
-        (asked.value.records.length === 0 ? (
+      {ledger !== undefined &&
+        (ledger.records.length === 0 ? (
           <p>The conflict ledger of {region} has no records for this key.</p>
         ) : (
-          <Records {...asked.value} region={region} databases={databases} />
+          <Records {...ledger} region={region} databases={databases} />
         ))}
     </section>
   );

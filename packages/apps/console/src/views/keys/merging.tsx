@@ -1,77 +1,31 @@
-import type { BypassOptions, Client } from '@skerry/client';
-import type { ComponentChildren, JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { withBypass } from '../../io/bypass.ts';
+import type { Client } from '@skerry/client';
+import type { JSX } from 'preact';
 import { contentOf } from '../../model/value.ts';
-import { whyOf } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
-import { fieldOf } from '../../parts/field.ts';
 import { Preview } from '../../parts/shown.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { numberText } from '../../model/text.ts';
 import { lineOf } from '../../model/views.ts';
+import { ChangeButton, ChangeForm, send } from './change.tsx';
 import type { OpenKey } from './open-key.ts';
-import { outcomeTexts } from './outcome.ts';
 
-const patience = { blocking: false, timeoutMs: 5_000 } as const;
-
-/** The editors use only the outcome of a write's response. */
-type Write = (db: Client, options: typeof patience & BypassOptions) => Promise<{ readonly outcome?: string }>;
-
-/**
- * Returns the last error, and a function that performs a write. Changes to these types merge with concurrent changes,
- * so they need no version check.
- */
-export function useChange({ databases, region, refresh }: OpenKey): readonly [string, (write: Write) => void] {
-  const [problem, setProblem] = useState('');
-  const change = async (write: Write): Promise<void> => {
-    try {
-      const db = await databases.ofRegion(region);
-      const { outcome } = await withBypass((bypass) => write(db, { ...patience, ...bypass }));
-      setProblem(outcome === 'notApplied' || outcome === 'undecided' ? outcomeTexts[outcome] : '');
-    } catch (error) {
-      setProblem(whyOf(error));
-    }
-    refresh();
-  };
-  return [problem, (write) => void change(write)];
-}
-
-interface ChangeFormProps {
-  readonly problem: string;
-  readonly onSubmit: (form: HTMLFormElement) => void;
-  readonly children: ComponentChildren;
-}
-
-export function ChangeForm({ problem, onSubmit, children }: ChangeFormProps): JSX.Element {
-  return (
-    <form
-      class="buttons"
-      onSubmit={(event) => {
-        event.preventDefault();
-        onSubmit(event.currentTarget);
-      }}
-    >
-      {children}
-      {problem !== '' && <p role="alert">{problem}</p>}
-    </form>
-  );
-}
-
-export function CounterEditor(props: OpenKey & { readonly total: bigint }): JSX.Element {
-  const [problem, change] = useChange(props);
-  const add = (form: HTMLFormElement): void => {
-    const amount = Number(fieldOf(form, 'amount'));
-    change((db, options) => db.counter(props.name).add(amount, options));
-  };
+export function CounterEditor({ total, ...open }: OpenKey & { readonly total: bigint }): JSX.Element {
   return (
     <>
-      <p class="big">{numberText(props.total)}</p>
-      <ChangeForm problem={problem} onSubmit={add}>
-        <label>
-          Add <input name="amount" type="number" step="1" defaultValue="1" required />
-        </label>
-        <button type="submit">Add</button>
+      <p class="big">{numberText(total)}</p>
+      <ChangeForm
+        open={open}
+        form="counter"
+        initial={{ amount: '1' }}
+        seen={null}
+        write={(db, { amount }) => send((options) => db.counter(open.name).add(Number(amount), options))}
+        verb="Add"
+      >
+        {(bind) => (
+          <label>
+            Add <input {...bind('amount')} type="number" step="1" required />
+          </label>
+        )}
       </ChangeForm>
     </>
   );
@@ -87,51 +41,50 @@ const shareColumns: readonly Column<Share>[] = [
   { heading: 'Share', cell: ({ left }) => numberText(left), isNumber: true },
 ];
 
-export function BoundedCounterEditor(
-  props: OpenKey & { readonly total: bigint; readonly shares: readonly Share[] },
-): JSX.Element {
-  const [problem, change] = useChange(props);
-  const { name, region, total, shares } = props;
-  const submit = (form: HTMLFormElement): void => {
-    const amount = Number(fieldOf(form, 'amount'));
-    const action = fieldOf(form, 'action') === 'take' ? 'take' : 'add';
-    change(async (db, options) => {
-      const result = await db.boundedCounter(name)[action](amount, options);
+export function BoundedCounterEditor({
+  total,
+  shares,
+  ...open
+}: OpenKey & { readonly total: bigint; readonly shares: readonly Share[] }): JSX.Element {
+  const { name, region } = open;
+  const write = (db: Client, { action, amount }: Record<'action' | 'amount', string>): Promise<void> =>
+    send(async (options) => {
+      const result = await db.boundedCounter(name)[action === 'take' ? 'take' : 'add'](Number(amount), options);
       if (result.outcome === 'refused')
-        throw new Error(`Nothing was taken: the share of ${region} is less than ${numberText(amount)}.`);
+        throw new Error(`Nothing was taken: the share of ${region} is less than ${numberText(Number(amount))}.`);
       return result;
     });
-  };
   return (
     <>
       <p class="big">{numberText(total)}</p>
       <Table caption="Share of each region" columns={shareColumns} rows={shares} keyOf={(share) => share.region} />
-      <ChangeForm problem={problem} onSubmit={submit}>
-        <select name="action" aria-label="Operation">
-          <option value="add">Add to {region}</option>
-          <option value="take">Take from {region}</option>
-        </select>
-        <input name="amount" aria-label="Amount" type="number" min="1" step="1" defaultValue="1" required />
-        <button type="submit">Apply</button>
+      <ChangeForm {...{ open, write }} form="shares" initial={{ action: 'add', amount: '1' }} seen={null} verb="Apply">
+        {(bind) => (
+          <>
+            <select {...bind('action')} aria-label="Operation">
+              <option value="add">Add to {region}</option>
+              <option value="take">Take from {region}</option>
+            </select>
+            <input {...bind('amount')} aria-label="Amount" type="number" min="1" step="1" required />
+          </>
+        )}
       </ChangeForm>
     </>
   );
 }
 
-export function FlagEditor(props: OpenKey & { readonly enabled: boolean }): JSX.Element {
-  const [problem, change] = useChange(props);
-  const { name, enabled } = props;
+export function FlagEditor({ enabled, ...open }: OpenKey & { readonly enabled: boolean }): JSX.Element {
   return (
     <>
       <p class="big">{enabled ? 'enabled' : 'disabled'}</p>
-      <ChangeForm
-        problem={problem}
-        onSubmit={() =>
-          change((db, options) => (enabled ? db.flag(name).disable(options) : db.flag(name).enable(options)))
-        }
-      >
-        <button type="submit">{enabled ? 'Disable' : 'Enable'}</button>
-      </ChangeForm>
+      <div class="buttons">
+        <ChangeButton
+          open={open}
+          write={(db) => send((options) => db.flag(open.name)[enabled ? 'disable' : 'enable'](options))}
+        >
+          {enabled ? 'Disable' : 'Enable'}
+        </ChangeButton>
+      </div>
     </>
   );
 }
@@ -139,14 +92,8 @@ export function FlagEditor(props: OpenKey & { readonly enabled: boolean }): JSX.
 /** The page renders at most this many elements, and shows only the number of the rest. */
 const elementsMax = 500;
 
-export function SetEditor(props: OpenKey & { readonly elements: readonly Uint8Array[] }): JSX.Element {
-  const [problem, change] = useChange(props);
-  const { name, elements } = props;
-  const add = (form: HTMLFormElement): void => {
-    const element = fieldOf(form, 'element');
-    change((db, options) => db.setOf(name).add(element, options));
-    form.reset();
-  };
+export function SetEditor({ elements, ...open }: OpenKey & { readonly elements: readonly Uint8Array[] }): JSX.Element {
+  const { name } = open;
   return (
     <>
       {elements.length === 0 && <p>The set is empty.</p>}
@@ -156,24 +103,31 @@ export function SetEditor(props: OpenKey & { readonly elements: readonly Uint8Ar
           return (
             <li key={element.join()}>
               <Preview text={text} />{' '}
-              <button
-                type="button"
-                class="plain"
-                aria-label={`Remove ${text.slice(0, 60)}`}
-                onClick={() => change((db, options) => db.setOf(name, { as: 'bytes' }).remove(element, options))}
+              <ChangeButton
+                open={open}
+                label={`Remove ${text.slice(0, 60)}`}
+                write={(db) => send((options) => db.setOf(name, { as: 'bytes' }).remove(element, options))}
               >
                 remove
-              </button>
+              </ChangeButton>
             </li>
           );
         })}
       </ul>
       {elements.length > elementsMax && <p class="hint">And {numberText(elements.length - elementsMax)} more.</p>}
-      <ChangeForm problem={problem} onSubmit={add}>
-        <label>
-          Element <input name="element" required autocomplete="off" spellcheck={false} />
-        </label>
-        <button type="submit">Add</button>
+      <ChangeForm
+        open={open}
+        form="set"
+        initial={{ element: '' }}
+        seen={null}
+        write={(db, { element }) => send((options) => db.setOf(name).add(element, options))}
+        verb="Add"
+      >
+        {(bind) => (
+          <label>
+            Element <input {...bind('element')} required autocomplete="off" spellcheck={false} />
+          </label>
+        )}
       </ChangeForm>
     </>
   );
@@ -185,14 +139,9 @@ interface MultiProps extends OpenKey {
   readonly context: string;
 }
 
-export function MultiEditor(props: MultiProps): JSX.Element {
-  const [problem, change] = useChange(props);
-  const { name, values, context } = props;
-  const set = (form: HTMLFormElement): void => {
-    const value = fieldOf(form, 'value');
-    change((db, options) => db.multi(name).set(value, { ...options, context }));
-    form.reset();
-  };
+export function MultiEditor({ values, context, ...open }: MultiProps): JSX.Element {
+  const replace = (db: Client, value: string | Uint8Array, seen: string): Promise<void> =>
+    send((options) => db.multi(open.name, { as: 'bytes' }).set(value, { ...options, context: seen }));
   return (
     <>
       {values.length > 1 && (
@@ -203,23 +152,26 @@ export function MultiEditor(props: MultiProps): JSX.Element {
           <div key={value.join()}>
             <ContentOf content={contentOf(value)} />
             {values.length > 1 && (
-              <button
-                type="button"
-                onClick={() =>
-                  change((db, options) => db.multi(name, { as: 'bytes' }).set(value, { ...options, context }))
-                }
-              >
+              <ChangeButton open={open} write={(db) => replace(db, value, context)}>
                 Keep this value
-              </button>
+              </ChangeButton>
             )}
           </div>
         ))}
       </div>
-      <ChangeForm problem={problem} onSubmit={set}>
-        <label>
-          New value <input name="value" autocomplete="off" spellcheck={false} />
-        </label>
-        <button type="submit">Set</button>
+      <ChangeForm
+        open={open}
+        form="multi"
+        initial={{ value: '' }}
+        seen={context}
+        write={(db, { value }, seen) => replace(db, value, seen)}
+        verb="Set"
+      >
+        {(bind) => (
+          <label>
+            New value <input {...bind('value')} required autocomplete="off" spellcheck={false} />
+          </label>
+        )}
       </ChangeForm>
     </>
   );

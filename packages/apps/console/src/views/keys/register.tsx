@@ -1,10 +1,13 @@
 import type { Client } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { settleDraft, useDraft } from '../../io/drafts.ts';
+import type { WriteMode } from '../../io/write.ts';
 import { type Content, contentOf, lineEndsOf } from '../../model/value.ts';
 import { ContentOf } from '../../parts/content.tsx';
+import { useMay } from '../../parts/rights.ts';
 import { Secret } from '../../parts/secret.tsx';
-import { type Draft, saveDraft, type SaveMode } from './editor/draft.ts';
+import { type Draft, saveDraft, valueOf } from './editor/draft.ts';
 import { Editor } from './editor/editor.tsx';
 import type { OpenKey } from './open-key.ts';
 
@@ -13,13 +16,18 @@ const editedMax = 65_536;
 
 /** The value of a register, or of a key that does not exist, and its editor. Hiding a secret keeps the draft. */
 export function RegisterEditor({ name, region, databases, entry, isSecret, refresh }: OpenKey): JSX.Element {
-  const [draft, setDraft] = useState<Draft | null>(null);
+  const place = { key: name, form: 'value' };
+  const [typed, setDraft] = useDraft<Draft>(place);
+  // An editor in which nothing has been typed holds no text to keep.
+  const [opened, setOpened] = useState<Draft | null>(null);
+  const draft = typed ?? opened;
+  const mayChange = useMay('change', name);
   const [wasEdited, setEdited] = useState(false);
   const content = entry?.value == null ? null : contentOf(entry.value);
   const database = (): Promise<Client> => databases.ofRegion(region);
   const edit = (text: string): void => {
     const isWindows = lineEndsOf(text) === 'windows';
-    setDraft({
+    setOpened({
       key: name,
       base: entry,
       text: text.replaceAll('\r\n', '\n'),
@@ -27,42 +35,53 @@ export function RegisterEditor({ name, region, databases, entry, isSecret, refre
       message: '',
       hadDeadline: entry?.expiresAtMs !== undefined,
     });
+  };
+  const close = (): void => {
+    settleDraft(place, typed, null);
+    setOpened(null);
     setEdited(true);
   };
-  const save = async (saved: Draft, mode: SaveMode): Promise<void> => {
+  const save = async (saved: Draft, mode: WriteMode): Promise<void> => {
     const isSaved = await saveDraft(await database(), saved, mode).finally(refresh);
     if (!isSaved) throw new Error('The edit was not saved because the key changed in the meantime.');
-    setDraft(null);
+    close();
   };
   const isChanged = draft !== null && draft.base?.version !== entry?.version;
+  // A save whose response was lost can still have been applied.
+  const isStored = draft !== null && content?.kind !== 'binary' && content?.text === valueOf(draft);
   const conflictButtons = isChanged ? (
     <p key="conflict" class="buttons">
       <button type="button" onClick={() => setDraft({ ...draft, base: entry })}>
         Keep my edit
       </button>
-      <button type="button" onClick={() => setDraft(null)}>
-        Discard my edit
+      <button type="button" onClick={close}>
+        {isStored ? 'Close' : 'Discard my edit'}
       </button>
     </p>
   ) : null;
   return (
     <Secret name={name} isSecret={isSecret && (entry ?? draft?.base) != null}>
-      {isChanged && (
+      {isChanged && isStored && (
+        <p role="status" class="between">
+          The key now has the value of your edit.
+        </p>
+      )}
+      {isChanged && !isStored && (
         <div role="alert" class="between">
           <p>
-            <strong>The key changed while you were editing.</strong> Your edit was not saved. The current value is:
+            <strong>The key changed while you were editing.</strong> It does not have your edit. The current value is:
           </p>
           {content === null ? <p>The key no longer exists.</p> : <ContentOf content={content} />}
         </div>
       )}
       {draft === null ? (
-        <StoredValue content={content} takesFocus={wasEdited} onEdit={edit} />
+        <StoredValue content={content} takesFocus={wasEdited} onEdit={mayChange ? edit : null} />
       ) : (
         <Editor
           {...{ draft, database, conflictButtons }}
           onChange={setDraft}
           save={(mode) => save(draft, mode)}
-          onCancel={() => setDraft(null)}
+          onCancel={close}
         />
       )}
     </Secret>
@@ -72,7 +91,8 @@ export function RegisterEditor({ name, region, databases, entry, isSecret, refre
 interface StoredValueProps {
   readonly content: Content | null;
   readonly takesFocus: boolean;
-  readonly onEdit: (text: string) => void;
+  /** Null if the caller may not change the key. */
+  readonly onEdit: ((text: string) => void) | null;
 }
 
 function StoredValue({ content, takesFocus, onEdit }: StoredValueProps): JSX.Element {
@@ -84,7 +104,7 @@ function StoredValue({ content, takesFocus, onEdit }: StoredValueProps): JSX.Ele
   return (
     <>
       {content !== null && <ContentOf content={content} />}
-      {'text' in editable ? (
+      {onEdit === null ? null : 'text' in editable ? (
         <button ref={button} type="button" onClick={() => onEdit(editable.text)}>
           {content === null ? 'Create key' : 'Edit'}
         </button>
@@ -100,8 +120,7 @@ function StoredValue({ content, takesFocus, onEdit }: StoredValueProps): JSX.Ele
 function editableText(content: Content | null): { readonly text: string } | { readonly readOnly: string } {
   if (content === null) return { text: '' };
   if (content.kind === 'binary') return { readOnly: 'Binary values' };
-  // Multi-line JSON keeps its formatting, so that the saved value can still equal its source file.
-  const text = content.kind === 'json' && !content.text.trim().includes('\n') ? content.pretty : content.text;
+  const { text } = content;
   if (text.length > editedMax) return { readOnly: 'Values of this size' };
   return lineEndsOf(text) === 'mixed' ? { readOnly: 'Text with mixed newline styles' } : { text };
 }

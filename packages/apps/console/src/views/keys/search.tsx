@@ -9,6 +9,8 @@ import { numberText } from '../../model/text.ts';
 
 interface SearchProps {
   readonly database: () => Promise<Client>;
+  /** The search is repeated when this changes. */
+  readonly again: string;
   readonly open: (key: string) => void;
   /** Shown while the search field is empty. */
   readonly children: ComponentChildren;
@@ -26,41 +28,50 @@ const foundMax = 200;
 const startsMax = 50;
 /** Debounces typing. */
 const restMs = 150;
+/** A search is repeated, because keys come and go. It waits longer if it has scanned many keys. */
+const repeatMs = { min: 5_000, perScannedKey: 2 } as const;
 
 /** Finds keys by prefix immediately, and by substring through a scan of all keys. */
-export function Search({ database, open, children }: SearchProps): JSX.Element {
+export function Search({ database, again, open, children }: SearchProps): JSX.Element {
   const [text, setText] = useState('');
   const [found, setFound] = useState<Found | null>(null);
+  useEffect(() => setFound(null), [text]);
   useEffect(() => {
-    setFound(null);
     if (text === '') return undefined;
     const search = { isOver: false };
-    const timer = setTimeout(() => void run(), restMs);
-    const run = async (): Promise<void> => {
+    const repeat = async (): Promise<void> => {
+      const seen = document.hidden ? 0 : await run();
+      if (!search.isOver) timer = setTimeout(() => void repeat(), repeatMs.min + seen * repeatMs.perScannedKey);
+    };
+    let timer = setTimeout(() => void repeat(), restMs);
+    const run = async (): Promise<number> => {
       let result: Found = { starts: [], contains: [], seen: 0, state: 'searching' };
       const show = (change: Partial<Found>): void => {
         result = { ...result, ...change };
-        if (!search.isOver) setFound(result);
+        const next = result;
+        // Complete results stay until the repetition is complete too.
+        if (!search.isOver) setFound((old) => (old !== null && isComplete(old) && !isComplete(next) ? old : next));
       };
       try {
         const list = listKeys(await database());
         show({ starts: (await list(text, { after: null, limit: startsMax })).keys });
         for await (const part of searchKeys(list, text)) {
-          if (search.isOver) return;
+          if (search.isOver) break;
           const others = part.found.filter((key) => !result.starts.includes(key));
           show({ contains: [...result.contains, ...others].slice(0, foundMax), seen: part.seen });
-          if (result.contains.length === foundMax) return show({ state: 'enough' });
+          if (result.contains.length === foundMax) break;
         }
-        show({ state: 'done' });
+        show({ state: result.contains.length === foundMax ? 'enough' : 'done' });
       } catch (error) {
         show({ state: whyOf(error) });
       }
+      return result.seen;
     };
     return () => {
       search.isOver = true;
       clearTimeout(timer);
     };
-  }, [text]);
+  }, [text, again]);
   return (
     <>
       <label class="search">
@@ -76,6 +87,10 @@ export function Search({ database, open, children }: SearchProps): JSX.Element {
       {text === '' ? children : <Results found={found} open={open} />}
     </>
   );
+}
+
+function isComplete({ state }: Found): boolean {
+  return state !== 'searching';
 }
 
 function Results({ found, open }: { readonly found: Found | null; readonly open: (key: string) => void }): JSX.Element {

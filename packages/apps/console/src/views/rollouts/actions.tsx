@@ -1,7 +1,9 @@
-import type { OpenRollout, RolloutOutcome } from '@skerry/delivery';
+import type { OpenRollout, RolloutOutcome, RolloutSummary } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { type RolloutCommand, type RolloutSource, sendCommand } from '../../io/rollouts.ts';
+import { isPromotable } from '../../model/rollouts.ts';
+import { useMay } from '../../parts/rights.ts';
 import { Confirmation } from './confirmation.tsx';
 import { GapList, hasGaps } from './gaps.tsx';
 import { type Problem, ProblemAlert } from './problem.tsx';
@@ -17,13 +19,18 @@ const texts = {
 interface ActionsProps {
   readonly source: RolloutSource;
   readonly prefix: string;
-  readonly id: string;
+  readonly summary: RolloutSummary;
   /** Null once the rollout has ended. */
   readonly open: OpenRollout | null;
 }
 
 /** The buttons of an open rollout. Their result stays visible after the rollout has ended. */
-export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element {
+export function Actions({ source, prefix, summary, open }: ActionsProps): JSX.Element {
+  const mayChange = useMay('change', prefix);
+  const maySetSchemas = useMay('changeSchemas', prefix);
+  const canAbort = open !== null && mayChange;
+  const canPromote = canAbort && isPromotable(summary, open) && (maySetSchemas || !open.changesSchemas);
+  const [reason, setReason] = useState('');
   const [asked, setAsked] = useState<Kind | null>(null);
   const [pending, setPending] = useState<readonly RolloutCommand[]>([]);
   const [problem, setProblem] = useState<Problem | null>(null);
@@ -35,8 +42,9 @@ export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element
   };
   const send = (command: RolloutCommand): void => {
     close();
+    if (pending.some(({ kind }) => kind === command.kind)) return;
     setPending((commands) => [...commands, command]);
-    void sendCommand(source, { prefix, id }, command)
+    void sendCommand(source, { prefix, id: summary.id }, command)
       .then(setOutcome, (error: unknown) => setProblem({ done: texts[command.kind].done, error }))
       .finally(() => setPending((commands) => commands.filter((each) => each !== command)));
   };
@@ -58,11 +66,11 @@ export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element
   const waiting = pending.at(-1)?.kind;
   return (
     <>
-      {open !== null && asked !== 'promote' && <GapList gaps={open.gaps} />}
+      {open !== null && !(canPromote && asked === 'promote') && <GapList gaps={open.gaps} />}
       {(open !== null || waiting === 'abort') && (
         <p class="buttons">
-          {open !== null && button('abort')}
-          {open !== null && button('promote')}
+          {canAbort && button('abort')}
+          {canPromote && button('promote')}
           <span role="status">{waiting !== undefined && texts[waiting].waiting}</span>
         </p>
       )}
@@ -71,12 +79,12 @@ export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element
           question="Abort this rollout? Its instances are told to return to the stored values."
           verb="Abort"
           isDangerous
-          field="Reason (optional)"
-          onConfirm={(reason) => send({ kind: 'abort', reason })}
+          field={{ label: 'Reason (optional)', text: reason, onInput: setReason }}
+          onConfirm={() => send({ kind: 'abort', reason: reason.trim() })}
           onCancel={close}
         />
       )}
-      {open !== null && asked === 'promote' && (
+      {canPromote && asked === 'promote' && (
         <Confirmation
           question={`Promote this rollout? Every reader in every region receives the change${open.changesSchemas ? ', and the new schemas take effect' : ''}.`}
           verb={hasGaps(open.gaps) ? 'Promote untested' : 'Promote'}
@@ -87,7 +95,7 @@ export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element
           <GapList gaps={open.gaps} />
         </Confirmation>
       )}
-      {problem !== null && <ProblemAlert prefix={prefix} {...problem} />}
+      {open !== null && problem !== null && <ProblemAlert prefix={prefix} {...problem} />}
       {outcome !== null && <Outcome outcome={outcome} />}
     </>
   );

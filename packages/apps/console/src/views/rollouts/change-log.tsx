@@ -1,7 +1,8 @@
 import { changeText, readChanges, type ChangeLine } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { patience, type RolloutSource } from '../../io/rollouts.ts';
+import type { RolloutSource } from '../../io/rollouts.ts';
+import { patience } from '../../io/write.ts';
 import { linkTo } from '../../io/route.ts';
 import { badgesOf } from '../../model/change-badges.ts';
 import { numberText, timeText } from '../../model/text.ts';

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 
 const textLengthMax = 200;
 
@@ -8,9 +8,9 @@ interface ConfirmationProps {
   /** The label of the button that confirms. */
   readonly verb: string;
   readonly isDangerous: boolean;
-  /** The label of a text field, if there is one. */
-  readonly field?: string;
-  readonly onConfirm: (text: string) => void;
+  /** An optional text field. The caller holds its text, so that it survives a command that fails. */
+  readonly field?: { readonly label: string; readonly text: string; readonly onInput: (text: string) => void };
+  readonly onConfirm: () => void;
   readonly onCancel: () => void;
   /** Information that the user must see before confirming. */
   readonly children?: ComponentChildren;
@@ -18,7 +18,6 @@ interface ConfirmationProps {
 
 export function Confirmation(props: ConfirmationProps): JSX.Element {
   const { question, verb, isDangerous, field, onConfirm, onCancel, children } = props;
-  const [text, setText] = useState('');
   const form = useRef<HTMLFormElement>(null);
   // The form takes the focus in place of its button, so that a repeated Enter confirms nothing.
   useLayoutEffect(() => form.current?.focus(), []);
@@ -31,7 +30,7 @@ export function Confirmation(props: ConfirmationProps): JSX.Element {
       onKeyDown={({ key }) => key === 'Escape' && onCancel()}
       onSubmit={(event) => {
         event.preventDefault();
-        onConfirm(text.trim());
+        onConfirm();
       }}
     >
       <p>{question}</p>
@@ -39,11 +38,11 @@ export function Confirmation(props: ConfirmationProps): JSX.Element {
       <div class="buttons">
         {field !== undefined && (
           <label>
-            {field}{' '}
+            {field.label}{' '}
             <input
-              value={text}
+              value={field.text}
               maxLength={textLengthMax}
-              onInput={({ currentTarget }) => setText(currentTarget.value)}
+              onInput={({ currentTarget }) => field.onInput(currentTarget.value)}
             />
           </label>
         )}

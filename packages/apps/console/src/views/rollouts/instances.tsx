@@ -3,6 +3,7 @@ import type { Trouble } from '@skerry/delivery-records';
 import { countText } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { shellWord } from '../../model/commands.ts';
 import { instanceCount, type InstanceKind, instanceKinds, kindOf } from '../../model/rollouts.ts';
 import { numberText, timeText } from '../../model/text.ts';
 import { Names } from '../../parts/names.tsx';
@@ -21,13 +22,14 @@ interface Marked {
 }
 
 interface InstancesProps extends Marked {
+  readonly prefix: string;
   readonly regions: readonly RegionInstances[];
   readonly expected: number;
   readonly backlog: Backlog;
   readonly trouble: Trouble;
 }
 
-export function Instances({ regions, expected, backlog, trouble, ...marked }: InstancesProps): JSX.Element {
+export function Instances({ prefix, regions, expected, backlog, trouble, ...marked }: InstancesProps): JSX.Element {
   const all = regions.flatMap(({ groups }) => groups).flatMap(({ instances }) => instances);
   const total = all.length;
   const unchecked = all.filter(({ hasCheck }) => !hasCheck).map(({ name }) => name);
@@ -38,7 +40,8 @@ export function Instances({ regions, expected, backlog, trouble, ...marked }: In
       {total < expected && (
         <p>
           <State tone="wrong">{numberText(expected - total)} missing</State> The prefix expects{' '}
-          {countText(expected, 'instance')}, so <code>skerry apply</code> starts no rollout of it.
+          {countText(expected, 'instance')}, so <code>skerry apply</code> starts no rollout of it. If its service was
+          retired, run <code class="command">{`skerry apply --forget --prefix ${shellWord(prefix)}`}</code>
         </p>
       )}
       {troubleNotes(trouble, timeText).map(({ title, text, advice }) => (

@@ -47,11 +47,12 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
       ) : (
         <section key={latest.id} class="card" aria-label="Latest rollout">
           <Summary prefix={prefix} summary={latest} open={open?.id === latest.id ? open : null} />
-          <Actions {...place} id={latest.id} open={open?.id === latest.id ? open : null} />
+          <Actions {...place} summary={latest} open={open?.id === latest.id ? open : null} />
           <Undo {...place} summary={latest} />
         </section>
       )}
       <Instances
+        prefix={prefix}
         regions={regions}
         expected={headcount.expected}
         backlog={backlog}

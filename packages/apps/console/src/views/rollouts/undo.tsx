@@ -5,6 +5,7 @@ import { useRef, useState } from 'preact/hooks';
 import { readUndoPlan, type RolloutSource, sendUndo } from '../../io/rollouts.ts';
 import { rolloutCommand } from '../../model/commands.ts';
 import { Names } from '../../parts/names.tsx';
+import { useMay } from '../../parts/rights.ts';
 import { Shown } from '../../parts/shown.tsx';
 import { ChangeList } from './changes.tsx';
 import { Confirmation } from './confirmation.tsx';
@@ -26,6 +27,8 @@ interface UndoProps {
 /** Shows what undoing a promotion would change, and then undoes exactly that rollout. */
 export function Undo({ source, prefix, summary: { id, state, canUndo } }: UndoProps): JSX.Element {
   const [step, setStep] = useState<Step>({ kind: 'idle' });
+  const [message, setMessage] = useState('');
+  const isOffered = useMay('change', prefix) && state === 'promoted';
   const opener = useRef<HTMLButtonElement>(null);
   const preview = (): void => {
     if (step.kind === 'waiting') return;
@@ -39,16 +42,16 @@ export function Undo({ source, prefix, summary: { id, state, canUndo } }: UndoPr
     setStep(next);
     opener.current?.focus();
   };
-  const undo = (plan: UndoPlan, message: string): void => {
+  const undo = (plan: UndoPlan): void => {
     leaveFor({ kind: 'waiting', text: 'Waiting for the cluster…' });
-    sendUndo(source, plan, message).then(
+    sendUndo(source, plan, message.trim()).then(
       ({ keys }) => setStep({ kind: 'done', keyCount: keys.length }),
       (error: unknown) => setStep({ kind: 'failed', done: 'undone', error }),
     );
   };
   return (
     <>
-      {state === 'promoted' && (
+      {isOffered && (
         // The button is shown even if the undo is impossible, because the resulting error explains why.
         <p class="buttons">
           <button ref={opener} type="button" aria-expanded={step.kind === 'asking'} onClick={preview}>
@@ -62,19 +65,19 @@ export function Undo({ source, prefix, summary: { id, state, canUndo } }: UndoPr
           <span role="status">{step.kind === 'waiting' && step.text}</span>
         </p>
       )}
-      {state === 'promoted' && step.kind === 'asking' && (
+      {isOffered && step.kind === 'asking' && (
         <Confirmation
           question="Undo this promotion? All readers receive the restored values, without stages."
           verb="Undo"
           isDangerous
-          field="Message (optional)"
-          onConfirm={(message) => undo(step.plan, message)}
+          field={{ label: 'Message (optional)', text: message, onInput: setMessage }}
+          onConfirm={() => undo(step.plan)}
           onCancel={() => leaveFor({ kind: 'idle' })}
         >
           <Preview source={source} plan={step.plan} />
         </Confirmation>
       )}
-      {step.kind === 'failed' && <ProblemAlert prefix={prefix} done={step.done} error={step.error} />}
+      {isOffered && step.kind === 'failed' && <ProblemAlert prefix={prefix} done={step.done} error={step.error} />}
       {step.kind === 'done' && (
         <p role="status">The undo restored {countText(step.keyCount, 'key')}. The next plan shows that as drift.</p>
       )}

@@ -1,6 +1,7 @@
 import { answers, listText, regionsOf, toleratedFailures } from '@skerry/diagnosis';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { useAction } from '../../parts/action.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
 import { secondsText } from '../../model/text.ts';
 import type { DemonstrationProps } from './props.ts';
@@ -18,6 +19,7 @@ export function Failover({ cluster, databases, chaos, region, leader }: Failover
   const supervisor = useAsked(() => chaos.hasSupervisor(), [chaos]);
   const [said, setSaid] = useState('');
   const [started, setStarted] = useState<string | null>(null);
+  const [killing, starting] = [useAction(), useAction()];
   const nodes = cluster.nodes.filter((node) => node.region === region);
   const dead = nodes.filter((node) => !answers(node));
   const view = regionsOf(cluster).find(({ name }) => name === region);
@@ -60,12 +62,12 @@ export function Failover({ cluster, databases, chaos, region, leader }: Failover
       </p>
       <p class="buttons">
         {leader !== null && (
-          <button type="button" disabled={isLastMajority} onClick={() => void kill(leader)}>
+          <button type="button" disabled={isLastMajority} onClick={() => killing.run(() => kill(leader))}>
             Kill {leader}
           </button>
         )}
         {dead.map(({ name }) => (
-          <button key={name} type="button" onClick={() => void start(name)}>
+          <button key={name} type="button" onClick={() => starting.run(() => start(name))}>
             Start {name}
           </button>
         ))}

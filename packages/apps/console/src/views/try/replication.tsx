@@ -10,9 +10,11 @@ import type { DemonstrationProps } from './props.ts';
 import type { Databases } from '../../io/databases.ts';
 
 const key = 'console/replication';
+const timeoutMs = 5_000;
 
 /** One write, and the time until it was visible on each node. */
 interface Run {
+  readonly region: string;
   readonly value: string;
   readonly startedMs: number;
   /** The time until a majority of the region acknowledged the write. */
@@ -45,26 +47,32 @@ export function Replication(props: DemonstrationProps): JSX.Element {
 
   const write = async (): Promise<void> => {
     const value = `write ${++count.current} at ${timeText(Date.now())}`;
-    const db = await databases.ofRegion(region);
-    const startedMs = performance.now();
-    setRun({ value, startedMs, committedMs: null, problem: null, shown: {} });
-    const end = (change: Partial<Run>): void => setRun((old) => (old?.value === value ? { ...old, ...change } : old));
+    setRun({ region, value, startedMs: performance.now(), committedMs: null, problem: null, shown: {} });
+    const update = (change: Partial<Run>): void =>
+      setRun((old) => (old?.value === value ? { ...old, ...change } : old));
     try {
-      await db.set(key, value);
-      end({ committedMs: performance.now() - startedMs });
+      if (!cluster.nodes.some((node) => node.region === region && answers(node))) throw new Error('no node responds.');
+      const db = await databases.ofRegion(region);
+      const startedMs = performance.now();
+      update({ startedMs });
+      await db.set(key, value, { timeoutMs });
+      update({ committedMs: performance.now() - startedMs });
     } catch (error) {
-      end({ problem: whyOf(error) });
+      update({ problem: whyOf(error) });
     }
   };
 
-  const leader = regions.find(({ name }) => name === region)?.partitions[0]?.leader ?? null;
-  const rows = cluster.nodes.toSorted((a, b) => Number(b.region === region) - Number(a.region === region));
+  const leaderOf = (of: string): string | null =>
+    regions.find(({ name }) => name === of)?.partitions[0]?.leader ?? null;
+  // The table describes the last write, whichever region is selected for the next one.
+  const origin = run?.region ?? region;
+  const rows = cluster.nodes.toSorted((a, b) => Number(b.region === origin) - Number(a.region === origin));
   const slowest = Math.max(1, ...Object.values(run?.shown ?? {}));
   const columns: Column<NodeFact>[] = [
     { heading: 'Node', cell: (node) => node.name },
     {
       heading: 'Role',
-      cell: (node) => partOf(node, { region, leader }),
+      cell: (node) => partOf(node, { region: origin, leader: leaderOf(origin) }),
     },
     { heading: 'Visible after', cell: (node) => <Arrival node={node} run={run} slowest={slowest} /> },
   ];
@@ -91,7 +99,7 @@ export function Replication(props: DemonstrationProps): JSX.Element {
           </button>
         </p>
         <p role="status">
-          {run === null ? `Nothing has been written yet. The demonstration uses the key ${key}.` : sayOf(run, region)}
+          {run === null ? `Nothing has been written yet. The demonstration uses the key ${key}.` : sayOf(run)}
         </p>
         <Table
           caption="Time until the write was visible on each node"
@@ -100,7 +108,7 @@ export function Replication(props: DemonstrationProps): JSX.Element {
           keyOf={({ name }) => name}
         />
       </section>
-      <Failover {...props} region={region} leader={leader} />
+      <Failover key={region} {...props} region={region} leader={leaderOf(region)} />
     </>
   );
 }
@@ -114,8 +122,8 @@ function partOf(
   return node.name === leader ? 'leader' : 'follower';
 }
 
-function sayOf({ value, committedMs, problem }: Run, region: string): string {
-  if (problem !== null) return `The write failed: ${problem}`;
+function sayOf({ region, value, committedMs, problem }: Run): string {
+  if (problem !== null) return `The write in ${region} failed: ${problem}`;
   if (committedMs === null) return `“${value}” is replicating to a majority of ${region}…`;
   return `“${value}” was committed by a majority of ${region} and acknowledged after ${secondsText(committedMs / 1_000)}.`;
 }

@@ -16,10 +16,11 @@ export interface Sample {
   /** Latencies since the previous sample, by kind of call. */
   readonly latencies: Readonly<Record<string, LatencySummary>>;
   /**
-   * The number of quorum-less writes whose receipts have reached a final state. `pending` counts the writes that await
-   * promotion.
+   * The number of quorum-less writes whose receipts have reached a final state. It is part of the replicated state, so it
+   * is null in the first sample, which is taken before the node has loaded that and caught up.
    */
-  readonly settled: number;
+  readonly settled: number | null;
+  /** The quorum-less writes that await promotion. */
   readonly pending: number;
   readonly conflicts: number;
   /** The writes that each other region has not confirmed, and the age of the oldest. Null means unknown. */
@@ -93,7 +94,7 @@ export class MetricsHistory {
       errors: Object.fromEntries(errors?.[1] ?? []),
       elections,
       latencies,
-      settled,
+      settled: this.#samples.length === 0 ? null : settled,
       pending,
       conflicts,
       unconfirmed: Object.fromEntries(unconfirmed),

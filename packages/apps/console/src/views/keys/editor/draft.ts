@@ -1,6 +1,6 @@
-import { inCurrentRegion, type Client, type Entry } from '@skerry/client';
-import { withBypass } from '../../../io/bypass.ts';
-import { outcomeTexts } from '../outcome.ts';
+import type { Client, Entry } from '@skerry/client';
+import { writeChecked, type WriteMode } from '../../../io/write.ts';
+import { deadlineFrom } from '../../../model/text.ts';
 
 /** An edit that has not been saved. */
 export interface Draft {
@@ -12,6 +12,8 @@ export interface Draft {
   readonly isWindows: boolean;
   /** Set if the key had a deadline when the edit began. It may have expired since. */
   readonly hadDeadline?: boolean;
+  /** The deadline of a new key, as its field holds it. */
+  readonly deadline?: string;
   /** The message to record in the history. */
   readonly message: string;
 }
@@ -21,42 +23,20 @@ export function valueOf({ text, isWindows }: Draft): string {
   return isWindows ? text.replaceAll('\n', '\r\n') : text;
 }
 
-/** A save has timed out, because too many voting regions are unreachable. A blind save needs none of them. */
-export class NoMajorityError extends Error {}
+/** The deadline that saving writes. An existing key keeps its own. Throws if that of a new key has passed. */
+export function expiryOf({ base, deadline = '' }: Draft): { readonly expiresAtMs?: number } {
+  const expiresAtMs = deadline === '' ? base?.expiresAtMs : deadlineFrom(deadline);
+  return expiresAtMs === undefined ? {} : { expiresAtMs };
+}
 
-/** `blind` skips the check of the key's version, and so replaces whatever the key holds. */
-export type SaveMode = 'checked' | 'blind';
-
-/** Keeps the key's deadline. Returns false if the key no longer has the version of the draft. Throws if the write fails. */
-export async function saveDraft(db: Client, draft: Draft, mode: SaveMode): Promise<boolean> {
+/** Returns false if the key no longer has the version of the draft. Throws if the write fails. */
+export async function saveDraft(db: Client, draft: Draft, mode: WriteMode): Promise<boolean> {
   const { key, base } = draft;
-  const message = draft.message.trim();
-  const write = {
+  const step = {
     set: key,
     value: valueOf(draft),
     ...(base?.flags === undefined ? {} : { flags: base.flags }),
-    ...(base?.expiresAtMs !== undefined && { expiresAtMs: base.expiresAtMs }),
+    ...expiryOf(draft),
   };
-  const txn = { if: mode === 'blind' ? [] : [{ key, version: base?.version ?? null }], then: [write] };
-  // A global write cannot have flags.
-  const isRegional = mode === 'blind' || base?.flags !== undefined;
-  const options = { ...(isRegional && inCurrentRegion), ...(message === '' ? {} : { message }) };
-  const { outcome, succeeded } = await withBypass((bypass) =>
-    db.txn(txn, { ...bypass, ...options, blocking: false, timeoutMs: 5_000 }),
-  );
-  if (outcome !== 'notApplied' && outcome !== 'undecided') return succeeded;
-  const missing = isRegional || db.scope === 'region' ? [] : await missingMajority(db).catch(() => []);
-  if (missing.length === 0) throw new Error(outcomeTexts[outcome]);
-  const result = outcome === 'notApplied' ? 'The change was not applied' : 'The change may still be applied';
-  throw new NoMajorityError(
-    `${result}: saving needs a majority of the voting regions, but ${db.home} cannot reach ${missing.join(', ')}.`,
-  );
-}
-
-/** Returns the unreachable voters, or none if the others are a majority. */
-async function missingMajority(db: Client): Promise<string[]> {
-  const question = { timeoutMs: 1_000 };
-  const [regions, { voters }] = await Promise.all([db.regions(question), db.voters(question)]);
-  const down = regions.filter(({ region, state }) => state === 'down' && voters.some((one) => one.region === region));
-  return 2 * down.length < voters.length ? [] : down.map(({ region }) => region);
+  return writeChecked(db, { key, base, step, message: draft.message.trim() }, mode);
 }

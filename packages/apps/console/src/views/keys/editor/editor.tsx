@@ -1,8 +1,9 @@
 import type { Client } from '@skerry/client';
 import type { ComponentChildren, JSX } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { WriteMode } from '../../../io/write.ts';
 import { type Check, useCheck } from './check.ts';
-import { type Draft, type SaveMode, valueOf } from './draft.ts';
+import { type Draft, valueOf } from './draft.ts';
 import { Findings } from './findings.tsx';
 import { ManagedWarning } from './managed.tsx';
 import { Review } from './review.tsx';
@@ -12,9 +13,9 @@ interface EditorProps {
   readonly database: () => Promise<Client>;
   readonly onChange: (draft: Draft) => void;
   /** Saves the draft. If it rejects, the editor shows the error. */
-  readonly save: (mode: SaveMode) => Promise<void>;
+  readonly save: (mode: WriteMode) => Promise<void>;
   readonly onCancel: () => void;
-  /** The field for the name of a new key. */
+  /** The fields for the name and the deadline of a new key. */
   readonly nameField?: ComponentChildren;
   /** Buttons that replace the usual ones, and prevent the review, because the key has changed. */
   readonly conflictButtons?: JSX.Element | null;

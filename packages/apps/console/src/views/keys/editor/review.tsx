@@ -1,12 +1,15 @@
 import type { JSX } from 'preact';
-import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { whyOf } from '../../../parts/asked.ts';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { NoMajorityError, type WriteMode } from '../../../io/write.ts';
+import { timeText } from '../../../model/text.ts';
+import { useAction } from '../../../parts/action.ts';
 import { Deadline } from '../../../parts/deadline.tsx';
+import { Failure } from '../../../parts/failure.tsx';
 import { Secret } from '../../../parts/secret.tsx';
 import { Shown } from '../../../parts/shown.tsx';
 import { Diff } from '../../history/diff.tsx';
 import type { Check } from './check.ts';
-import { type Draft, NoMajorityError, type SaveMode, valueOf } from './draft.ts';
+import { type Draft, valueOf } from './draft.ts';
 import { notJsonText, warningsText } from './findings.tsx';
 
 interface ReviewProps {
@@ -14,34 +17,23 @@ interface ReviewProps {
   readonly check: Check;
   readonly onChange: (draft: Draft) => void;
   /** Saves the draft. If it rejects, the review shows the error. */
-  readonly save: (mode: SaveMode) => Promise<void>;
+  readonly save: (mode: WriteMode) => Promise<void>;
   readonly onBack: () => void;
 }
 
 /** The last step of an edit: the diff, a message for the history, and the button that saves. */
 export function Review({ draft, check, onChange, save, onBack }: ReviewProps): JSX.Element {
-  const [isSaving, setSaving] = useState(false);
-  const [failure, setFailure] = useState<{ readonly error: unknown } | null>(null);
+  const { isRunning, error, run } = useAction();
   const heading = useRef<HTMLHeadingElement>(null);
   // Focus the heading and not the message field, where a repeated Enter would save.
   useLayoutEffect(() => heading.current?.focus(), []);
   const value = valueOf(draft);
   const bytes = useMemo(() => new TextEncoder().encode(value), [value]);
-  const submit = async (mode: SaveMode): Promise<void> => {
-    setSaving(true);
-    setFailure(
-      await save(mode).then(
-        () => null,
-        (error: unknown) => ({ error }),
-      ),
-    );
-    setSaving(false);
-  };
   return (
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        if (!isSaving) void submit('checked');
+        run(() => save('checked'));
       }}
     >
       <h3 ref={heading} tabIndex={-1}>
@@ -83,22 +75,18 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
           onInput={({ currentTarget }) => onChange({ ...draft, message: currentTarget.value })}
         />
       </label>
-      {failure !== null && (
-        <p role="alert" class="between violated">
-          <Shown text={whyOf(failure.error)} />
-        </p>
-      )}
-      {failure?.error instanceof NoMajorityError && (
+      <Failure error={error} />
+      {error instanceof NoMajorityError && (
         <p class="between">
-          This region can save it without checking for other changes. It replaces the current value, and when the
-          regions reconnect, the latest write wins.{' '}
-          <button type="button" aria-disabled={isSaving} onClick={() => void (isSaving || submit('blind'))}>
+          This region can save it without checking for changes in other regions. It replaces the current value, and when
+          the regions reconnect, the latest write wins.{' '}
+          <button type="button" aria-disabled={isRunning} onClick={() => run(() => save('blind'))}>
             Overwrite in this region
           </button>
         </p>
       )}
       <p class="buttons">
-        <button type="submit" class="main" aria-disabled={isSaving}>
+        <button type="submit" class="main" aria-disabled={isRunning}>
           Save
         </button>
         <button type="button" onClick={onBack}>
@@ -109,7 +97,10 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
   );
 }
 
-function DeadlineNotice({ draft: { base, hadDeadline } }: Pick<ReviewProps, 'draft'>): JSX.Element | null {
+function DeadlineNotice({
+  draft: { base, hadDeadline, deadline = '' },
+}: Pick<ReviewProps, 'draft'>): JSX.Element | null {
+  if (deadline !== '') return <p class="hint">The key expires at {timeText(new Date(deadline).getTime())}.</p>;
   if (base?.expiresAtMs !== undefined)
     return (
       <p class="hint">
@@ -120,7 +111,7 @@ function DeadlineNotice({ draft: { base, hadDeadline } }: Pick<ReviewProps, 'dra
   return (
     <p class="between">
       <strong>The saved value will never expire.</strong> The key expired or lost its deadline while you were editing.
-      To set a new one, run: skerry kv expire
+      You can set a new one after saving.
     </p>
   );
 }
