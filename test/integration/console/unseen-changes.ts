@@ -105,6 +105,7 @@ export function testUnseenChanges(site: () => Site): void {
     const map = site().db.map('shared-map');
     await map.update({ plan: 'free', name: 'Ana' });
     const { page, button, field, see } = await visit(site(), 'keys/shared-map');
+    const stall = await stallable(page);
     await field('Field').fill('plan');
     await field('JSON value').fill('"mine"');
     await map.update({ plan: 'theirs' });
@@ -113,12 +114,15 @@ export function testUnseenChanges(site: () => Site): void {
     await see(/changed in the meantime.*"theirs"/);
     expect((await map.get()).value).toEqual({ plan: 'theirs', name: 'Ana' });
 
-    // A hidden page does not poll.
-    await page.evaluate(() => void Object.defineProperty(document, 'hidden', { value: true }));
-    await map.update({ name: 'Bea' });
+    // The change of another field does not get in the way.
+    await map.update({ name: 'Al' });
     await button('Set').click();
-    await expect.poll(() => field('Field').inputValue(), { timeout: 15_000 }).toBe('');
+    await page.getByRole('table', { name: 'Fields' }).getByText('"mine"').waitFor();
+
+    const resume = stall();
     await button('Remove name').click();
+    await map.update({ name: 'Bea' });
+    resume();
     await see(/changed in the meantime.*"Bea"/);
     expect((await map.get()).value).toEqual({ plan: 'mine', name: 'Bea' });
   });
