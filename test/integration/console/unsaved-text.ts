@@ -1,14 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { inspect } from './browser.ts';
 import { address, openView } from './three-regions.ts';
-import { type Site, stallable, visit } from './visit.ts';
+import { type Site, visit, visitStallable } from './visit.ts';
 
 /** Adds the tests that typed text is never lost. */
 export function testUnsavedText(site: () => Site): void {
   test('an edit stays in its field while the node stalls, and can then be saved', async () => {
     await site().db.set('stalled', 'old');
-    const { page, button, field, see } = await visit(site(), 'keys/stalled');
-    const stall = await stallable(page);
+    const { page, button, field, see, stall } = await visitStallable(site(), 'keys/stalled');
     await button('Edit').click();
     await field('Value').fill('typed');
     const resume = stall();

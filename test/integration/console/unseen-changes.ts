@@ -1,7 +1,7 @@
 import type { Client } from '@skerry/client';
 import { expect, test } from 'vitest';
 import { inspect } from './browser.ts';
-import { type Site, stallable, type Visit, visit, whileCutOff } from './visit.ts';
+import { type Site, type Visit, visit, visitStallable, whileCutOff } from './visit.ts';
 
 type Write = (db: Client) => Promise<unknown>;
 
@@ -82,8 +82,7 @@ export function testUnseenChanges(site: () => Site): void {
     async (how) => {
       const counter = site().db.counter(how);
       await counter.add(1);
-      const { page, button } = await visit(site(), `keys/${encodeURIComponent(how)}`);
-      const stall = await stallable(page);
+      const { page, button, stall } = await visitStallable(site(), `keys/${encodeURIComponent(how)}`);
       const amount = page.getByRole('spinbutton', { name: 'Add' });
       const shows = (total: string): Promise<void> => page.locator('.big').getByText(total).waitFor();
       await shows('1');
@@ -104,8 +103,7 @@ export function testUnseenChanges(site: () => Site): void {
   test("a map's field that another user has changed is shown before it is replaced or removed", async () => {
     const map = site().db.map('shared-map');
     await map.update({ plan: 'free', name: 'Ana' });
-    const { page, button, field, see } = await visit(site(), 'keys/shared-map');
-    const stall = await stallable(page);
+    const { page, button, field, see, stall } = await visitStallable(site(), 'keys/shared-map');
     await field('Field').fill('plan');
     await field('JSON value').fill('"mine"');
     await map.update({ plan: 'theirs' });

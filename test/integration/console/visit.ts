@@ -22,8 +22,12 @@ export interface Visit {
 }
 
 /** Opens a page of the console in a new tab, which closes when the test ends. */
-export async function visit({ browser }: Pick<Site, 'browser'>, path: string, base: string = address): Promise<Visit> {
-  const { page, problems } = await openPage(browser, `${base}#/${path}`);
+export function visit(site: Pick<Site, 'browser'>, path: string, base: string = address): Promise<Visit> {
+  return openTab(site, `${base}#/${path}`);
+}
+
+async function openTab({ browser }: Pick<Site, 'browser'>, url: string): Promise<Visit> {
+  const { page, problems } = await openPage(browser, url);
   onTestFinished(async () => {
     await page.close();
     expect(problems).toEqual([]);
@@ -36,21 +40,23 @@ export async function visit({ browser }: Pick<Site, 'browser'>, path: string, ba
   };
 }
 
-/** Reloads the page. The returned function holds back what the page sends to its nodes, until its own result is called. */
-export async function stallable(page: Page): Promise<() => () => void> {
+/** Like {@link visit}. `stall` holds back what the page sends to its nodes, until the function that it returns is called. */
+export async function visitStallable(site: Site, path: string): Promise<Visit & { readonly stall: () => () => void }> {
+  const opened = await openTab(site, 'about:blank');
   let held: (() => void)[] | null = null;
-  await page.routeWebSocket(/./, (socket) => {
+  await opened.page.routeWebSocket(/./, (socket) => {
     const server = socket.connectToServer();
     socket.onMessage((message) => (held === null ? server.send(message) : held.push(() => server.send(message))));
   });
-  await page.reload();
-  return () => {
+  await opened.page.goto(`${address}#/${path}`);
+  const stall = (): (() => void) => {
     const sends: (() => void)[] = (held = []);
     return () => {
       held = null;
       for (const send of sends) send();
     };
   };
+  return { ...opened, stall };
 }
 
 /** Runs `steps` while region-1 is partitioned from the other regions. */

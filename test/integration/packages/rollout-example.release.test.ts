@@ -45,6 +45,7 @@ test('the rollout example runs again after it was killed, and cleans up after SI
   });
 });
 
+// The console runs only in a browser.
 test.skipIf(chromiumPath === null)(
   'the rollout example leaves no alarm in the console (skipped without chromium)',
   { timeout: 120_000 },
