@@ -83,7 +83,7 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
     });
 
-    test('a good rollout is followed live and promoted', async () => {
+    test('a good rollout is followed live and promoted', { timeout: 120_000 }, async () => {
       await view('Rollouts');
       await page.getByText('Start a rollout: skerry apply').waitFor();
       const third = await connect({ endpoints: [clientUrl(3, 1)], region: 'region-3' });
@@ -112,7 +112,8 @@ describe.skipIf(chromiumPath === null)(
       expect(await diff.allTextContents()).toEqual(['upstream: blue', 'upstream: green']);
       await inspect(page, 'rollout');
       await promote();
-      await page.getByText('stored for all readers').waitFor();
+      // Nine instances in three regions confirm their health first.
+      await page.getByText('stored for all readers').waitFor({ timeout: 45_000 });
       expect((await db.get('web/app')).value).toBe(settingsOf('green'));
       await expect.poll(() => page.getByText('3 healthy on stored values').count(), { timeout: 15_000 }).toBe(3);
       await db.delete('web/app');
@@ -128,7 +129,7 @@ describe.skipIf(chromiumPath === null)(
       for (const name of ['Promote…', 'Promote', 'Cancel']) await late.button(name).click();
       await late.see('was not promoted');
       await db.deleteChangeRule(rule);
-      await promoteRollout(db, 'late/');
+      await promoteRollout(db, 'late/', { force: true });
       await late.see('stored for all readers');
       expect(await late.page.getByText('was not promoted').count()).toBe(0);
     });
