@@ -38,8 +38,7 @@ async function tellStory() {
   console.log(`Follow along on the Rollouts page of the console, ${page}`);
 
   console.log('\n1. Store the first version and a schema, and start two instances in each region.\n');
-  // The instances end with this example, so the prefix must not count them as missing afterwards.
-  await skerry('apply v1 --prefix demo/ -m "first version" --drift overwrite --min-instances 0');
+  await skerry('apply v1 --prefix demo/ -m "first version" --drift overwrite');
   await skerry('schema set demo schema.json --keys "demo/app.json"');
   await startServices();
   await showServices(2000);
@@ -49,7 +48,8 @@ async function tellStory() {
   const retry = summaries.some(({ state }) => state === 'aborted') ? ' --retry' : '';
 
   console.log('\n2. A good change reaches one instance, then half of them, then all.\n');
-  await skerry(`apply v2 --prefix demo/ -m "wait 3 seconds" --stages 1,50%,100% --bake 2s${retry}`);
+  // The instances end with this example, so the prefix must not count them as missing afterwards.
+  await skerry(`apply v2 --prefix demo/ -m "wait 3 seconds" --stages 1,50%,100% --bake 2s --min-instances 0${retry}`);
   await showServices(3000);
 
   console.log('\n3. A bad change: somebody wrote seconds instead of milliseconds. The schema accepts it.\n');

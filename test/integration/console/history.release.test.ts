@@ -268,7 +268,7 @@ describe.skipIf(chromiumPath === null)(
       expect(await page.content()).not.toContain('hunter');
       await button('Show secret value').first().click();
       expect([await field().inputValue(), await wasShown(), problems]).toEqual(['hunter3', true, []]);
-      await button('Cancel').click();
+      await button('Cancel').first().click();
       await open('changes');
       await page.getByLabel('Key prefix').fill('shop/secrets/');
       await page.locator('.changes').getByText('hidden').first().waitFor();

@@ -61,7 +61,7 @@ function linesOf(text: string): string[] {
     .filter((line) => line !== '' && line !== '…');
 }
 
-const goodChange = `$ skerry apply v2 --prefix demo/ -m "wait 3 seconds" --stages 1,50%,100% --bake 2s
+const goodChange = `$ skerry apply v2 --prefix demo/ -m "wait 3 seconds" --stages 1,50%,100% --bake 2s --min-instances 0
 stage 1 of 3: 1 of 6 instances
   1 of 1 healthy
 stage 2 of 3: 3 of 6 instances
