@@ -19,7 +19,7 @@ const routes = new Map([
   ['POST sign-up', async (shop, { body, address, setToken }) => setToken(await shop.signUp({ ...body, address }))],
   ['POST sign-in', async (shop, { body, address, setToken }) => setToken(await shop.signIn({ ...body, address }))],
   ['POST sign-out', (shop, { token, setToken }) => shop.signOut(token).then(() => setToken(''))],
-  ['POST cart', (shop, { token, body }) => shop.setQuantity(token, body)],
+  ['POST cart', (shop, { token, body }) => shop.changeCart(token, body)],
   ['POST orders', (shop, { token, body }) => shop.checkOut(token, body)],
 ]);
 
@@ -86,7 +86,8 @@ function explain(error) {
   if (error instanceof ShopError) return error;
   if (error instanceof SkerryError && !error.definite)
     return { status: 503, message: 'Your change may not have been saved. Try again.' };
-  if (error instanceof SkerryError && error.retry !== 'no')
+  // A request whose browser has left can outlast the server's shutdown.
+  if (error instanceof SkerryError && (error.retry !== 'no' || error.code === 'CLOSED'))
     return { status: 503, message: 'This region cannot complete the request right now. Try again.' };
   console.error(error);
   return { status: 500, message: 'The shop failed. Its log has the reason.' };

@@ -1,5 +1,5 @@
 // Usage: node outage.mjs [SHOP_URL]
-// Cuts off region-1 of the dev cluster and then kills it, while a customer shops in each region.
+// Cuts off region-1 of the dev cluster and then kills it. Before and after each fault, a customer orders in each region.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -13,93 +13,50 @@ const require = createRequire(import.meta.url);
 const cli = join(dirname(require.resolve('skerry/package.json')), require('skerry/package.json').bin.skerry);
 const chaos = (...words) => promisify(execFile)(process.execPath, [cli, 'chaos', ...words]);
 
-const regions = ['region-1', 'region-2', 'region-3'];
-const customers = regions.map((region) => ({ region, cookie: '', orders: [] }));
-let isShopping = true;
-let hasFaults = false;
-
 try {
-  const stockBefore = await teaInStock();
-  await Promise.all(customers.map(signUp));
-  await Promise.all([injectFaults(), ...customers.map(keepShopping)]);
-  await verify(stockBefore);
+  const customers = await Promise.all(['region-1', 'region-2', 'region-3'].map(signUp));
+  const orderEverywhere = async (phase) => {
+    await Promise.all(customers.map(order));
+    console.log(`${phase}, and each customer's order is confirmed.`);
+  };
+  await orderEverywhere('All regions are connected');
+  await Promise.all([chaos('cut', 'region-1', 'region-2'), chaos('cut', 'region-1', 'region-3')]);
+  await orderEverywhere('region-1 is cut off');
+  await chaos('stop-region', 'region-1');
+  await orderEverywhere('region-1 is destroyed');
+  for (const customer of customers) assert.equal((await call(customer, 'account')).orders.length, 3);
+  console.log('Every customer is still signed in, and each cart became one order.');
 } catch (error) {
   const isClosed = error.cause?.code === 'ECONNREFUSED';
   console.error(isClosed ? `No shop is open at ${shopUrl}. Run server.mjs first.` : error.message);
   process.exitCode = 1;
 }
-isShopping = false;
-if (hasFaults) console.log('To repair the cluster, run "skerry chaos heal" and "skerry chaos start-region region-1".');
+console.log('To repair the cluster, run "skerry chaos heal" and "skerry chaos start-region region-1".');
 
-async function injectFaults() {
-  await report('All regions are connected');
-  hasFaults = true;
-  await Promise.all([chaos('cut', 'region-1', 'region-2'), chaos('cut', 'region-1', 'region-3')]);
-  await report('region-1 is cut off');
-  await chaos('stop-region', 'region-1');
-  await report('region-1 is destroyed');
-  isShopping = false;
+async function signUp(region) {
+  const customer = { region, cookie: '' };
+  await call(customer, 'sign-up', { name: `guest-${randomUUID().slice(0, 8)}`, password: randomUUID() });
+  return customer;
 }
 
-/** Waits until every customer has placed a whole order in this phase, and prints the results. */
-async function report(phase) {
-  const startedAtMs = performance.now();
-  const orderOf = ({ orders }) => orders.find((order) => order.startedAtMs > startedAtMs);
-  while (isShopping && !customers.every(orderOf)) {
-    assert(performance.now() - startedAtMs < 30_000, `${phase}, but a customer could not order for 30 seconds.`);
-    await sleep(100);
+async function order(customer) {
+  const item = `tea/${randomUUID()}`;
+  await call(customer, 'cart', { item });
+  const { state } = await call(customer, 'orders', { items: [item] });
+  assert.equal(state, 'confirmed', `The order in ${customer.region} is ${state}.`);
+}
+
+/** Every request is safe to repeat, so this repeats it while the region is unavailable or the order is pending. */
+async function call(customer, action, body) {
+  for (let attempt = 1; ; attempt++) {
+    const response = await fetch(new URL(`${customer.region}/${action}`, shopUrl), {
+      headers: { cookie: customer.cookie, 'content-type': 'application/json' },
+      ...(body && { method: 'POST', body: JSON.stringify(body) }),
+    });
+    const result = await response.json();
+    customer.cookie ||= response.headers.get('set-cookie')?.split(';')[0] ?? '';
+    if (attempt < 20 && (response.status === 503 || result.state === 'pending')) await sleep(1_000);
+    else if (response.ok) return result;
+    else throw new Error(`${customer.region}/${action}: ${result.error}`);
   }
-  if (!isShopping) return;
-  console.log(`${phase}:`);
-  for (const customer of customers)
-    console.log(`  ${customer.region}: order ${orderOf(customer).confirmed ? 'confirmed' : 'not confirmed'}`);
-}
-
-async function signUp(customer) {
-  const credentials = { name: `guest-${randomUUID().slice(0, 8)}`, password: randomUUID() };
-  const { response } = await call(customer, 'sign-up', credentials);
-  customer.cookie = response.headers.get('set-cookie').split(';')[0];
-}
-
-async function keepShopping(customer) {
-  while (isShopping) {
-    try {
-      const startedAtMs = performance.now();
-      await call(customer, 'cart', { product: 'tea', quantity: 1 });
-      const { result } = await call(customer, 'orders', { id: randomUUID() });
-      customer.orders.push({ ...result, startedAtMs });
-    } catch (error) {
-      // An outage may fail a request or lose a cart, but it must not sign anybody out.
-      if (![409, 429, 503].includes(error.status)) throw error;
-    }
-    await sleep(1_000);
-  }
-}
-
-async function verify(stockBefore) {
-  let kept = 0;
-  for (const customer of customers) {
-    const { result } = await call({ ...customer, region: 'region-2' }, 'account');
-    const missing = customer.orders.filter(({ id, confirmed }) => confirmed && !result.orders.some((o) => o.id === id));
-    assert.deepEqual(missing, [], 'A confirmed order is missing.');
-    kept += result.orders.length;
-  }
-  const left = await teaInStock();
-  assert(left >= 0 && kept <= stockBefore - left, `${kept} orders took the stock from ${stockBefore} to ${left}.`);
-  console.log('Every customer is still signed in, no confirmed order is lost, and nothing is oversold.');
-}
-
-async function teaInStock() {
-  const { result } = await call({ region: 'region-2', cookie: '' }, 'status');
-  return result.stock.find(({ product }) => product === 'tea').total;
-}
-
-async function call({ region, cookie }, action, body) {
-  const response = await fetch(new URL(`${region}/${action}`, shopUrl), {
-    headers: { cookie, 'content-type': 'application/json' },
-    ...(body && { method: 'POST', body: JSON.stringify(body) }),
-  });
-  const result = await response.json();
-  if (response.ok) return { response, result };
-  throw Object.assign(new Error(`${region}/${action}: ${result.error}`), { status: response.status });
 }

@@ -1,10 +1,11 @@
 // Usage: node server.mjs [--port PORT] [ENDPOINT...]
 // In production, each region runs its own server. This process stands in for all of them, so that one page can show them.
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '@skerry/client';
 import { createShopServer } from './http.mjs';
-import { Shop } from './shop.mjs';
+import { logFault, Shop } from './shop.mjs';
 
 const devEndpoints = ['ws://127.0.0.1:7110', 'ws://127.0.0.1:7210', 'ws://127.0.0.1:7310'];
 const clients = [];
@@ -29,7 +30,9 @@ try {
   await once(server, 'listening');
   console.log(`The shop is open at http://127.0.0.1:${server.address().port}/`);
 
-  await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
+  const signal = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
+  while (!(await Promise.race([signal, sleep(2_000, false, { ref: false })])))
+    await Promise.all([...shops.values()].map((shop) => shop.settlePending().catch(logFault)));
   // Open requests finish before their clients close. A browser that keeps its connection busy gets five seconds.
   setTimeout(() => server.closeAllConnections(), 5_000).unref();
   await once(server.close(), 'close');

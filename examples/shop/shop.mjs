@@ -1,18 +1,19 @@
 // Everything that the shop stores in Skerry. Each region runs one Shop, with its own client.
 import { createHash, randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { update } from '@skerry/recipes';
 import { hashPassword, isPassword } from './passwords.mjs';
 
 export const initialStock = { tea: 600, mug: 90, lamp: 12 };
 export const sessionMs = 3_600_000;
 export const rateLimit = { requestsMax: 20, windowMs: 10_000 };
-const cartMs = 86_400_000;
-const orderMs = 30 * 86_400_000;
+const products = Object.keys(initialStock);
 
 /** Needs only one node. Other calls need a quorum of this region's nodes. */
 const local = { consistent: false };
 /** Needs two of the three regions, and survives the loss of any one. */
 const majority = { regions: 'majority' };
+/** Reads the latest swap, in a region that reaches a majority. */
+const latest = { regions: 'global' };
 
 /** An error whose message is meant for the user. */
 export class ShopError extends Error {
@@ -40,21 +41,18 @@ export class Shop {
     }
   }
 
-  /** Creates an account, and returns a session token. */
+  /** Creates an account, and returns a session token. A repeated call finds its own password, and signs in. */
   async signUp({ name, password, address }) {
-    await this.#limitRate(`address/${address}`);
-    checkCredentials(name, password);
-    const hash = await hashPassword(password);
+    await this.#admit(name, password, address);
     // A swap has one winner in all regions.
-    const { outcome } = await this.#db.swap(`shop/user/${name}`, hash, null);
-    if (outcome === 'refused') throw new ShopError(409, `The name ${name} is taken.`);
+    const { outcome, value: hash } = await this.#db.swap(`shop/user/${name}`, await hashPassword(password), null);
+    if (outcome === 'refused' && !(await isPassword(password, hash))) throw new ShopError(409, 'That name is taken.');
     return this.#startSession(name);
   }
 
   /** Returns a session token. */
   async signIn({ name, password, address }) {
-    await this.#limitRate(`address/${address}`);
-    checkCredentials(name, password);
+    await this.#admit(name, password, address);
     const { value: hash } = await this.#db.get(`shop/user/${name}`, majority);
     if (hash === null || !(await isPassword(password, hash))) throw new ShopError(401, 'Wrong name or password.');
     return this.#startSession(name);
@@ -70,7 +68,7 @@ export class Shop {
       const { value } = await this.#db.boundedCounter(`shop/stock/${product}`).get(local);
       return { product, total: Number(value?.total ?? 0), here: Number(value?.here ?? 0) };
     };
-    return Promise.all(Object.keys(initialStock).map(read));
+    return Promise.all(products.map(read));
   }
 
   /** Returns the region that serves this shop, and the regions that it cannot reach. */
@@ -82,65 +80,66 @@ export class Shop {
 
   async account(token) {
     const name = await this.#authenticate(token);
-    const orders = [];
-    for await (const { value } of this.#db.entries(`shop/order/${name}/`, local)) orders.push(JSON.parse(value));
-    return { name, cart: await this.#cart(name), orders: orders.sort((a, b) => b.placedAtMs - a.placedAtMs) };
+    const items = (await this.#db.setOf(`shop/cart-items/${name}`).values(local)).value ?? [];
+    // A region that is cut off lacks the orders that another region has decided for it.
+    const here = await this.#db.get(ordersKey(name), local);
+    const orders = parseOrders((here.behind ? await this.#db.get(ordersKey(name), latest) : here).value);
+    return { name, cart: items.filter((item) => !orderWith(orders, [item])), orders };
   }
 
-  /** Each product is one field of a map, so concurrent changes of different products merge. */
-  async setQuantity(token, { product, quantity }) {
+  /** An item is one unit of a product, such as `tea/ID`. The caller chooses the ID, so a repeated call changes nothing. */
+  async changeCart(token, { item, remove }) {
     const name = await this.#beginAction(token);
-    if (!Object.keys(initialStock).includes(product)) throw new ShopError(400, 'There is no such product.');
-    if (!Number.isInteger(quantity) || quantity < 0 || quantity > 9)
-      throw new ShopError(400, 'The quantity must be an integer from 0 to 9.');
-    const cart = this.#db.map(`shop/cart/${name}`);
-    const options = { ...local, expiresInMs: cartMs };
-    await (quantity === 0 ? cart.remove(product, options) : cart.update({ [product]: quantity }, options));
+    checkItems([item]);
+    const cart = this.#db.setOf(`shop/cart-items/${name}`);
+    await cart[remove ? 'remove' : 'add'](item, { ...local, expiresInMs: 86_400_000 });
   }
 
-  /**
-   * Orders the cart. The caller chooses the ID, so that it can repeat the call without ordering twice.
-   * The order is `confirmed` once a second region has it. Until then, it would be lost with this region.
-   */
-  async checkOut(token, { id }) {
+  /** Orders the items that the customer saw in the cart, and returns the order. Repeating the call returns the same order. */
+  async checkOut(token, { items }) {
     const name = await this.#beginAction(token);
-    check(id, /^[\w-]{1,64}$/, 'An order ID has 1 to 64 letters, digits or hyphens.');
-    const existing = await this.#db.get(`shop/order/${name}/${id}`);
-    const { region } = existing.value === null ? await this.#placeOrder(name, id, existing.region) : existing;
-    // Only the region that committed the order can confirm it, even if this client has failed over since.
-    const { valid } = await this.#db.inRegion(region).replicated({ blocking: false, timeoutMs: 2_000 });
-    return { id, confirmed: valid };
+    checkItems(items);
+    // A swap puts each item into one order, and names the only region that may take that order's stock.
+    const { region } = await this.#db.get(ordersKey(name), latest);
+    const placed = { name, items, region, placedAtMs: this.#now(), state: 'pending' };
+    const orders = await this.#updateOrders(name, (all) =>
+      orderWith(all, items) ? all : [...all, { number: all.length + 1, ...placed }],
+    );
+    const order = orderWith(orders, items);
+    if (!items.every((item) => order.items.includes(item)))
+      throw new ShopError(409, 'Some of these items are already ordered. Check your cart.');
+    return (await this.#settle(order).catch(logFault)) ?? order;
   }
 
-  async #placeOrder(name, id, region) {
-    // A consistent read returns only what the region has committed, so the transaction finds these items.
-    const items = (await this.#db.map(`shop/cart/${name}`).get()).value ?? {};
-    const products = Object.keys(items);
-    if (products.length === 0) throw new ShopError(409, 'Your cart is empty.');
-    const key = `shop/order/${name}/${id}`;
-    const sale = {
-      if: [{ key, value: null }],
-      then: [
-        // A region takes only from its own share, so disconnected regions never sell the same item.
-        ...products.map((product) => ({ boundedCounter: `shop/stock/${product}`, take: items[product] })),
-        { set: key, value: JSON.stringify({ id, items, placedAtMs: this.#now() }), expiresInMs: orderMs },
-        { map: `shop/cart/${name}`, remove: products, expiresInMs: cartMs },
-      ],
-    };
-    for (const pauseMs of [0, 200, 400, 800]) {
-      await sleep(pauseMs);
-      // A regional condition never fails over by itself, so this names the region that serves the shop now.
-      const response = await this.#db.inRegion(region).txn(sale, { scope: 'region' });
-      if (!response.short?.length) return response;
-      // This region's share is too small, and it has requested more from the others.
-      const soldOut = (await this.stock()).find(({ product, total }) => total < items[product]);
-      if (soldOut) throw new ShopError(409, `Not enough in stock: ${soldOut.product}.`);
-    }
-    throw new ShopError(409, 'The remaining stock is in another region. Try again later.');
+  /** Continues the orders that a crash, an outage or a small share has left pending. Any region can call it at any time. */
+  async settlePending() {
+    const settling = [];
+    for await (const { value } of this.#db.entries('shop/orders/', local))
+      settling.push(...parseOrders(value).map((order) => this.#settle(order).catch(logFault)));
+    await Promise.all(settling);
   }
 
-  async #cart(name) {
-    return (await this.#db.map(`shop/cart/${name}`).get(local)).value ?? {};
+  /** Makes a pending order `confirmed` or `sold out`. It stays pending until its region's share covers it. */
+  async #settle(order) {
+    if (order.state !== 'pending') return order;
+    const key = `shop/sale/${order.name}/${order.number}`;
+    const wanted = order.items.map(productOf);
+    const isSoldOut = ({ product, total }) => total < wanted.filter((each) => each === product).length;
+    const takes = wanted.map((product) => ({ boundedCounter: `shop/stock/${product}`, take: 1 }));
+    const then = (await this.stock()).some(isSoldOut)
+      ? [{ set: key, value: 'sold out' }]
+      : [...takes, { set: key, value: 'confirmed' }];
+    // Only one region tests this condition, so it holds once. The customer sees the result after a majority has it.
+    const there = this.#db.inRegion(order.region);
+    await there.txn({ if: [{ key, value: null }], then }, { scope: 'region' });
+    const { value: state } = await there.get(key, majority);
+    if (state === null) return order;
+    await this.#updateOrders(order.name, (all) => all.with(order.number - 1, { ...order, state }));
+    return { ...order, state };
+  }
+
+  #updateOrders(name, change) {
+    return update(this.#db, ordersKey(name), (text) => JSON.stringify(change(parseOrders(text)))).then(parseOrders);
   }
 
   async #startSession(name) {
@@ -167,6 +166,12 @@ export class Shop {
     return name;
   }
 
+  async #admit(name, password, address) {
+    await this.#limitRate(`address/${address}`);
+    check(name, /^[a-z\d-]{3,24}$/, 'A name has 3 to 24 lowercase letters, digits or hyphens.');
+    check(password, /^.{8,200}$/su, 'A password has 8 to 200 characters.');
+  }
+
   async #limitRate(caller) {
     const { requestsMax, windowMs } = rateLimit;
     const counter = this.#db.counter(`shop/rate/${caller}/${Math.floor(this.#now() / windowMs)}`);
@@ -176,13 +181,25 @@ export class Shop {
 }
 
 /** Keys stay readable in Skerry's history, so they hold only a hash of the token. */
-function sessionKey(token) {
-  return `shop/session/${createHash('sha256').update(token).digest('hex')}`;
+export const sessionKey = (token) => `shop/session/${createHash('sha256').update(token).digest('hex')}`;
+const ordersKey = (name) => `shop/orders/${name}`;
+const productOf = (item) => item.split('/')[0];
+const parseOrders = (text) => JSON.parse(text ?? '[]');
+
+/** Finds the order that has any of the items. The items of a sold-out order return to the cart. */
+function orderWith(orders, items) {
+  return orders.find((order) => order.state !== 'sold out' && order.items.some((item) => items.includes(item)));
 }
 
-function checkCredentials(name, password) {
-  check(name, /^[a-z\d-]{3,24}$/, 'A name has 3 to 24 lowercase letters, digits or hyphens.');
-  check(password, /^.{8,200}$/su, 'A password has 8 to 200 characters.');
+/** An outage is expected, and only delays an order. */
+export function logFault(error) {
+  if (!['later', 'otherNode'].includes(error.retry)) console.error(error);
+}
+
+function checkItems(items) {
+  if (!Array.isArray(items) || items.length === 0 || items.length > 50 || new Set(items).size < items.length)
+    throw new ShopError(400, 'An order has 1 to 50 items.');
+  for (const item of items) check(item, new RegExp(`^(${products.join('|')})/[\\w-]{1,36}$`), 'There is no such item.');
 }
 
 function check(text, pattern, message) {

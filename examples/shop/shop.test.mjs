@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate, startCluster } from '@skerry/testing';
-import { initialStock, rateLimit, sessionMs, Shop } from './shop.mjs';
+import { initialStock, rateLimit, sessionKey, sessionMs, Shop } from './shop.mjs';
 
 const ana = { name: 'ana', password: 'correct horse', address: '192.0.2.1' };
 const regions = { eu: 1, us: 1, asia: 1 };
@@ -25,15 +25,63 @@ async function openShops(t) {
   return { cluster, clock, eu, us, asia, token };
 }
 
-async function buy(shop, token, { id, product, quantity }) {
-  await shop.setQuantity(token, { product, quantity });
-  return shop.checkOut(token, { id });
-}
+const itemsOf = (product, count, id = 'a') => Array.from({ length: count }, (_, i) => `${product}/${id}${i}`);
+const totalOf = async (shop, wanted) => (await shop.stock()).find(({ product }) => product === wanted).total;
+
+// For a longer search: RUNS=1000 node --test --test-name-pattern 'one cart' shop.test.mjs
+await test('one cart is one order and takes its stock once, however often and wherever it is ordered', () =>
+  simulate({ regions, seed: 1, runs: Number(process.env.RUNS ?? 5) }, async (cluster) => {
+    const shops = await Promise.all(Object.keys(regions).map((region) => openShop(cluster, region, cluster.now)));
+    const [eu, us, asia] = shops;
+    await eu.fillShelves();
+    // Hashing passwords would take longer than the rest of a run, so each user's name is also a session token.
+    const db = await cluster.connect('eu');
+    for (const name of ['ana', 'bob']) await db.set(sessionKey(name), name, { regions: 'all' });
+
+    // Ana has a tab in each region, and one shows a further item. Bob wants all lamps, so only one of the two succeeds.
+    const cart = [...itemsOf('tea', 2), 'lamp/a0'];
+    const tabs = [
+      [eu, 'ana', cart],
+      [us, 'ana', cart],
+      [asia, 'ana', [...cart, 'mug/a']],
+      [us, 'bob', itemsOf('lamp', initialStock.lamp)],
+    ];
+    const shown = [];
+    const order = async ([shop, name, items]) => {
+      try {
+        shown.push({ ...(await shop.checkOut(name, { items })), wanted: items });
+      } catch (error) {
+        if (error.status !== 409 && error.retry !== 'later') throw error;
+      }
+    };
+    const settle = () => Promise.allSettled(shops.map((shop) => shop.settlePending()));
+    const orderTwice = (tab) => order(tab).then(() => order(tab));
+    await cluster.withFaults(() => Promise.all([...tabs.map(orderTwice), cluster.sleep(150).then(settle)]));
+    await order(tabs[0]);
+
+    let orders;
+    for (let round = 1; round <= 10; round++) {
+      await cluster.converged();
+      orders = [...(await asia.account('ana')).orders, ...(await asia.account('bob')).orders];
+      if (!orders.some(({ state }) => state === 'pending')) break;
+      await settle();
+    }
+    const [sale, ...others] = orders.filter(({ state }) => state !== 'sold out');
+    assert.deepEqual([sale.state, others], ['confirmed', []]);
+    for (const { product, total } of await asia.stock())
+      assert.equal(total, initialStock[product] - sale.items.filter((item) => item.startsWith(product)).length);
+    for (const { name, number, state, wanted } of shown) {
+      const stored = orders.find((each) => each.name === name && each.number === number);
+      assert.ok(wanted.every((item) => stored.items.includes(item)) && ['pending', stored.state].includes(state));
+    }
+  }));
 
 await test('a name belongs to one user, even if two regions request it concurrently and fail', () =>
   simulate({ regions, runs: 5 }, async (cluster) => {
     const shops = [await openShop(cluster, 'eu', cluster.now), await openShop(cluster, 'asia', cluster.now)];
-    const results = await cluster.withFaults(() => Promise.allSettled(shops.map((shop) => shop.signUp(ana))));
+    const results = await cluster.withFaults(() =>
+      Promise.allSettled(shops.map((shop, i) => shop.signUp({ ...ana, password: `password ${i}` }))),
+    );
     const failures = results.flatMap(({ reason }) => reason ?? []);
     assert.notEqual(failures.length, 0, 'both users got the name');
     for (const failure of failures) if (failure.status !== 409 && failure.code !== 'TIMEOUT') throw failure;
@@ -46,7 +94,7 @@ await test('users can sign up after the loss of any one region, and its names st
       cluster.destroy(lost);
       await cluster.sleep(5_000);
       const survivor = await openShop(cluster, lost === 'eu' ? 'us' : 'eu', cluster.now);
-      await assert.rejects(survivor.signUp(ana), { status: 409 });
+      await assert.rejects(survivor.signUp({ ...ana, password: 'another horse' }), { status: 409 });
       await survivor.signUp({ ...ana, name: 'bob' });
     });
 });
@@ -59,7 +107,7 @@ await test('a session needs the password, and ends with a sign-out or after an i
   await assert.rejects(us.account(other), { status: 401 });
 
   cluster.moveClock(sessionMs * 0.75);
-  await eu.setQuantity(token, { product: 'tea', quantity: 1 });
+  await eu.changeCart(token, { item: 'tea/a' });
   cluster.moveClock(sessionMs * 0.75);
   assert.equal((await eu.account(token)).name, 'ana');
   cluster.moveClock(sessionMs * 0.5);
@@ -68,60 +116,45 @@ await test('a session needs the password, and ends with a sign-out or after an i
 
 await test('the rate limit counts the requests of all regions, and starts again in the next window', async (t) => {
   const { cluster, clock, eu, us, token } = await openShops(t);
-  const tea = { product: 'tea', quantity: 1 };
-  for (let i = 0; i < rateLimit.requestsMax; i++) await eu.setQuantity(token, tea);
+  const tea = { item: 'tea/a' };
+  for (let i = 0; i < rateLimit.requestsMax; i++) await eu.changeCart(token, tea);
   await cluster.converged();
-  await assert.rejects(us.setQuantity(token, tea), { status: 429 });
+  await assert.rejects(us.changeCart(token, tea), { status: 429 });
   clock.nowMs += rateLimit.windowMs;
-  await us.setQuantity(token, tea);
+  await us.changeCart(token, tea);
 });
 
-await test('a cart keeps the changes from both sides of a partition', async (t) => {
+await test('a cart keeps the changes from both sides of a partition, also if one side has ordered it', async (t) => {
   const { cluster, eu, us, asia, token } = await openShops(t);
-  cluster.cut('eu');
-  await eu.setQuantity(token, { product: 'tea', quantity: 2 });
-  await us.setQuantity(token, { product: 'mug', quantity: 1 });
-  cluster.heal();
+  for (const item of ['tea/a', 'lamp/a']) await eu.changeCart(token, { item });
   await cluster.converged();
-  assert.deepEqual((await asia.account(token)).cart, { tea: 2, mug: 1 });
+  cluster.cutReplication('eu');
+  await eu.changeCart(token, { item: 'tea/b' });
+  await us.changeCart(token, { item: 'lamp/a', remove: true });
+  cluster.heal();
+  await us.checkOut(token, { items: ['tea/a'] });
+  await cluster.converged();
+  assert.deepEqual((await asia.account(token)).cart, ['tea/b']);
 });
 
-await test('a repeated checkout takes the stock once', async (t) => {
+await test('a checkout refuses items that are unknown, repeated or too many', async (t) => {
   const { eu, token } = await openShops(t);
-  const order = { id: 'a', product: 'mug', quantity: 2 };
-  assert.deepEqual(await buy(eu, token, order), { id: 'a', confirmed: true });
-  assert.deepEqual(await eu.checkOut(token, order), { id: 'a', confirmed: true });
-  assert.equal((await eu.stock()).find(({ product }) => product === 'mug').total, initialStock.mug - 2);
-  assert.deepEqual((await eu.account(token)).cart, {});
+  for (const items of [undefined, [], 'tea/a', ['car/a'], [7], ['tea/a', 'tea/a'], itemsOf('tea', 51)])
+    await assert.rejects(eu.checkOut(token, { items }), { status: 400 });
 });
 
-await test('disconnected regions do not sell the same lamps', async (t) => {
-  const { cluster, eu, us, asia, token } = await openShops(t);
-  cluster.cut('eu');
-  // Each side knows of 12 lamps.
-  const sales = [eu, us].map((shop, i) => buy(shop, token, { id: `${i}`, product: 'lamp', quantity: 7 }));
-  const refusals = (await Promise.allSettled(sales)).flatMap(({ reason }) => reason?.status ?? []);
-  assert.deepEqual([...new Set(refusals)], [409]);
-  cluster.heal();
-  await cluster.converged();
-  const sold = 7 * (await asia.account(token)).orders.length;
-  assert.equal((await asia.stock()).find(({ product }) => product === 'lamp').total, initialStock.lamp - sold);
-});
-
-await test('a destroyed region loses no session and no confirmed order, and its shop keeps selling', async (t) => {
+await test('a destroyed region loses no session and no order, and its shop keeps selling', async (t) => {
   const { cluster, eu, us, token } = await openShops(t);
-  const tea = { product: 'tea', quantity: 1 };
-  assert.equal((await buy(eu, token, { ...tea, id: 'before' })).confirmed, true);
+  assert.equal((await eu.checkOut(token, { items: ['tea/before'] })).state, 'confirmed');
   const newest = await eu.signIn(ana);
   cluster.cut('eu');
-  assert.equal((await buy(eu, token, { ...tea, id: 'during' })).confirmed, false);
+  await assert.rejects(eu.checkOut(token, { items: ['tea/during'] }), { code: 'TIMEOUT' });
   cluster.destroy('eu');
 
-  assert.equal((await us.account(newest)).name, 'ana');
   assert.equal((await eu.account(newest)).name, 'ana');
-  assert.equal((await buy(eu, newest, { ...tea, id: 'after' })).confirmed, true);
+  assert.equal((await eu.checkOut(newest, { items: ['tea/during'] })).state, 'confirmed');
   await eu.signUp({ ...ana, name: 'bob' });
   await cluster.converged();
-  const { orders } = await us.account(token);
-  assert.deepEqual(new Set(orders.map(({ id }) => id)), new Set(['before', 'after']));
+  assert.equal((await us.account(token)).orders.length, 2);
+  assert.equal(await totalOf(us, 'tea'), initialStock.tea - 2);
 });

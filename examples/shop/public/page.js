@@ -2,14 +2,20 @@
 const form = document.querySelector('#sign-in');
 const problem = document.querySelector('#problem');
 const copyOf = (id) => document.getElementById(id).content.firstElementChild.cloneNode(true);
-/** The ID stays the same until an order succeeds, so a second click after an error does not order twice. */
-let orderId = crypto.randomUUID();
+const productOf = (item) => item.split('/')[0];
+const noResponse = 'The shop did not respond. Your change may have been saved, and repeating an order is safe.';
+const orderMessages = {
+  pending: 'Order received. The list shows its state.',
+  confirmed: 'Order confirmed.',
+  'sold out': 'Not enough in stock.',
+};
 
 async function call(path, body) {
   const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await fetch(path, body && post);
-  const result = await response.json();
-  if (!response.ok) throw Object.assign(new Error(result.error), { status: response.status });
+  const { status, result } = await fetch(path, { ...(body && post), signal: AbortSignal.timeout(30_000) })
+    .then(async (response) => ({ status: response.status, result: await response.json() }))
+    .catch(() => ({ result: { error: noResponse } }));
+  if (status !== 200) throw Object.assign(new Error(result.error), { status });
   return result;
 }
 
@@ -17,14 +23,14 @@ class Column {
   #element = copyOf('region');
   #rows = new Map();
   #shownAtMs = 0;
-  #actions = Promise.resolve();
-  /** Null if the user is signed out. */
-  account = null;
+  #openActions = 0;
+  /** Null if the user is signed out, and undefined until that is known. */
+  account;
 
   constructor(region) {
     this.region = region;
     this.#element.ariaLabel = this.#find('h2').textContent = region;
-    this.#find('.order').onclick = () => this.#act(() => this.#order());
+    this.#find('.order').onclick = () => this.#act('orders', { items: this.account.cart });
     this.#find('.sign-out').onclick = () => changeSession(`${region}/sign-out`, {});
     document.querySelector('main').append(this.#element);
   }
@@ -35,56 +41,60 @@ class Column {
     if (startedAtMs < this.#shownAtMs) return;
     this.#shownAtMs = startedAtMs;
     // Only a 401 signs the user out. After another failure, the column keeps what it knows.
-    if (account.value || account.reason.status === 401) this.account = account.value ?? null;
+    if (account.value || account.reason.status === 401) this.#showAccount(account.value ?? null);
     const [level, text] = stateOf(this.region, status.value);
     Object.assign(this.#find('.state'), { className: `state ${level}`, textContent: text });
-    this.#find('.user').textContent = this.account ? `Signed in as ${this.account.name}` : 'Not signed in';
-    for (const stock of status.value?.stock ?? []) this.#showProduct(stock);
-    this.#find('.order').disabled = Object.keys(this.account?.cart ?? {}).length === 0;
-    this.#find('ul').replaceChildren(...(this.account?.orders ?? []).slice(0, 3).map(orderItem));
-    this.#find('.sign-out').hidden = !this.account;
+    for (const { product, total, here } of status.value?.stock ?? []) {
+      const row = this.#rows.get(product) ?? this.#addRow(product);
+      row.querySelector('.total').textContent = total;
+      row.querySelector('.here').textContent = here;
+    }
+    this.#showCart();
+  }
+
+  #showAccount(account) {
+    if (account?.name !== this.account?.name) this.#find('.message').textContent = '';
+    this.account = account;
+    this.#find('.user').textContent = account ? `Signed in as ${account.name}` : 'Not signed in';
+    this.#find('ul').replaceChildren(...(account?.orders ?? []).map(orderItem).reverse());
+    this.#find('.sign-out').hidden = !account;
     form.hidden = columns.some((column) => column.account);
   }
 
-  #showProduct({ product, total, here }) {
-    const row = this.#rows.get(product) ?? this.#addRow(product);
-    const quantity = this.#quantityOf(product);
-    for (const [name, value] of Object.entries({ total, here, quantity }))
-      row.querySelector(`.${name}`).textContent = value;
-    row.querySelector('.less').disabled = quantity === 0;
-    row.querySelector('.more').disabled = !this.account;
+  /** An order or a removal names the items that are shown, so its button waits until they are current. */
+  #showCart() {
+    for (const [product, row] of this.#rows) {
+      row.querySelector('.quantity').textContent = this.account ? this.#itemsOf(product).length : '';
+      row.querySelector('.less').disabled = this.#openActions > 0 || this.#itemsOf(product).length === 0;
+      row.querySelector('.more').disabled = !this.account;
+    }
+    this.#find('.order').disabled = this.#openActions > 0 || !this.account?.cart.length;
   }
 
   #addRow(product) {
     const row = this.#find('tbody').appendChild(copyOf('product'));
     row.querySelector('th').textContent = product;
-    const change = (by) => () =>
-      this.#act(async () => {
-        await call(`${this.region}/cart`, { product, quantity: this.#quantityOf(product) + by });
-      });
-    Object.assign(row.querySelector('.less'), { ariaLabel: `Remove ${product}`, onclick: change(-1) });
-    Object.assign(row.querySelector('.more'), { ariaLabel: `Add ${product}`, onclick: change(1) });
+    const remove = () => this.#act('cart', { item: this.#itemsOf(product)[0], remove: true });
+    const add = () => this.#act('cart', { item: `${product}/${crypto.randomUUID()}` });
+    Object.assign(row.querySelector('.less'), { ariaLabel: `Remove ${product}`, onclick: remove });
+    Object.assign(row.querySelector('.more'), { ariaLabel: `Add ${product}`, onclick: add });
     this.#rows.set(product, row);
     return row;
   }
 
-  async #order() {
-    const { confirmed } = await call(`${this.region}/orders`, { id: orderId });
-    orderId = crypto.randomUUID();
-    return confirmed ? 'Order confirmed.' : 'Order placed, but no other region has it yet.';
+  async #act(action, body) {
+    this.#openActions++;
+    this.#find('.message').textContent = '';
+    this.#showCart();
+    const { state, message } = await call(`${this.region}/${action}`, body).catch((error) => error);
+    await this.refresh();
+    this.#openActions--;
+    this.#find('.message').textContent ||= message ?? orderMessages[state] ?? '';
+    this.#showCart();
   }
 
-  /** Runs the clicks one after another, so that each sees the result of the previous one. */
-  #act(action) {
-    this.#actions = this.#actions.then(async () => {
-      const message = await action().catch((error) => error.message);
-      await this.refresh();
-      this.#find('.message').textContent = message ?? '';
-    });
-  }
-
-  #quantityOf(product) {
-    return this.account?.cart[product] ?? 0;
+  #itemsOf(product) {
+    return this.account?.cart.filter((item) => productOf(item) === product) ?? [];
   }
 
   #find(selector) {
@@ -99,14 +109,13 @@ function stateOf(region, status) {
   return status.unreachable.length > 0 ? ['warning', `Cannot reach ${status.unreachable[0]}`] : ['good', 'Connected'];
 }
 
-function orderItem({ items, placedAtMs }) {
-  const item = document.createElement('li');
-  const time = document.createElement('time');
-  item.textContent = Object.entries(items)
-    .map(([product, quantity]) => `${quantity} × ${product}`)
-    .join(', ');
+function orderItem({ items, placedAtMs, state }) {
+  const item = copyOf('order');
+  const [contents, time, label] = item.children;
+  const groups = [...Map.groupBy(items, productOf)];
+  contents.textContent = groups.map(([product, units]) => `${units.length} × ${product}`).join(', ');
   time.textContent = new Date(placedAtMs).toLocaleTimeString();
-  item.append(time);
+  Object.assign(label, { className: state, textContent: state });
   return item;
 }
 
@@ -120,10 +129,12 @@ async function changeSession(path, body) {
   }
 }
 
-form.onsubmit = (event) => {
+form.onsubmit = async (event) => {
   event.preventDefault();
   const { region, name, password } = form.elements;
-  void changeSession(`${region.value}/${event.submitter.value}`, { name: name.value, password: password.value });
+  event.submitter.disabled = true;
+  await changeSession(`${region.value}/${event.submitter.value}`, { name: name.value, password: password.value });
+  event.submitter.disabled = false;
 };
 
 const columns = (await call('regions')).map((region) => new Column(region));

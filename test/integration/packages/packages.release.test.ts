@@ -114,6 +114,8 @@ test.skipIf(chromiumPath === null || !hasNatsServer)(
     await dev.ready();
     const options = { cwd: project.folder, env: { SKERRY_DATA: dev.folder }, isAttached: true };
     const start = (...args: string[]): Program => new Program([process.execPath, ...args], options);
-    await shopThroughOutage({ endpoint: `ws://127.0.0.1:${shopPort + 210}`, start });
+    const browser = await launch();
+    onTestFinished(() => browser.close());
+    await shopThroughOutage(browser, { endpoint: `ws://127.0.0.1:${shopPort + 210}`, start });
   },
 );

@@ -1,9 +1,9 @@
 import { connect } from '@skerry/client';
-import type { Locator } from 'playwright-core';
+import type { Browser } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
-import { launch } from '../../support/chromium.ts';
 import type { Program } from '../../support/harness/program.ts';
 import { inspect, openPage, takeScreenshot } from '../console/browser.ts';
+import { Tab } from './customer.ts';
 
 export interface ShopSetup {
   /** A node of region-2, in a running dev cluster of three regions. */
@@ -12,54 +12,52 @@ export interface ShopSetup {
   readonly start: (...args: string[]) => Program;
 }
 
-/** A customer shops in Chromium, before and after the example's script destroys region-1. */
-export async function shopThroughOutage({ endpoint, start }: ShopSetup): Promise<void> {
-  const server = start('server.mjs', '--port', '0', endpoint);
-  onTestFinished(() => server.kill());
-  const browser = await launch();
-  onTestFinished(() => browser.close());
-  const url = await server.until('its address', () => /http:\S+/.exec(server.stdout)?.[0]);
-  const { page, problems } = await openPage(browser, url);
-  const [one, two, three] = [1, 2, 3].map((n) => page.getByRole('region', { name: `region-${n}` })) as [
-    Locator,
-    Locator,
-    Locator,
-  ];
-  const click = (column: Locator, name: string): Promise<void> => column.getByRole('button', { name }).click();
+export function startServer({ endpoint, start }: ShopSetup): Program {
+  return start('server.mjs', '--port', '0', endpoint);
+}
 
-  await page.getByLabel('Name').fill('ana');
-  await page.getByLabel('Password').fill('short');
-  await page.getByRole('button', { name: 'Sign up' }).click();
+/** Waits until the server listens. */
+export function urlOf(server: Program): Promise<string> {
+  return server.until('its address', () => /http:\S+/.exec(server.stdout)?.[0]);
+}
+
+/** A customer shops in Chromium, before and after the example's script destroys region-1. */
+export async function shopThroughOutage(browser: Browser, setup: ShopSetup): Promise<void> {
+  const server = startServer(setup);
+  onTestFinished(() => server.kill());
+  const url = await urlOf(server);
+  const { page, problems } = await openPage(browser, url);
+  const tab = new Tab(page);
+
+  await (await tab.signUpButton('ana', 'short')).click();
   await page.getByRole('alert').getByText('A password has 8 to 200 characters.').waitFor();
-  await page.getByLabel('Password').fill('correct horse');
-  await page.getByRole('button', { name: 'Sign up' }).click();
-  for (const name of ['Add mug', 'Add mug', 'Add lamp', 'Order']) await click(one, name);
-  await one.getByText('Order confirmed.').waitFor();
+  await tab.signUp('ana');
+  await tab.click(1, 'Add mug', 'Add mug', 'Order');
+  await tab.orders(1).getByText('confirmed').waitFor();
   await expectRefusals(url);
 
-  const outage = start('outage.mjs', url);
+  const outage = setup.start('outage.mjs', url);
   onTestFinished(() => outage.kill());
-  await three.getByRole('listitem').getByText('2 × mug').waitFor();
-  await three.getByRole('row', { name: /^mug 88 / }).waitFor();
+  await tab.sees(3, '2 × mug');
+  await tab.seesInStock(3, 'mug', 88);
   expect(await outage.ended).toEqual({ code: 0, stdout: outageOutput, stderr: '' });
 
-  await one.getByText(/^Failed over to region-[23]$/).waitFor();
-  for (const name of ['Add tea', 'Order']) await click(one, name);
-  await one.getByText('1 × tea').waitFor();
-  await one.getByText('Order confirmed.').waitFor();
-  await click(two, 'Add mug');
-  for (const column of [one, two, three]) {
-    await column.getByText('Signed in as ana').waitFor();
-    await column.getByRole('row', { name: /^mug .*Remove mug 1 Add mug$/ }).waitFor();
+  await tab.sees(1, /^Failed over to region-[23]$/);
+  await tab.click(1, 'Add tea', 'Order');
+  await tab.orders(1).filter({ hasText: '1 × tea' }).getByText('confirmed').waitFor();
+  await tab.click(2, 'Add mug');
+  for (const region of [1, 2, 3]) {
+    await tab.sees(region, 'Signed in as ana');
+    await tab.seesInCart(region, 'mug', 1);
   }
   await takeScreenshot(page, 'shop', 600);
 
-  const db = await connect({ endpoints: [endpoint] });
+  const db = await connect({ endpoints: [setup.endpoint] });
   onTestFinished(() => db.close());
-  await db.set('shop/order/ana/markup', JSON.stringify({ items: { '<b>x</b>': 1 }, placedAtMs: Date.now() }));
-  await two.getByText('1 × <b>x</b>').waitFor();
+  await db.set('shop/orders/ana', JSON.stringify([{ number: 1, items: ['<hr>/1'], placedAtMs: 0, state: 'sold out' }]));
+  await tab.sees(2, '1 × <hr>');
   await inspect(page, 'shop');
-  await click(two, 'Sign out');
+  await tab.click(2, 'Sign out');
   await page.getByLabel('Password').waitFor();
   expect(problems).toEqual([]);
 
@@ -68,19 +66,10 @@ export async function shopThroughOutage({ endpoint, start }: ShopSetup): Promise
   expect(await server.ended).toMatchObject({ code: 0, stderr: '' });
 }
 
-const outageOutput = `All regions are connected:
-  region-1: order confirmed
-  region-2: order confirmed
-  region-3: order confirmed
-region-1 is cut off:
-  region-1: order not confirmed
-  region-2: order confirmed
-  region-3: order confirmed
-region-1 is destroyed:
-  region-1: order confirmed
-  region-2: order confirmed
-  region-3: order confirmed
-Every customer is still signed in, no confirmed order is lost, and nothing is oversold.
+const outageOutput = `All regions are connected, and each customer's order is confirmed.
+region-1 is cut off, and each customer's order is confirmed.
+region-1 is destroyed, and each customer's order is confirmed.
+Every customer is still signed in, and each cart became one order.
 To repair the cluster, run "skerry chaos heal" and "skerry chaos start-region region-1".
 `;
 
