@@ -12,7 +12,7 @@ export interface ShopSetup {
   readonly start: (...args: string[]) => Program;
 }
 
-export function startServer({ endpoint, start }: ShopSetup): Program {
+export function startShop({ endpoint, start }: ShopSetup): Program {
   return start('server.mjs', '--port', '0', endpoint);
 }
 
@@ -23,7 +23,7 @@ export function urlOf(server: Program): Promise<string> {
 
 /** A customer shops in Chromium, before and after the example's script destroys region-1. */
 export async function shopThroughOutage(browser: Browser, setup: ShopSetup): Promise<void> {
-  const server = startServer(setup);
+  const server = startShop(setup);
   onTestFinished(() => server.kill());
   const url = await urlOf(server);
   const { page, problems } = await openPage(browser, url);

@@ -8,7 +8,7 @@ import { Program } from '../../support/harness/program.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { repository } from '../packages/project.ts';
 import { Tab } from './customer.ts';
-import { expectUnitTestsPass, shopThroughOutage, startServer, urlOf, type ShopSetup } from './journey.ts';
+import { expectUnitTestsPass, shopThroughOutage, startShop, urlOf, type ShopSetup } from './journey.ts';
 
 const starter =
   (env: NodeJS.ProcessEnv) =>
@@ -31,7 +31,7 @@ describe.skipIf(chromiumPath === null)("the shop's page (skipped without chromiu
     dev = new DevProcess(basePort, ['--nodes', '1,1,1']);
     await dev.ready();
     setup = { endpoint: `ws://127.0.0.1:${basePort + 210}`, start: starter({ SKERRY_DATA: dev.folder }) };
-    server = startServer(setup);
+    server = startShop(setup);
     [url, browser, db] = await Promise.all([urlOf(server), launch(), connect({ endpoints: [setup.endpoint] })]);
     // An order is confirmed immediately only if its region already has a share of the stock.
     for (const region of ['region-1', 'region-2', 'region-3'])
