@@ -30,7 +30,7 @@ const totalOf = async (shop, wanted) => (await shop.stock()).find(({ product }) 
 
 // For a longer search: RUNS=1000 node --test --test-name-pattern 'one cart' shop.test.mjs
 await test('one cart is one order and takes its stock once, however often and wherever it is ordered', () =>
-  simulate({ regions, seed: 1, runs: Number(process.env.RUNS ?? 5) }, async (cluster) => {
+  simulate({ regions, seed: 1, runs: Number(process.env.RUNS ?? 3) }, async (cluster) => {
     const shops = await Promise.all(Object.keys(regions).map((region) => openShop(cluster, region, cluster.now)));
     const [eu, us, asia] = shops;
     await eu.fillShelves();

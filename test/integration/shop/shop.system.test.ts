@@ -15,7 +15,8 @@ const starter =
   (...args: string[]): Program =>
     new Program([process.execPath, ...args], { cwd: join(repository, 'examples', 'shop'), env, isAttached: true });
 
-test("the shop's unit tests pass", () => expectUnitTestsPass(starter({})));
+// One process runs all of the example's tests, including its simulations, so it gets the time of several.
+test("the shop's unit tests pass", () => expectUnitTestsPass(starter({})), 600_000);
 
 // The page runs only in a browser.
 describe.skipIf(chromiumPath === null)("the shop's page (skipped without chromium)", () => {
