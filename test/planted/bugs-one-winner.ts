@@ -840,6 +840,21 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     caughtBy: test(commands, 'the notice of `region add` says what a second region changes, and that both must be up'),
   },
   {
+    name: 'console-saves-in-region',
+    what: "The console decides a save in its own region, so that two regions' edits both succeed.",
+    edits: [
+      {
+        file: 'packages/apps/console/src/io/write.ts',
+        find: "mode === 'blind' || !isPlain",
+        replace: "mode === 'blind' || isPlain",
+      },
+    ],
+    caughtBy: test(
+      'test/integration/console/saved-drafts.test.ts',
+      'of two regions that save an edit of the same version, one succeeds',
+    ),
+  },
+  {
     name: 'cluster-init-omits-conditions',
     what: '`cluster init` does not say what several regions change for applications.',
     edits: [
