@@ -6,6 +6,7 @@
 import { interruptible, type NodeId, type RegionId } from '@skerry/base';
 import type { ChangeRule, ChangeRuleInput, ChangeRuleName } from '@skerry/delivery-records';
 import {
+  partitionOf,
   withLagKnown,
   type ClientLimits,
   type Expiry,
@@ -864,6 +865,12 @@ export class Client extends TypedValues {
   onClose(listener: () => void): () => void {
     this.#closeListeners.add(listener);
     return () => void this.#closeListeners.delete(listener);
+  }
+
+  /** @internal False if the connected node has reported that it knows no leader for the key's partition. */
+  hasLeader(key: string): boolean {
+    const leaders = this.#regions.welcome?.leaders ?? [];
+    return leaders.length === 0 || leaders[partitionOf(key, leaders.length)] !== null;
   }
 
   /** The limits of the connected node, or null while there is none. */

@@ -22,7 +22,7 @@ export interface Host {
 }
 
 /** The part of a {@link Host} that does no I/O. */
-export type Runtime = Pick<Host, 'nowMs' | 'wallMs' | 'setTimer' | 'random'>;
+export type Runtime = Pick<Host, 'nowMs' | 'wallMs' | 'stampMs' | 'setTimer' | 'random'>;
 
 /** TLS options for connections from Node.js. Each field holds the contents of a PEM file, as text or a `Buffer`, and not its path. */
 export interface ClientTls {
