@@ -16,6 +16,8 @@ export interface VirtualClusterOptions
   readonly seed?: number;
   /** If true, delays vary, and a client's own region is a little away too, so that every call takes time. */
   readonly hasJitter?: boolean;
+  /** If true, as in the published clusters, the clients of a region start on different nodes, and traffic between those takes time. */
+  readonly hasDistinctNodes?: boolean;
 }
 
 export const defaultRegions: Readonly<Record<string, number>> = { local: 1 };

@@ -35,6 +35,15 @@ test('by default, two regions both win a race of regional swaps, and a call to a
   }
 });
 
+test('the clients of a region use different nodes, which learn of a quorum-less write only after a delay', async () => {
+  const { cluster, db } = await start({ regions: { eu: 3 } });
+  const clients = [db, await cluster.connect(), await cluster.connect()];
+  expect(clients.map(({ connection }) => connection?.node)).toEqual(cluster.nodes('eu'));
+  const startMs = performance.now();
+  await db.set('k', 'v', { consistent: false, w: 2 });
+  expect(performance.now() - startMs).toBeGreaterThan(1.9);
+});
+
 test('a test that blocks the process for longer than an election timeout causes no election', async () => {
   const { db } = await start({ regions: { eu: 3 } });
   const term = async () => (await db.status()).partitions[0]!.term;

@@ -10,7 +10,11 @@ import { requireRealTimers } from '../time/real-time.ts';
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   checkClusterOptions(options, 'startCluster');
   requireRealTimers();
-  return new VirtualCluster({ ...options, latencyMs: options.latencyMs ?? latencyMsDefault }).start({
+  return new VirtualCluster({
+    ...options,
+    latencyMs: options.latencyMs ?? latencyMsDefault,
+    hasDistinctNodes: true,
+  }).start({
     isRealTime: true,
   });
 }

@@ -35,6 +35,7 @@ interface Credentials {
 }
 
 const noTime = { min: 0, max: 0 };
+const nodeLatencyMs = 1;
 const startMsMax = 30_000;
 /** A change of the voters can wait for the previous one, which takes about 17 seconds. */
 const voteMsMax = 60_000;
@@ -60,6 +61,8 @@ export class VirtualCluster implements Cluster {
   readonly #clients = new Map<Client, ClientHost>();
   /** The pairs of regions, by {@link pairName}, whose current cut lets clients pass. */
   readonly #replicationCuts = new Map<string, readonly [RegionId, RegionId]>();
+  /** How many clients have connected in each region. */
+  readonly #connectCounts = new Map<string, number>();
   #closed: Promise<void> | null = null;
 
   constructor(options: VirtualClusterOptions) {
@@ -118,7 +121,8 @@ export class VirtualCluster implements Cluster {
       );
     if (options.region !== undefined) this.#region(options.region);
     const host = this.host(home, { accessToken });
-    const client = await this.finish(connectWith(host, { ...options, endpoints: this.endpoints(home) }), Infinity);
+    const endpoints = this.#nextEndpoints(home);
+    const client = await this.finish(connectWith(host, { ...options, endpoints }), Infinity);
     this.#clients.set(client, host);
     return client;
   }
@@ -263,6 +267,21 @@ export class VirtualCluster implements Cluster {
     return this.#clients.keys();
   }
 
+  /** A client starts on its first endpoint. If all shared one node, quorum-less calls would seem consistent. */
+  #nextEndpoints(region: string): string[] {
+    const all = this.endpoints(region);
+    if (this.#options.hasDistinctNodes !== true) return all;
+    const count = this.#connectCounts.get(region) ?? 0;
+    this.#connectCounts.set(region, count + 1);
+    return [...all.slice(count % all.length), ...all.slice(0, count % all.length)];
+  }
+
+  get #nodeDelayMs(): Range {
+    const { latencyMs = 0, hasDistinctNodes = false } = this.#options;
+    const ms = hasDistinctNodes ? Math.min(latencyMs, nodeLatencyMs) : 0;
+    return { min: ms, max: ms };
+  }
+
   get #nearDelayMs(): Range {
     return this.#options.hasJitter === true ? { min: 0.5, max: 1.5 } : noTime;
   }
@@ -287,7 +306,7 @@ export class VirtualCluster implements Cluster {
       index,
       founders: nodeNamesOf(region, nodeCount).map(nodeId),
       hardware: { syncMs: noTime, turnMsMax: 0 },
-      network: { delayMs: noTime, messageFaultChance: 0 },
+      network: { delayMs: this.#nodeDelayMs, messageFaultChance: 0 },
       random: this.#random.fork(),
       settingsOf: () => ({
         ...this.#options,

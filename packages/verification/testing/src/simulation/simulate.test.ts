@@ -28,6 +28,13 @@ test('a failure names its faults and a seed, which replays it', async () => {
   expect((await failureOf({ regions, seed: error.seed, faults: ['cut'] }, impatient)).faults).toEqual(error.faults);
 });
 
+test('quorum-less additions race within one healthy region, as in production', () =>
+  simulate({ regions: { eu: 3 }, seed: 1, runs: 3 }, async (cluster) => {
+    const clients = [await cluster.connect(), await cluster.connect(), await cluster.connect()];
+    const added = await Promise.all(clients.map((db) => db.counter('hits').add(1, { consistent: false })));
+    expect(added.map(({ value }) => value)).toEqual([1n, 1n, 1n]);
+  }));
+
 test('faults are aimed at each step of a global write', async () => {
   const steps = new Set<string>();
   for (let seed = 1; seed <= 150 && steps.size < 5; seed++) {

@@ -38,7 +38,7 @@ export class SimulationRun extends VirtualCluster implements SimulatedCluster {
   constructor(options: RunOptions) {
     const random = streamOf(options.seed, 'faults');
     const wallMs = startWallMs + randomInt(random, 0, yearMs);
-    super({ ...options, wallMs, hasJitter: true });
+    super({ ...options, wallMs, hasJitter: true, hasDistinctNodes: true });
     this.#options = options;
     this.#random = random;
     this.#beginWallMs = wallMs;
