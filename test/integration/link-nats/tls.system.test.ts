@@ -15,10 +15,10 @@ let folder = '';
 
 beforeAll(async () => {
   folder = createTestDirectory('nats-tls');
-  const node = (name: string, ...hosts: string[]) => ({ cluster: 'test', region: 'north', node: name, hosts });
-  const nodes = [node('here', '127.0.0.1'), node('named', 'localhost'), node('elsewhere', 'nats.example')];
+  const hosts = { here: '127.0.0.1', named: 'localhost', elsewhere: 'nats.example' };
+  const servers = Object.entries(hosts).map(([name, host]) => ({ name, hosts: [host] }));
   for (const name of ['ours', 'foreign'])
-    await makeCertificates({ folder: join(folder, name), nodes, clients: ['a'], days: 30 });
+    await makeCertificates({ folder: join(folder, name), nodes: [], servers, clients: ['a'], days: 30 });
 });
 
 afterAll(() => removeTestDirectory(folder));

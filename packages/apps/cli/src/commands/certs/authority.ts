@@ -22,6 +22,8 @@ export interface CertificateRequest {
 
 /** P-256 with SHA-256, which every version of Node, every browser and NATS accept. */
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+/** Every node's certificate has this host name, because a proxy such as nginx verifies all servers of a group against one name. */
+const sharedNodeHost = 'skerry';
 const dayMs = 24 * 3_600_000;
 /** Certificates are backdated by this much, to tolerate clock skew. */
 const backdateMs = 3_600_000;
@@ -58,7 +60,8 @@ export async function issue(
   const signer = new x509.X509Certificate(authority.cert);
   const signingKey = await importKey(authority.key);
   const keys = await newKeys();
-  const names: JsonGeneralName[] = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }));
+  const allHosts = uri === null ? hosts : [...new Set([...hosts, sharedNodeHost])];
+  const names: JsonGeneralName[] = allHosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }));
   if (uri !== null) names.push({ type: 'url', value: uri });
   // Verifiers compare it with the identifier in the CA's certificate, which each tool derives differently.
   const keyId = signer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;

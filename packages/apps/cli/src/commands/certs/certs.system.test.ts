@@ -35,7 +35,7 @@ test('certs create writes CA, node and client keys with mode 600, and certs show
   for (const name of ['ca', 'a', 'ops']) expect(statSync(join(folder, `${name}-key.pem`)).mode & 0o777).toBe(0o600);
   const { out } = await certs('show', join(folder, 'a.pem'), join(folder, 'ca.pem'));
   expect(out).toMatch(
-    /a\.pem +a +Skerry authority +\d{4}-\d\d-\d\d +a\.example\.com 10\.0\.0\.1 spiffe:\/\/\S+\/node\/a\n/,
+    /a\.pem +a +Skerry authority +\d{4}-\d\d-\d\d +a\.example\.com 10\.0\.0\.1 skerry spiffe:\/\/\S+\/node\/a\n/,
   );
   expect(out).toMatch(/ca\.pem +Skerry authority +Skerry authority/);
 });
@@ -68,6 +68,18 @@ test.each(['P-256', 'P-384', 'RSA-2048'] as const)(
     expect(made.out).toMatch(/a\.pem +a +new /);
   },
 );
+
+test("certs renew gives a node's certificate the shared name if it lacks it", async () => {
+  const ca = await foreignCertificate({ subject: 'CN=root' });
+  const a = await foreignCertificate({ subject: 'CN=a', by: ca, uri: 'spiffe://skerry/cluster/c/region/r/node/a' });
+  mkdirSync(folder);
+  for (const [name, { cert, key }] of Object.entries({ ca, a })) {
+    writeFileSync(join(folder, `${name}.pem`), cert);
+    writeFileSync(join(folder, `${name}-key.pem`), key);
+  }
+  const { out } = await certs('renew', folder, '--days', '7');
+  expect(out).toContain(' skerry spiffe://skerry/cluster/c/region/r/node/a');
+});
 
 test('certs show prints a certificate that has no subject', async () => {
   const by = await foreignCertificate({ subject: 'CN=root' });
