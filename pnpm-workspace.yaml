@@ -37,7 +37,10 @@ catalog:
   etcd3: 1.1.2
   express: 5.3.0
   express-rate-limit: 8.7.6
+  # Tests run the oldest versions that @skerry/express supports.
+  express-rate-limit-7.0: npm:express-rate-limit@7.0.0
   express-session: 1.19.0
+  express-session-1.17: npm:express-session@1.17.0
   # 5 needs Node.js 22.
   fast-check: 4.10.2
   fastify: 5.12.10
@@ -62,6 +65,7 @@ catalog:
   oxlint: 1.101.0
   oxlint-tsgolint: 7.1.2003
   p-limit: 7.3.3
+  passport: 0.7.0
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0

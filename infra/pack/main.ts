@@ -28,7 +28,12 @@ const client = '@skerry/client';
 const optional = { '@automerge/automerge': '^3.5.0' };
 await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional });
 await bundleLibrary(repository, { name: 'recipes', forBrowsers: true, peers: [client] });
-await bundleLibrary(repository, { name: 'express', forBrowsers: false, peers: [client] });
+await bundleLibrary(repository, {
+  name: 'express',
+  forBrowsers: false,
+  peers: [client],
+  optional: { 'express-rate-limit': '^7.0.0 || ^8.0.0', 'express-session': '^1.17.0' },
+});
 await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client] });
 await bundleLibrary(repository, {
   name: 'delivery',

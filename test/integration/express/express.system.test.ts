@@ -6,10 +6,12 @@ import { expect, test } from 'vitest';
 import { cleanedUp, killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { startNodeProgram } from '../../support/harness/node.ts';
 import { outputOf, Program } from '../../support/harness/program.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
-import { freePorts } from '../../support/ports.ts';
+import { freeBasePort, freePorts } from '../../support/ports.ts';
 import { hasNginx, nginxConfig } from '../agent/nginx.ts';
 import { repository } from '../packages/project.ts';
 import { blocksOf } from '../packages/readme.ts';
@@ -54,10 +56,11 @@ async function startApp(region: Region) {
 }
 
 /** A service in another language, which sends the requests of the manual's table through nginx. */
-async function startService(regions: readonly Region[]) {
+async function startService(hosts: string[], secured?: { readonly ca: string; readonly token: string }) {
   const [port] = await freePorts(1);
-  const hosts = regions.map(hostOf);
-  const config = blocksOf('nginx', page)[0]!
+  const block = blocksOf('nginx', page)[0]!;
+  const plain = block.replace('https:', 'http:').replaceAll(/proxy_ssl_.*/g, '');
+  const config = (secured === undefined ? plain : block.replace(/\/\S+\/ca\.pem/, secured.ca))
     .replaceAll(/\S+\.example\.com:7110/g, () => hosts.shift()!)
     .replace(':7100', `:${port}`);
   const directory = temporaryDirectory();
@@ -70,10 +73,14 @@ async function startService(regions: readonly Region[]) {
   return async (step: string, names: Readonly<Record<string, string>>) => {
     const [, , method, path, body = null] = rows.find(([, name]) => name!.startsWith(step))!;
     const url = `http://127.0.0.1:${port}${path!.replaceAll(/HASH|WINDOW|LOCATION/g, (name) => names[name]!)}`;
-    const headers = body === null ? {} : { 'content-type': 'application/json' };
+    const headers = {
+      ...(body !== null && { 'content-type': 'application/json' }),
+      ...(secured && { authorization: `Bearer ${secured.token}` }),
+    };
     const response = await fetch(url, { method: method!, body, headers });
-    const json = (await response.json()) as { region: string; view?: { fields: object; total: string } };
-    expect(response.ok, JSON.stringify(json)).toBe(true);
+    const text = await response.text();
+    expect(response.ok, text + nginx.stderr).toBe(true);
+    const json = JSON.parse(text) as { region: string; view?: { fields: object; total: string } };
     return { ...json, location: response.headers.get('location')! };
   };
 }
@@ -83,10 +90,29 @@ function cookieOf(id: string): string {
   return `connect.sid=${encodeURIComponent(`s:${id}.${signature}`)}`;
 }
 
+/** Express cannot be loaded under the export conditions of vitest, so these scenarios run in a process of their own. */
+function startScript(file: string): Program {
+  const code = [blocksOf('js', 'docs/testing.md')[1]!, blocksOf('js', page)[0]!];
+  return new Program([process.execPath, file, ...code], { cwd: import.meta.dirname, env: { SESSION_SECRET: secret } });
+}
+
+test('under the oldest and the newest middleware, a failed logout is final, a limit is exact, and a failed decrement only warns', async () => {
+  const program = startScript('libraries.mjs');
+  const results = (await outputOf(program)).trim().split('\n');
+  const expected = {
+    passportLogout: '503 204 nobody nobody',
+    passportLogoutBeforeArrival: '503 204 nobody nobody',
+    plainLogout: '503 204 nobody nobody',
+    otherSave: '503 204 ana ana',
+    passedOfBurst: 5,
+    failedDecrement: ['TIMEOUT'],
+  };
+  expect(results.map((line) => JSON.parse(line) as object)).toEqual([expected, expected]);
+  expect(program.stderr).toBe('');
+});
+
 test('with requireMajority, a confirmed logout survives the loss of its region, and any other is a 503', async () => {
-  const code = [blocksOf('js', page)[0]!, blocksOf('js', 'docs/testing.md')[1]!];
-  const options = { cwd: import.meta.dirname, env: { SESSION_SECRET: secret } };
-  const program = new Program([process.execPath, 'logout.mjs', ...code], options);
+  const program = startScript('logout.mjs');
   const { duringFaults, ...scripted } = JSON.parse(await outputOf(program)) as Record<string, string[]>;
   expect(scripted).toEqual({ byDefault: ['204 200'], cutOff: ['503 200'], repeated: ['503 204 401'] });
   expect(duringFaults!.filter((statuses) => !statuses.startsWith('503'))).toEqual(['204 401']);
@@ -99,7 +125,11 @@ test.skipIf(!hasNatsServer || !hasNginx)(
   async () => {
     const cluster = cleanedUp(await Cluster.start({ link: 'nats', sizes: [1, 1, 1] }));
     const [one, two, three] = [cluster.region(0), cluster.region(1), cluster.region(2)];
-    const [eu, us, service] = await Promise.all([startApp(one), startApp(two), startService(cluster.regions)]);
+    const [eu, us, service] = await Promise.all([
+      startApp(one),
+      startApp(two),
+      startService(cluster.regions.map(hostOf)),
+    ]);
     const db = await three.client();
     // The voters of a new cluster, and its version, follow its first contacts.
     await until('deadlines to work', () =>
@@ -147,5 +177,32 @@ test.skipIf(!hasNatsServer || !hasNginx)(
     await cluster.level();
     expect((await eu.send('GET', '/me')).status).toBe(429);
     expect(eu.program.stderr + us.program.stderr).toBe('');
+  },
+);
+
+// The test needs nginx.
+test.skipIf(!hasNginx)(
+  'nginx verifies the certificates of cluster init, and fails over to the next region (skipped without nginx)',
+  async () => {
+    const [shop, basePort] = [join(temporaryDirectory(), 'shop'), await freeBasePort()];
+    const hosts = ['eu', 'us', 'ap'].map((region, at) => ({ region, host: `127.0.0.1:${basePort + 100 * at + 110}` }));
+    const regions = hosts.flatMap(({ region, host }) => ['--region', `${region}=${host}`]);
+    expect(await skerry('', ['cluster', 'init', shop, ...regions])).toMatchObject({ code: 0 });
+    const [first] = hosts.map(({ region }) => {
+      const flags = ['--config', 'node.json', '--data-folder', join(shop, region)];
+      return killedAtEnd(startNodeProgram(flags, { cwd: join(shop, 'nodes', `${region}-1`) }));
+    });
+    const profile = join(shop, 'operator.json');
+    const linked = await skerry('', ['region', 'wait', '--timeout', '2m'], { env: { SKERRY_CONFIG: profile } });
+    expect(linked).toMatchObject({ code: 0 });
+    const { accessToken: token } = JSON.parse(readFileSync(profile, 'utf8')) as { accessToken: string };
+    const addresses = hosts.map(({ host }) => host);
+    const service = await startService(addresses, { ca: join(shop, 'ca.pem'), token });
+
+    const names = { HASH: hashOf('an ID of the service'), WINDOW: '1' };
+    await service('Wait', { LOCATION: (await service('Log in', names)).location });
+    await first!.kill();
+    for (const step of ['Save', 'Renew', 'Read', 'Count', 'Log out'])
+      expect((await service(step, names)).region, step).not.toBe('eu');
   },
 );

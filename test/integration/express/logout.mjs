@@ -1,21 +1,12 @@
 // Logs out of the manual's application under `simulate`, and prints the status codes.
-// The arguments are the application's code, and that of the manual's function `send`.
-import { once } from 'node:events';
-import { createServer, request } from 'node:http';
-import { duplexPair } from 'node:stream';
-import { text } from 'node:stream/consumers';
-import { compileFunction } from 'node:vm';
 import { SkerryError } from '@skerry/client';
 import { rateLimitStore, sessionStore } from '@skerry/express';
 import { simulate } from '@skerry/testing';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
+import { application, run, send } from './manual.mjs';
 
-const [application, helper] = process.argv.slice(2).map((code) => code.replaceAll(/^import .*/gm, ''));
-const run = (code, scope) =>
-  compileFunction(`return (async () => {${code}})();`, Object.keys(scope))(...Object.values(scope));
-const send = await run(`${helper} return send;`, { once, createServer, request, duplexPair, text });
 const me = "app.get('/me', (request, response) => response.sendStatus(request.session.user ? 200 : 401));";
 
 async function startApp(db, requireMajority) {

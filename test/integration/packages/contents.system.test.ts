@@ -76,6 +76,17 @@ test.each(['client/client.js', 'client/browser/client.js', 'library/dist.js', 'l
   },
 );
 
+test('@skerry/express declares the versions of its middleware, from the oldest that is tested', () => {
+  const oldest = (name: string): string => new RegExp(`npm:${name}@(.+)`).exec(read('pnpm-workspace.yaml'))![1]!;
+  expect(JSON.parse(read('dist/express/package.json'))).toMatchObject({
+    peerDependencies: {
+      'express-session': `^${oldest('express-session')}`,
+      'express-rate-limit': `^${oldest('express-rate-limit')} || ^8.0.0`,
+    },
+    peerDependenciesMeta: { 'express-session': { optional: true }, 'express-rate-limit': { optional: true } },
+  });
+});
+
 test('@skerry/testing exports only its main entry, and takes the client from the application', () => {
   const { exports, peerDependencies } = JSON.parse(read('dist/testing/package.json')) as Record<
     'exports' | 'peerDependencies',

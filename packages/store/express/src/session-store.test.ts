@@ -1,7 +1,12 @@
 import { promisify } from 'node:util';
-import { startVirtualCluster, type VirtualCluster, type VirtualClusterOptions } from '@skerry/testing/internal';
+import {
+  proxyOf,
+  startVirtualCluster,
+  type VirtualCluster,
+  type VirtualClusterOptions,
+} from '@skerry/testing/internal';
 import session, { type SessionData } from 'express-session';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { sessionStore, type SessionStoreOptions } from './session-store.ts';
 
 const [hourMs, dayMs] = [3_600_000, 86_400_000];
@@ -242,4 +247,100 @@ test('wrong arguments name their remedy', async () => {
   expect(() => sessionStore(session, eu.db, { ttl: 60 } as never)).toThrow('has no option "ttl"');
   expect(() => sessionStore(session, eu.db, { ttlMs: 0 })).toThrow('ttlMs: expected a number');
   expect(() => sessionStore(session, eu.db, { requireMajority: 'no' as never })).toThrow('expected a boolean');
+});
+
+test('without a callback, each call returns a promise, whose failure is a warning if nobody awaits it', async () => {
+  const { cluster, eu } = await start({ eu: 1 });
+  const store = sessionStore(session, eu.db);
+  await cluster.finish(store.set(id, ana()));
+  await cluster.finish(store.touch(id, ana()));
+  expect(await cluster.finish(store.get(id))).toEqual(ana());
+  await cluster.finish(store.destroy(id));
+  expect(await cluster.finish(store.get(id))).toBeNull();
+
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  cluster.stop('eu');
+  for (const call of [store.get(id), store.set(id, ana()), store.touch(id, ana()), store.destroy(id)].map(
+    async (promise) => expect(cluster.finish(promise)).rejects.toMatchObject({ code: 'TIMEOUT' }),
+  ))
+    await call;
+  void store.destroy(id);
+  await cluster.advance(10_000);
+  expect(warn.mock.calls).toMatchObject([[{ code: 'TIMEOUT' }]]);
+});
+
+test.for(['generate', 'createSession'])('a store refuses an express-session that bypasses its %s', async (name) => {
+  const { eu } = await start({ eu: 1 });
+  const changed = (options: session.SessionOptions) => {
+    const own = Object.create(options.store!) as session.Store;
+    const get: session.Store['get'] = (...args) => options.store!.get(...args);
+    const kept = name === 'generate' ? 'createSession' : 'generate';
+    Object.defineProperties(own, {
+      get: { value: get },
+      [name]: { value: Reflect.get(session.Store.prototype, name), writable: true },
+      [kept]: {
+        get: () => (Reflect.get(options.store!, kept) as () => void).bind(options.store),
+        set: (value: unknown) => Reflect.set(options.store!, kept, value),
+      },
+    });
+    return session({ ...options, store: own });
+  };
+  const module = Object.assign(changed, { Store: session.Store });
+  for (const given of [module, { default: module, Store: session.Store }])
+    expect(() => sessionStore(given, eu.db)).toThrow('does not work with this version of express-session');
+});
+
+/** Two servers of one region, and the number of renewals that they have written. `skewMs` is the error of their clocks. */
+async function startRenewing(skewMs = 0) {
+  const { cluster, eu } = await start({ eu: 1 });
+  const expire = vi.fn(eu.db.expire.bind(eu.db));
+  const runtime = proxyOf(eu.db.runtime, { stampMs: () => cluster.wallMs + skewMs });
+  const stores = [1, 2].map(() => sessionStore(session, proxyOf(eu.db, { expire: expire as never, runtime })));
+  await eu.set(ana());
+  const request = async (server: number) => stores[server % 2]!.touch(id, (await stores[server % 2]!.get(id))!);
+  const leftMs = async () => (await eu.db.list('')).entries[0]!.expiresAtMs! - cluster.wallMs;
+  return { cluster, eu, stores, expire, request, leftMs };
+}
+
+test.for([0, -600_000, 600_000])(
+  'with a clock that is off by %i ms, few requests write a renewal, and the session ends neither early nor over 1% late',
+  async (skewMs) => {
+    const { cluster, eu, expire, request, leftMs } = await startRenewing(skewMs);
+    for (let second = 0; second < 720; second += 2) {
+      cluster.moveClock(2_000);
+      await request(second / 2);
+      expect(await leftMs()).toBeGreaterThanOrEqual(hourMs);
+      expect(await leftMs()).toBeLessThanOrEqual(1.01 * hourMs);
+    }
+    expect(expire.mock.calls.length).toBeLessThanOrEqual(21);
+    cluster.moveClock(1.01 * hourMs);
+    expect(await eu.load()).toBeUndefined();
+  },
+);
+
+test('concurrent requests of one session share a renewal', async () => {
+  const { cluster, expire, request } = await startRenewing();
+  cluster.moveClock(60_000);
+  await Promise.all(Array.from({ length: 20 }, () => request(0)));
+  expect(expire).toHaveBeenCalledOnce();
+});
+
+test('a save keeps the time on which a request that skips its renewal relies', async () => {
+  const { cluster, eu, stores, request, leftMs } = await startRenewing();
+  await request(0);
+  const data = (await stores[0]!.get(id))!;
+  await eu.set((await eu.load())!);
+  cluster.moveClock(10_000);
+  await stores[0]!.touch(id, data);
+  expect(await leftMs()).toBeGreaterThanOrEqual(hourMs);
+});
+
+test('a renewal that shortens the session is written, and a long session ends at most a minute late', async () => {
+  const { stores, request, leftMs } = await startRenewing();
+  await request(0);
+  await stores[0]!.touch(id, ana(10_000));
+  expect(await leftMs()).toBe(10_100);
+  await stores[0]!.touch(id, ana(30 * dayMs));
+  expect(await leftMs()).toBe(30 * dayMs + 60_000);
 });

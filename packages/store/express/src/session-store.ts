@@ -1,5 +1,7 @@
 import { checkOptions } from '@skerry/base';
+import { warnUnlessAwaited } from './failures.ts';
 import { checkDuration, Keyspace, type StoreClient, type StoreOptions } from './keyspace.ts';
+import { checkTracking, SessionTracker, type BaseStore } from './session-tracker.ts';
 import { Sessions, type SessionData } from './sessions.ts';
 
 /** Options for {@link sessionStore}. */
@@ -14,16 +16,17 @@ export interface SessionStoreOptions extends StoreOptions {
 
 type Callback<T = void> = (error: unknown, result?: T) => void;
 
-/** The part of express-session's `Store` that this store overrides. */
-interface BaseStore {
-  createSession(request: unknown, data: object): object;
+/** The sessions of express-session's `Store`, with the fields that the application has declared. */
+type DataOf<Store> = Store extends { set(id: string, data: infer Data, ...rest: never[]): void } ? Data : object;
+
+/** Without a callback, the methods of a session store return promises. */
+export interface SessionStorePromises<Data> {
+  get(id: string): Promise<Data | null>;
+  set(id: string, data: Data): Promise<void>;
+  touch(id: string, data: Data): Promise<void>;
+  destroy(id: string): Promise<void>;
 }
 
-/** express-session gives a request a new ID and a new session with this function, which it assigns to its store. */
-type Generate = (request: { sessionID?: string }) => void;
-
-/** Only the request that got a new ID needs its entry, so the limit has to cover the requests in flight. */
-const replacedIdsMax = 10_000;
 const optionNames = ['prefix', 'timeoutMs', 'ttlMs', 'majorityMs', 'requireMajority'];
 const ttlMsDefault = 86_400_000;
 const majorityMsDefault = 500;
@@ -36,7 +39,7 @@ export function sessionStore<Store extends object>(
   session: { readonly Store: abstract new () => Store },
   db: StoreClient,
   options: SessionStoreOptions = {},
-): Store {
+): SessionStorePromises<DataOf<Store>> & Store {
   if (typeof session?.Store !== 'function')
     throw new TypeError('sessionStore takes the module express-session first, as in sessionStore(session, db)');
   checkOptions('sessionStore()', options, optionNames);
@@ -53,77 +56,50 @@ export function sessionStore<Store extends object>(
     majorityMs: checkDuration('majorityMs', majorityMs),
     requireMajority,
   });
-  /** The session objects that came from the store, or have been saved. Saving any other one is a login. */
-  const stored = new WeakSet<object>();
-  /**
-   * The IDs that were not found, by the IDs that replaced them. Such a session may only not have arrived. The application
-   * can no longer name it, so a logout of its replacement must end it too.
-   */
-  const replacedIds = new Map<string, string>();
-  /** The ID of a miss, while express-session handles that miss. */
-  let missedId: string | null = null;
+  const Store = session.Store as unknown as new () => BaseStore;
+  // `import * as session` has the middleware as its default export.
+  const middleware: unknown = Reflect.get(session, 'default') ?? session;
+  if (typeof middleware === 'function') checkTracking(middleware as Parameters<typeof checkTracking>[0], Store);
+  return createStore(sessions, Store) as SessionStorePromises<DataOf<Store>> & Store;
+}
+
+function createStore(sessions: Sessions, Store: new () => BaseStore): object {
+  const tracker = new SessionTracker();
+  const { stored, replacedIds } = tracker;
 
   // The store never emits `disconnect`, because express-session would then serve requests without their sessions.
-  class SkerryStore extends (session.Store as unknown as new () => BaseStore) {
-    #generate: Generate | undefined;
-
-    get generate(): Generate | undefined {
-      return this.#generate;
+  class SkerryStore extends tracker.extend(Store) {
+    get(id: string, callback?: Callback<object | null>): Promise<object | null> | undefined {
+      const onLoaded: Callback<object | null> = (error, data) =>
+        data === null ? tracker.duringMiss(id, () => callback?.(error, data)) : callback?.(error, data);
+      return respond(callback && onLoaded, async () => {
+        const data = await sessions.load(id);
+        if (data !== null) stored.add(data);
+        return data;
+      });
     }
 
-    set generate(generate: Generate) {
-      this.#generate = (request) => {
-        generate(request);
-        if (missedId === null || request.sessionID === undefined) return;
-        replacedIds.set(request.sessionID, missedId);
-        missedId = null;
-        if (replacedIds.size > replacedIdsMax) replacedIds.delete(replacedIds.keys().next().value as string);
-      };
-    }
-
-    get(id: string, callback: Callback<object | null>): void {
-      const onLoaded: typeof callback = (error, data) => {
-        if (data != null) stored.add(data);
-        missedId = data === null ? id : null;
-        try {
-          callback(error, data);
-        } finally {
-          missedId = null;
-        }
-      };
-      respond(onLoaded, () => sessions.load(id));
-    }
-
-    set(id: string, data: SessionData, callback?: Callback): void {
-      respond(callback, async () => {
-        await sessions.save(id, data, { isNew: !stored.has(data) });
+    set(id: string, data: SessionData, callback?: Callback): Promise<void> | undefined {
+      return respond(callback, async () => {
+        await sessions.save(id, data, { isNew: !stored.has(data), replacedId: replacedIds.get(id) });
         stored.add(data);
       });
     }
 
-    touch(id: string, data: SessionData, callback?: Callback): void {
-      respond(callback, () => sessions.renew(id, data));
+    touch(id: string, data: SessionData, callback?: Callback): Promise<void> | undefined {
+      return respond(callback, () => sessions.renew(id, data));
     }
 
-    destroy(id: string, callback?: Callback): void {
+    destroy(id: string, callback?: Callback): Promise<void> | undefined {
       const ids = [id, replacedIds.get(id) ?? []].flat();
-      respond(callback, async () => void (await Promise.all(ids.map((each) => sessions.end(each)))));
-    }
-
-    /** express-session calls this to turn the result of `get` into `req.session`. */
-    override createSession(request: unknown, data: object): object {
-      const created = super.createSession(request, data);
-      stored.add(created);
-      return created;
+      return respond(callback, async () => void (await Promise.all(ids.map((each) => sessions.end(each)))));
     }
   }
-  return new SkerryStore() as unknown as Store;
+  return new SkerryStore();
 }
 
-/** `req.session.destroy()` may pass no callback. Its failure then becomes a warning, because a rejection would end the process. */
-function respond<T>(callback: Callback<T> | undefined, run: () => Promise<T>): void {
-  void run().then(
-    (result) => callback?.(null, result),
-    (error: unknown) => (callback === undefined ? process.emitWarning(error as Error) : callback(error)),
-  );
+function respond<T>(callback: Callback<T> | undefined, run: () => Promise<T>): Promise<T> | undefined {
+  if (typeof callback !== 'function') return warnUnlessAwaited(run());
+  void run().then((result) => callback(null, result), callback);
+  return undefined;
 }
