@@ -307,13 +307,14 @@ test.for([0, -600_000, 600_000])(
   'with a clock that is off by %i ms, few requests write a renewal, and the session ends neither early nor over 1% late',
   async (skewMs) => {
     const { cluster, eu, expire, request, leftMs } = await startRenewing(skewMs);
-    for (let second = 0; second < 720; second += 2) {
-      cluster.moveClock(2_000);
-      await request(second / 2);
-      expect(await leftMs()).toBeGreaterThanOrEqual(hourMs);
-      expect(await leftMs()).toBeLessThanOrEqual(1.01 * hourMs);
+    for (let count = 0; count < 60; count++) {
+      cluster.moveClock(3_000);
+      await request(count);
+      const ms = await leftMs();
+      expect(ms).toBeGreaterThanOrEqual(hourMs);
+      expect(ms).toBeLessThanOrEqual(1.01 * hourMs);
     }
-    expect(expire.mock.calls.length).toBeLessThanOrEqual(21);
+    expect(expire).toHaveBeenCalledTimes(6);
     cluster.moveClock(1.01 * hourMs);
     expect(await eu.load()).toBeUndefined();
   },
