@@ -71,7 +71,8 @@ async function startService(hosts: string[], secured?: { readonly ca: string; re
     ...readFileSync(join(repository, page), 'utf8').matchAll(/^\| (.+) \| `(GET|POST) (\S+)` \| (?:`(.+)` )?\|$/gm),
   ];
   return async (step: string, names: Readonly<Record<string, string>>) => {
-    const [, , method, path, body = null] = rows.find(([, name]) => name!.startsWith(step))!;
+    const [, , method, path, given] = rows.find(([, name]) => name!.startsWith(step))!;
+    const body = given?.replace('"add": 1', `"add": ${names['AMOUNT'] ?? 1}`) ?? null;
     const url = `http://127.0.0.1:${port}${path!.replaceAll(/HASH|WINDOW|LOCATION/g, (name) => names[name]!)}`;
     const headers = {
       ...(body !== null && { 'content-type': 'application/json' }),
@@ -173,7 +174,7 @@ test.skipIf(!hasNatsServer || !hasNginx)(
     // The window may end meanwhile, so the service uses up the next one too.
     const window = Math.floor(Date.now() / 60_000);
     for (const WINDOW of [`${window}`, `${window + 1}`])
-      await Promise.all(Array.from({ length: 100 }, () => service('Count', { HASH: hashOf('127.0.0.1'), WINDOW })));
+      await service('Count', { HASH: hashOf('127.0.0.1'), WINDOW, AMOUNT: '100' });
     await cluster.level();
     expect((await eu.send('GET', '/me')).status).toBe(429);
     expect(eu.program.stderr + us.program.stderr).toBe('');

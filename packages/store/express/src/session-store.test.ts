@@ -261,10 +261,8 @@ test('without a callback, each call returns a promise, whose failure is a warnin
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   cluster.stop('eu');
-  for (const call of [store.get(id), store.set(id, ana()), store.touch(id, ana()), store.destroy(id)].map(
-    async (promise) => expect(cluster.finish(promise)).rejects.toMatchObject({ code: 'TIMEOUT' }),
-  ))
-    await call;
+  const calls = Promise.allSettled([store.get(id), store.set(id, ana()), store.touch(id, ana()), store.destroy(id)]);
+  for (const result of await cluster.finish(calls)) expect(result).toMatchObject({ reason: { code: 'TIMEOUT' } });
   void store.destroy(id);
   await cluster.advance(10_000);
   expect(warn.mock.calls).toMatchObject([[{ code: 'TIMEOUT' }]]);

@@ -24,6 +24,8 @@ export interface SessionData {
   };
 }
 
+type Written = Pick<WriteResponse, 'receipt'>;
+
 interface Settings {
   readonly ttlMs: number;
   readonly majorityMs: number;
@@ -95,17 +97,17 @@ export class Sessions {
   }
 
   /** A delete would leave the fields that this region has not received yet. If those have a later deadline, the mark gets it too. */
-  #markLogout(id: string): Promise<WriteResponse> {
+  #markLogout(id: string): Promise<Written> {
     return this.#write(id, { logout: true, data: null }, lifetimeOf(this.#settings.ttlMs));
   }
 
-  #write(id: string, fields: Partial<Fields>, expiresInMs: number): Promise<WriteResponse> {
+  #write(id: string, fields: Partial<Fields>, expiresInMs: number): Promise<Written> {
     const map = this.#map(id);
     this.#renewals.note(map.key);
     return this.#keys.repeatable((options) => map.update(fields, { ...options, expiresInMs }));
   }
 
-  async #isConfirmed(written: WriteResponse): Promise<boolean> {
+  async #isConfirmed(written: Written): Promise<boolean> {
     return (await this.#reachesMajority(written)) || !this.#settings.requireMajority;
   }
 
@@ -115,7 +117,7 @@ export class Sessions {
   }
 
   /** The write is already durable on one node, and replicates in any case, so only its rejection throws. */
-  async #reachesMajority({ receipt }: Pick<WriteResponse, 'receipt'>): Promise<boolean> {
+  async #reachesMajority({ receipt }: Written): Promise<boolean> {
     if (receipt === undefined) return false;
     const status = await this.#keys.db
       .receipt(receipt)
