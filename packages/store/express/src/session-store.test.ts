@@ -279,7 +279,9 @@ test.for(['generate', 'createSession'])('a store refuses an express-session that
       [name]: { value: Reflect.get(session.Store.prototype, name), writable: true },
       [kept]: {
         get: () => (Reflect.get(options.store!, kept) as () => void).bind(options.store),
-        set: (value: unknown) => Reflect.set(options.store!, kept, value),
+        set: (value: unknown) => {
+          Reflect.set(options.store!, kept, value);
+        },
       },
     });
     return session({ ...options, store: own });
@@ -292,7 +294,7 @@ test.for(['generate', 'createSession'])('a store refuses an express-session that
 /** Two servers of one region, and the number of renewals that they have written. `skewMs` is the error of their clocks. */
 async function startRenewing(skewMs = 0) {
   const { cluster, eu } = await start({ eu: 1 });
-  const expire = vi.fn(eu.db.expire.bind(eu.db));
+  const expire = vi.fn<typeof eu.db.expire>(eu.db.expire.bind(eu.db));
   const runtime = proxyOf(eu.db.runtime, { stampMs: () => cluster.wallMs + skewMs });
   const stores = [1, 2].map(() => sessionStore(session, proxyOf(eu.db, { expire: expire as never, runtime })));
   await eu.set(ana());
