@@ -512,7 +512,7 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     name: 'acceptance-of-other-voters',
     what: 'An acceptance counts under another version of the voter set.',
     edits: [{ file: `${replica}/global/learner.ts`, find: 'version === setVersion', replace: 'version >= setVersion' }],
-    caughtBy: test(learning, 'an acceptance of another voter set decides nothing'),
+    caughtBy: test(learning, 'an acceptance of %s decides nothing'),
   },
   {
     name: 'acceptance-of-other-proposal',
@@ -524,7 +524,7 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
         replace: 'compareRanks(mark.proposal, proposal) <= 0',
       },
     ],
-    caughtBy: test(learning, 'an acceptance of another proposal decides nothing'),
+    caughtBy: test(learning, 'an acceptance of %s decides nothing'),
   },
   {
     name: 'every-requester-commits',

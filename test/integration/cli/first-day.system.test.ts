@@ -1,6 +1,5 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { connect } from '@skerry/client';
 import { sessionStore } from '@skerry/express';
 import session from 'express-session';
@@ -26,7 +25,7 @@ test('two new regions work although the third has never run, and say what they w
   expect(status.out + status.err).toMatch(missing);
 
   const store = sessionStore(session, db);
-  expect(await promisify(store.get.bind(store))('an-unknown-session')).toBeNull();
+  expect(await store.get('an-unknown-session')).toBeNull();
 
   const source = temporaryDirectory();
   writeFileSync(join(source, 'app.json'), '{}');
