@@ -39,6 +39,17 @@ export function testKeyForms(site: () => Site): void {
     expect((await site().db.counter('typed counter').get()).value).toBe(7n);
   });
 
+  test("a new key's text survives a change of its type to a flag and back", async () => {
+    const { page, field } = await visit(site(), 'keys');
+    const type = page.getByRole('combobox', { name: 'Type' });
+    await page.getByText('New key').click();
+    await field('Value').fill('typed');
+    await type.selectOption({ label: 'flag' });
+    await page.getByRole('checkbox', { name: 'Enabled' }).check();
+    await type.selectOption({ label: 'register' });
+    expect(await field('Value').inputValue()).toBe('typed');
+  });
+
   test('a deadline can be set, changed and removed, but not to the past or over an unseen change', async () => {
     const { db } = site();
     await db.setOf('mortal').add('a');

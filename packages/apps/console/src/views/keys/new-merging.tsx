@@ -14,9 +14,11 @@ export interface NewDraft extends Draft {
   readonly type: (typeof newTypes)[number];
   /** The name of a map's first field. */
   readonly field: string;
+  /** Set if a flag starts enabled. */
+  readonly isEnabled?: boolean;
 }
 
-/** The write that creates the key. A flag starts disabled, unless its text is `enabled`. */
+/** The write that creates the key. */
 export function creationOf(draft: NewDraft & { readonly type: MergingType }): TxnStep {
   const { key, text } = draft;
   switch (draft.type) {
@@ -29,7 +31,7 @@ export function creationOf(draft: NewDraft & { readonly type: MergingType }): Tx
     case 'boundedCounter':
       return { boundedCounter: key, add: Number(text) };
     case 'flag':
-      return { flag: key, enabled: text === 'enabled', ...expiryOf(draft) };
+      return { flag: key, enabled: draft.isEnabled === true, ...expiryOf(draft) };
     case 'multiRegister':
       return { multi: key, value: text, ...expiryOf(draft) };
   }
@@ -78,8 +80,8 @@ export function MergingForm({ draft, nameField, onChange, save, onCancel }: Merg
         <label>
           <input
             type="checkbox"
-            checked={draft.text === 'enabled'}
-            onChange={({ currentTarget }) => onChange({ ...draft, text: currentTarget.checked ? 'enabled' : '' })}
+            checked={draft.isEnabled === true}
+            onChange={({ currentTarget }) => onChange({ ...draft, isEnabled: currentTarget.checked })}
           />{' '}
           Enabled
         </label>
