@@ -49,6 +49,20 @@ export function testUnsavedText(site: () => Site): void {
     expect(questions).toHaveLength(1);
   });
 
+  test('after a reload during an addition, the form says that the addition may have been applied', async () => {
+    await site().db.counter('reloaded').add(1);
+    const { page, button, see, stall } = await visitStallable(site(), 'keys/reloaded');
+    const amount = page.getByRole('spinbutton', { name: 'Add' });
+    await amount.fill('10');
+    const resume = stall();
+    await button('Add').click();
+    page.on('dialog', (dialog) => void dialog.accept());
+    await page.reload();
+    resume();
+    await see('This change was sent, and may have been applied.');
+    expect(await amount.inputValue()).toBe('10');
+  });
+
   test('the forms of a set and of a multi-value register keep their input when a freeze refuses the write', async () => {
     const { db } = site();
     await db.setOf('frozen-set').add('a');

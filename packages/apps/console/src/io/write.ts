@@ -12,9 +12,13 @@ export const outcomeTexts = {
     'No response arrived in time, so the change may have been applied. Check the value when the region responds, before you repeat the change.',
 } as const;
 
+/** A write has timed out, and may have been applied. */
+export class UndecidedError extends Error {}
+
 /** Throws if a write has timed out. */
 export function requireDecided({ outcome }: { readonly outcome?: string }): void {
-  if (outcome === 'notApplied' || outcome === 'undecided') throw new Error(outcomeTexts[outcome]);
+  if (outcome === 'notApplied') throw new Error(outcomeTexts.notApplied);
+  if (outcome === 'undecided') throw new UndecidedError(outcomeTexts.undecided);
 }
 
 /** A write has timed out, because too many voting regions are unreachable. A blind write needs none of them. */

@@ -3,7 +3,7 @@ import type { BypassOptions, Client } from '@skerry/client';
 import type { ComponentChildren, JSX } from 'preact';
 import { withBypass } from '../../io/bypass.ts';
 import { settleDraft, useDraft } from '../../io/drafts.ts';
-import { patience, requireDecided } from '../../io/write.ts';
+import { patience, requireDecided, UndecidedError } from '../../io/write.ts';
 import { useAction } from '../../parts/action.ts';
 import { Failure } from '../../parts/failure.tsx';
 import { useMay } from '../../parts/rights.ts';
@@ -32,6 +32,8 @@ interface FormDraft<Seen> {
   readonly fields: Fields;
   readonly text: string;
   readonly seen: Seen;
+  /** Set while the outcome of the write is unknown, so that a reload does not invite adding to a counter twice. */
+  readonly isSent?: true;
 }
 
 /** The properties that connect an input to the draft. */
@@ -74,12 +76,14 @@ function Form<F extends Fields, Seen>(props: ChangeFormProps<F, Seen>): JSX.Elem
     },
   });
   const submit = async (): Promise<void> => {
+    const sent = draft && ({ ...draft, isSent: true } as const);
+    settleDraft(place, draft, sent);
     try {
       await write(await open.databases.ofRegion(open.region), fields, seen);
-      settleDraft(place, draft, null);
+      settleDraft(place, sent, null);
     } catch (thrown) {
-      if (thrown instanceof ChangedError)
-        settleDraft(place, draft, draft && { ...draft, seen: thrown.current as Seen });
+      const next = draft && thrown instanceof ChangedError ? { ...draft, seen: thrown.current as Seen } : draft;
+      if (!(thrown instanceof UndecidedError)) settleDraft(place, sent, next);
       throw thrown;
     } finally {
       open.refresh();
@@ -98,6 +102,11 @@ function Form<F extends Fields, Seen>(props: ChangeFormProps<F, Seen>): JSX.Elem
         {verb}
       </button>
       <Failure error={error} />
+      {draft?.isSent === true && !isRunning && error === null && (
+        <p role="status" class="between">
+          This change was sent, and may have been applied. Check the value before you repeat it.
+        </p>
+      )}
     </form>
   );
 }
