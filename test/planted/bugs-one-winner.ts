@@ -855,6 +855,21 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     ),
   },
   {
+    name: 'console-deadline-unconditional',
+    what: 'The console gives a deadline to a value that its user has not seen.',
+    edits: [
+      {
+        file: 'packages/apps/console/src/io/write.ts',
+        find: 'if (value !== undefined)',
+        replace: "if (value !== undefined && key === '')",
+      },
+    ],
+    caughtBy: test(
+      'test/integration/console/saved-drafts.test.ts',
+      'a deadline is not given to a value that has replaced the one that the user saw',
+    ),
+  },
+  {
     name: 'cluster-init-omits-conditions',
     what: '`cluster init` does not say what several regions change for applications.',
     edits: [

@@ -50,30 +50,34 @@ export function testKeyForms(site: () => Site): void {
     expect(await field('Value').inputValue()).toBe('typed');
   });
 
-  test('a deadline can be set, changed and removed, but not to the past or over an unseen change', async () => {
-    const { db } = site();
-    await db.setOf('mortal').add('a');
-    const { page, button, field, see } = await visit(site(), 'keys/mortal');
-    const setDeadline = async (year: string): Promise<void> => {
-      await field('New deadline').fill(`${year}-06-01T12:00`);
+  test.for(['set', 'value'])(
+    'the deadline of a %s can be set, changed and removed, but not to the past or over an unseen change',
+    async (type) => {
+      const { db } = site();
+      const key = `mortal-${type}`;
+      await (type === 'set' ? db.setOf(key).add('a') : db.set(key, 'a'));
+      const { page, button, field, see } = await visit(site(), `keys/${key}`);
+      const setDeadline = async (year: string): Promise<void> => {
+        await field('New deadline').fill(`${year}-06-01T12:00`);
+        await button('Set deadline').click();
+      };
+      const shown = page.locator('.facts time');
+      await setDeadline('2001');
+      await see('The deadline has already passed.');
+      for (const year of ['2100', '2099']) {
+        await setDeadline(year);
+        await shown.getByText(year).waitFor();
+      }
+      await field('New deadline').fill('2098-06-01T12:00');
+      await db.expireAt(key, Date.UTC(2097, 5));
       await button('Set deadline').click();
-    };
-    const shown = page.locator('.facts time');
-    await setDeadline('2001');
-    await see('The deadline has already passed.');
-    for (const year of ['2100', '2099']) {
-      await setDeadline(year);
-      await shown.getByText(year).waitFor();
-    }
-    await field('New deadline').fill('2098-06-01T12:00');
-    await db.expireAt('mortal', Date.UTC(2097, 5));
-    await button('Set deadline').click();
-    await see('changed in the meantime');
-    await shown.getByText('2097').waitFor();
-    await button('Remove deadline').click();
-    await shown.waitFor({ state: 'detached' });
-    expect((await db.setOf('mortal').values()).value).toEqual(['a']);
-  });
+      await see('changed in the meantime');
+      await shown.getByText('2097').waitFor();
+      await button('Remove deadline').click();
+      await shown.waitFor({ state: 'detached' });
+      expect([(await (type === 'set' ? db.setOf(key).values() : db.get(key))).value].flat()).toEqual(['a']);
+    },
+  );
 
   test('an edit of compact JSON changes only what the user has typed', async () => {
     await site().db.set('compact', '{"a":1,"b":[2]}');

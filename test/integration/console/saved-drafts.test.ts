@@ -2,7 +2,7 @@
 import type { Client } from '@skerry/client';
 import { startVirtualCluster, type VirtualCluster } from '@skerry/testing/internal';
 import { expect, onTestFinished, test } from 'vitest';
-import { NoMajorityError } from '../../../packages/apps/console/src/io/write.ts';
+import { NoMajorityError, writeDeadline } from '../../../packages/apps/console/src/io/write.ts';
 import { saveDraft, type Draft } from '../../../packages/apps/console/src/views/keys/editor/draft.ts';
 
 async function start(): Promise<{ cluster: VirtualCluster; eu: Client; us: Client }> {
@@ -52,4 +52,13 @@ test('a value with flags is saved in its region, and keeps them', async () => {
   cluster.cut('eu');
   expect(await cluster.finish(saveDraft(eu, await draftOf(eu, 'new'), 'checked'))).toBe(true);
   expect((await eu.list('k')).entries).toMatchObject([{ value: 'new', flags: '42' }]);
+});
+
+test('a deadline is not given to a value that has replaced the one that the user saw', async () => {
+  const { cluster, eu } = await start();
+  await eu.set('k', 'seen');
+  const { base } = await draftOf(eu, '');
+  await eu.set('k', 'unseen');
+  expect(await cluster.finish(writeDeadline(eu, base!, cluster.wallMs + 60_000))).toBe(false);
+  expect((await eu.get('k')).expiresAtMs).toBeUndefined();
 });

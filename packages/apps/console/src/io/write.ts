@@ -57,6 +57,17 @@ export async function writeChecked(db: Client, write: CheckedWrite, mode: WriteM
   );
 }
 
+/** Changes a deadline. Returns false if the key is gone, or is a plain value that no longer equals `base`. Throws if the write fails. */
+export async function writeDeadline(db: Client, base: Entry<Uint8Array>, expiresAtMs: number | null): Promise<boolean> {
+  const { key, value, flags } = base;
+  // `expireAt` takes no condition, so a plain value is written again.
+  if (value !== undefined)
+    return writeChecked(db, { key, base, step: { set: key, value, flags, expiresAtMs: expiresAtMs ?? undefined } });
+  const result = await withBypass((bypass) => db.expireAt(key, expiresAtMs, { ...patience, ...bypass }));
+  requireDecided(result);
+  return result.outcome !== 'refused';
+}
+
 /** Returns the unreachable voters, or none if the others are a majority. */
 async function missingMajority(db: Client): Promise<string[]> {
   const question = { timeoutMs: 1_000 };

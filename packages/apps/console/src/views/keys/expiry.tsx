@@ -1,23 +1,19 @@
 import type { Client, Entry } from '@skerry/client';
 import type { JSX } from 'preact';
 import { readKey } from '../../io/keys.ts';
+import { writeDeadline } from '../../io/write.ts';
 import { deadlineFrom } from '../../model/text.ts';
-import { ChangeButton, ChangedError, ChangeForm, send } from './change.tsx';
+import { ChangeButton, ChangedError, ChangeForm } from './change.tsx';
 import type { OpenKey } from './open-key.ts';
 
 /** Sets, changes and removes the deadline of an existing key. */
 export function ExpiryEditor(open: OpenKey): JSX.Element {
   const { name, entry } = open;
   const expire = async (db: Client, atMs: number | null, seen: string): Promise<void> => {
-    const current = stateOf(await readKey(db, name, true));
-    if (current !== seen)
-      throw new ChangedError('The deadline was not written, because the key changed in the meantime.', current);
-    await send(async (options) => {
-      const result = await db.expireAt(name, atMs, options);
-      if (result.outcome === 'refused')
-        throw new Error('The deadline was not written, because the key does not exist.');
-      return result;
-    });
+    const current = await readKey(db, name, true);
+    if (current !== null && stateOf(current) === seen && (await writeDeadline(db, current, atMs))) return;
+    const latest = stateOf(await readKey(db, name, true));
+    throw new ChangedError('The deadline was not written, because the key changed in the meantime.', latest);
   };
   return (
     <div class="expiry">
