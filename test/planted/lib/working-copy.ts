@@ -1,5 +1,5 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { transformSync } from 'rolldown/utils';
 import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { editedFiles, plant, type PlantedBug } from './bug.ts';
@@ -57,10 +57,11 @@ export class WorkingCopy {
     }
   }
 
-  /** Replaces a source file and its compiled module. */
+  /** Replaces a source file and its compiled module. The console has none, and its tests import the source. */
   write(file: string, source: string): void {
     writeFileSync(join(this.folder, file), source);
-    writeFileSync(join(this.folder, compiledPathOf(file)), transpile(file, source));
+    const [compiled, code] = [join(this.folder, compiledPathOf(file)), transpile(file, source)];
+    if (existsSync(dirname(compiled))) writeFileSync(compiled, code);
   }
 
   remove(): void {
