@@ -236,7 +236,10 @@ export const clientBugs: readonly PlantedBug[] = [
         replace: 'this.#seen.hasChangedSince(key, changeCount + 100)',
       },
     ],
-    caughtBy: test('test/integration/client/order.test.ts', 'is repeated if its client writes %s meanwhile'),
+    caughtBy: test(
+      'test/integration/client/order.test.ts',
+      'a read that waits for its session is repeated if its client writes %s meanwhile',
+    ),
   },
   {
     name: 'starting-region-lacks-session',

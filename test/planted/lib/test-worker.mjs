@@ -10,7 +10,8 @@ await vitest.standalone();
 async function serve({ paths, pattern }) {
   const files = (await vitest.globTestSpecifications([...paths])).filter(({ moduleId }) => !otherTiers.test(moduleId));
   // Vitest caches the sources that it transforms, such as the console's, and one may have been mutated since.
-  for (const { project } of files) project.vite.environments.ssr.moduleGraph.invalidateAll();
+  for (const { project } of files)
+    for (const file of project.vite.environments.ssr.moduleGraph.fileToModulesMap.keys()) vitest.invalidateFile(file);
   vitest.setGlobalTestNamePattern(pattern);
   vitest.state.clearErrors();
   const { testModules, unhandledErrors } = await vitest.runTestSpecifications(files);
