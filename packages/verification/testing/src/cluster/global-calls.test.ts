@@ -53,7 +53,7 @@ describe('global calls', () => {
     for (const db of clients) expect((await cluster.finish(db.conflicts(''))).entries).toEqual([]);
   });
 
-  it('take two round trips for a write in the region of the holder, three elsewhere, and one for a read', async () => {
+  it('take two round trips for a write in each region, and one for a read', async () => {
     const { cluster, clients, timed } = await start();
     const roundTrips = [];
     for (const [at, db] of clients.entries()) {
@@ -65,8 +65,8 @@ describe('global calls', () => {
     }
     expect(roundTrips).toEqual([
       [2, 1, 1],
-      [3, 1, 1],
-      [3, 1, 1],
+      [2, 1, 1],
+      [2, 1, 1],
     ]);
   });
 
