@@ -86,8 +86,12 @@ export function testUnseenChanges(site: () => Site): void {
       const amount = page.getByRole('spinbutton', { name: 'Add' });
       const shows = (total: string): Promise<void> => page.locator('.big').getByText(total).waitFor();
       await shows('1');
-      if (how === 'a slow double click') await button('Add').dblclick({ delay: 200 });
-      else {
+      if (how === 'a slow double click') {
+        // The write ends between the clicks. A held mouse button would miss if a banner moved the form meanwhile.
+        await button('Add').click();
+        await shows('2');
+        await button('Add').dispatchEvent('click', { detail: 2 });
+      } else {
         const resume = stall();
         for (const key of ['Enter', 'Enter']) await amount.press(key);
         resume();
