@@ -55,8 +55,10 @@ export function testUnseenChanges(site: () => Site): void {
       (one) => one.delete('undeleted'),
       (two) => two.set('undeleted', 'new'),
     );
-    await page.getByRole('button', { name: 'Restore discarded write' }).dblclick({ delay: 100 });
+    await page.getByRole('button', { name: 'Restore discarded write' }).click();
     await see('Delete this key in all regions?');
+    // The second click lands on the confirmation.
+    await button('Restore').dispatchEvent('click', { detail: 2 });
     expect((await db.get('undeleted')).value).toBe('new');
     await button('Restore').click();
     await see('The key does not exist.');
