@@ -9,7 +9,8 @@ import { bind, commit, Host, patience } from './whole-versions.ts';
 test('application instances keep their values when an empty cluster replaces theirs, and switch completely to a restored backup', async () => {
   const region: TestRegion = await startRegion(['a']);
   const endpoint = endpointOf(region, 'a');
-  const db = await connect({ endpoints: [endpoint] });
+  const warnings: string[] = [];
+  const db = await connect({ endpoints: [endpoint], onWarning: (text) => void warnings.push(text) });
   onTestFinished(() => db.close());
   await commit(db, 'shop/', { a: '1' });
   const { out: backup } = await skerry(endpoint, ['backup', 'save', '-']);
@@ -40,6 +41,7 @@ test('application instances keep their values when an empty cluster replaces the
   await expect
     .poll(() => [running.files(), config.value, config.problem], patience)
     .toEqual([{ a: '3' }, { a: '3' }, null]);
+  expect(warnings).toEqual([expect.stringContaining('Writes that this session made or read were lost')]);
 });
 
 test('canaries that restart while Skerry is down keep a direct write that was made during the rollout', async () => {
